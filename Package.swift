@@ -62,8 +62,8 @@ let groups: [String: [String]] = [
     ],
     "Cluster": ["Consensus", "Ledger", "PeerWire", "Reading", "Replica", "Restoration"],
     "Front": [
-        "CConsole", "ClusterClient", "Delivery", "ExportFormat", "ExportVerification", "Gateway",
-        "Monitoring",
+        "CConsole", "ClusterClient", "Delivery", "Diagnosis", "ExportFormat", "ExportVerification",
+        "Gateway", "Monitoring",
     ],
     "Testing": ["BugZoo", "ModelCheck", "Simulation"],
 ]
@@ -212,11 +212,13 @@ let package = Package(
                 "BugZoo", "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger",
                 "Monitoring", "PeerWire", "Records", "Times",
             ]),
+        module("Diagnosis", imports: ["Bytes", "JSON", "Records", "Times"]),
         module("ExportFormat", imports: ["Bytes", "Crypto", "JSON", "PeerWire", "Records", "Tar"]),
         module(
             "Gateway",
             imports: [
-                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "ExportFormat",
+                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "Diagnosis",
+                "ExportFormat",
                 "HTTPWire", "JSON", "Ledger", "Monitoring", "PeerWire", "Queries", "Records",
                 "Times", "Transparency",
             ]),
@@ -230,14 +232,15 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
-                "Crypto", "Delivery", "Gateway", "HTTPWire", "Ledger", "Linux", "Maintenance",
+                "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
+                "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
                 "SegmentLog", "Times", "Transparency",
             ]),
         module(
             "ClientCommands",
             imports: [
-                "Bytes", "CCommit", "CConsole", "Crypto", "EventFiles", "ExportFormat",
+                "Bytes", "CCommit", "CConsole", "Crypto", "Diagnosis", "EventFiles", "ExportFormat",
                 "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Maintenance",
                 "Monitoring", "Queries", "Records", "Replica", "Restoration", "SegmentInspection",
                 "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
@@ -338,7 +341,8 @@ let package = Package(
         tests(
             of: "Gateway",
             imports: [
-                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "ExportFormat",
+                "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "Diagnosis",
+                "ExportFormat",
                 "HTTPWire", "JSON", "Ledger", "PeerWire", "Queries", "Records", "Tar", "Times",
                 "Transparency",
             ],
@@ -354,7 +358,8 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "Bytes", "ClientCommands", "Delivery", "EventFiles", "Gateway", "HTTPWire", "JSON",
+                "Bytes", "ClientCommands", "Delivery", "Diagnosis", "EventFiles", "Gateway",
+                "HTTPWire", "JSON",
                 "Linux", "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
                 "Times",
             ]),

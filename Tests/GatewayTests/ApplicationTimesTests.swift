@@ -129,7 +129,7 @@ import Testing
         let request = TestRequest.get(
             "/v1/events?since=05/11/2026%2008:15&until_time=2026-11-06",
             bearer: TestGateway.application.text)
-        guard case .replay(let replay) = gateway.admit(request).admission else {
+        guard case .readLog(let replay as ReplayPlan) = gateway.admit(request).admission else {
             Issue.record("no replay")
             return
         }

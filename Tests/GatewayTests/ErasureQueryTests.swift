@@ -84,7 +84,9 @@ import Times
         for part in 0..<2 {
             let request: TestRequest = TestRequest.get(
                 "\(target)\(part)", bearer: TestGateway.manager.text)
-            guard case .replay(let replay) = gateway.admit(request).admission else { break }
+            guard case .readLog(let replay as ReplayPlan) = gateway.admit(request).admission else {
+                break
+            }
             #expect(replay.form.isErasureListing)
             filters.append(replay.slice.filter)
         }

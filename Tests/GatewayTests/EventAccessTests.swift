@@ -33,8 +33,9 @@ struct EventAccessTests {
     ) throws -> (subject: Query.Subject, reach: EventReach) {
         switch gateway.admit(request).admission {
         case .read(let read): return (read.subject, read.access.reach)
-        case .replay(let replay): return (.slice(replay.slice), replay.slice.filter.reach)
-        case .index(let search): return (search.question, search.filter.reach)
+        case .readLog(let replay as ReplayPlan):
+            return (.slice(replay.slice), replay.slice.filter.reach)
+        case .readLog(let search as SearchRun): return (search.question, search.filter.reach)
         case .respond(let answer):
             throw Refused(text: String(decoding: answer.body, as: UTF8.self))
         case let other: preconditionFailure("\(other)")
@@ -160,7 +161,7 @@ struct EventAccessTests {
                     "audit_events_fmp/index", ["page.after": "\"\($0)\""], token: reader)
             } ?? .post("audit_events_fmp/index", ["count": "\"true\""], token: reader)
         switch gateway.admit(request).admission {
-        case .index(let search): return search
+        case .readLog(let search as SearchRun): return search
         case .respond(let answer): throw Refused(text: String(decoding: answer.body, as: UTF8.self))
         case let other: preconditionFailure("\(other)")
         }
@@ -198,7 +199,7 @@ struct EventAccessTests {
         }
         assign([other])
         let request = TestRequest.get("/v1/events?follow=true", bearer: TestGateway.employee.text)
-        guard case .replay(let replay) = gateway.admit(request).admission else {
+        guard case .readLog(let replay as ReplayPlan) = gateway.admit(request).admission else {
             throw Refused(text: "not admitted")
         }
         func now() -> (reach: EventReach?, refusal: Status?) {

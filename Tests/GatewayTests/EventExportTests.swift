@@ -178,7 +178,7 @@ import Testing
 
     @Test func `an export is put on record before it begins`() throws {
         guard case .command(let look) = admit("unique_id=i-1&host_name=fms-01&format=json"),
-            case .replay(let replay) = look.then
+            case .readLog(let replay as ReplayPlan) = look.then
         else {
             Issue.record("no export")
             return
@@ -190,7 +190,7 @@ import Testing
         #expect(!record.contains("i-1"))
         #expect(replay.slice.filter.uniqueID == Array("i-1".utf8) && !replay.follow)
         // Nodes with older rules keep no such records.
-        guard case .replay = admit("", knowsOwners: false) else {
+        guard case .readLog(is ReplayPlan) = admit("", knowsOwners: false) else {
             Issue.record("no export under older rules")
             return
         }

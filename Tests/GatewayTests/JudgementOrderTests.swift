@@ -261,7 +261,10 @@ import Testing
         #expect(
             options.headers.contains { "\($0.0)" == "Allow" && $0.1 == "POST, GET, HEAD, OPTIONS" })
         request.method = "HEAD"
-        if case .replay = gateway.admit(request).admission {} else { Issue.record("no replay") }
+        if case .readLog(is ReplayPlan) = gateway.admit(request).admission {
+        } else {
+            Issue.record("no replay")
+        }
         request = TestRequest()
         request.method = "OPTIONS"
         #expect(gateway.answer(request).status == 500)

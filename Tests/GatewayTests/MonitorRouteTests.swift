@@ -175,7 +175,7 @@ struct MonitorRouteTests {
             #expect(try post(target, members(application, 9), as: employee).code == 403)
         }
         let beyond: TestRequest = request(target, members("planox2", 10), as: employee)
-        guard case .checkPosition(let check) = gateway.admit(beyond).admission,
+        guard case .readLog(let check as PositionCheck) = gateway.admit(beyond).admission,
             case .command(let plan) = gateway.admit(
                 request(target, members("planox2", 9), as: employee)
             ).admission

@@ -90,7 +90,7 @@ struct ProofArchiveTests {
 
     @Test func `a period begins and ends with an event outside of it`() throws {
         let times = "recorded_since=2026-09-01T00:00:00Z&recorded_until=2026-09-02T00:00:00Z"
-        guard case .period(var period) = admit(times) else {
+        guard case .readLog(var period as PeriodPlan) = admit(times) else {
             Issue.record("no export")
             return
         }
@@ -115,7 +115,7 @@ struct ProofArchiveTests {
     }
 
     @Test func `an open period ends with what is signed`() throws {
-        guard case .period(var period) = admit("from=5") else {
+        guard case .readLog(var period as PeriodPlan) = admit("from=5") else {
             Issue.record("no export")
             return
         }

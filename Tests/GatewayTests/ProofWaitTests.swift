@@ -97,14 +97,20 @@ import Transparency
 
     @Test func `an export continues in any case, and does not wait twice`() throws {
         var gateway = TestGateway()
-        let plan: RequestPlan = gateway.admit(.get("/v1/export?format=tar")).admission
-        guard case .period(let period) = plan else { throw Unexpected(plan: plan) }
-        var driver = Driver(.export(period))
-        var late: Driver = driver
+        let plan = gateway.admit(.get("/v1/export?format=tar")).admission
+        guard case .readLog(var reader) = plan else { throw Unexpected(plan: plan) }
+        let unsigned = ReadInput.fetched(
+            Fetched(id: 0, outcome: .absent), .tree(.checkpoint), isSigning: true)
+        guard case .awaitSignature(_, let next, _) = gateway.step(&reader, unsigned).first,
+            case .readLog(var resumed) = next
+        else { throw Unexpected(plan: plan) }
+        var driver = Driver(.resume(next))
+        var late = driver
         driver.tick(signed: 8)
-        #expect(driver.step(.fetched(Self.proof)) == ["resume"])
+        #expect(driver.step(.fetched(Self.proof)) == ["carry out"])
         late.seconds = 10
-        #expect(late.tick(signed: 0) == ["resume"])
+        #expect(late.tick(signed: 0) == ["carry out"])
+        #expect(gateway.step(&resumed, unsigned).first?.summary?.hasPrefix("respond") == true)
     }
 }
 

@@ -30,7 +30,8 @@ struct QueryRouteTests {
         _ members: KeyValuePairs<String, String>, at gateway: TestGateway = TestGateway()
     ) throws -> SearchRun {
         var gateway: TestGateway = gateway
-        guard case .index(let search) = gateway.admit(request(members)).admission else {
+        guard case .readLog(let search as SearchRun) = gateway.admit(request(members)).admission
+        else {
             throw NoSearch()
         }
         return search

@@ -27,7 +27,9 @@ import Testing
         _ more: String = ""
     ) throws -> ReplayPlan {
         let (admission, _) = gateway.admit(.get("/v1/events?follow=true" + more, bearer: reader))
-        guard case .replay(let replay) = admission else { throw Unexpected(admission: admission) }
+        guard case .readLog(let replay as ReplayPlan) = admission else {
+            throw Unexpected(admission: admission)
+        }
         return replay
     }
 

@@ -35,13 +35,13 @@ struct ReplayDriver {
         request.headers += headers
         var plan: RequestPlan = gateway.admit(request).admission
         if case .command(let record) = plan, let next = record.then { plan = next }
-        guard case .replay(let replay) = plan else { throw NoReplay(plan: plan) }
+        guard case .readLog(let replay as ReplayPlan) = plan else { throw NoReplay(plan: plan) }
         self.init(replay, gateway)
     }
 
     @discardableResult
-    mutating func step(_ input: Replay.Input) -> [String] {
-        let context = Replay.Context(
+    mutating func step(_ input: ReadInput) -> [String] {
+        let context = ReaderContext(
             time: Moment(now: gateway.now, wall: gateway.wall), wasPaused: wasPaused,
             leaderEnd: leaderEnd)
         var actions: [ExchangeAction] = []
@@ -110,7 +110,11 @@ extension ExchangeAction {
         case .end: "end"
         case .abort: "abort"
         case .forward: "forward"
-        case .resumeExport(let period): period.hasWaited ? "resume" : "resume, to wait again"
+        case .ask: "ask"
+        case .compute: "compute"
+        case .carryOut: "carry out"
+        case .planAgain: "plan again"
+        case .awaitSignature: "await signature"
         case .releaseHeldProof: "release"
         case .deliverProof(let proof, _): "deliver \(String(decoding: proof, as: UTF8.self))"
         case .log(.damage(let location)): "log \(location)"
@@ -119,5 +123,15 @@ extension ExchangeAction {
         case .log(.overtakenByExpiry(let sequence)): "log overtaken \(sequence.value)"
         case .noteLogEnd, .countReplayed: nil
         }
+    }
+}
+
+extension TestGateway {
+    func step(_ reader: inout any LogReader, _ input: ReadInput) -> [ExchangeAction] {
+        let context = ReaderContext(
+            time: Moment(now: now, wall: wall), wasPaused: false, leaderEnd: nil)
+        var actions: [ExchangeAction] = []
+        reader.step(input, context, core.state, into: &actions)
+        return actions
     }
 }

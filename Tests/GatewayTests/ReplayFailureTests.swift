@@ -157,7 +157,7 @@ import Testing
         var driver: ReplayDriver = try replay(in: phase)
         driver.step(.sliceFailed)
         let late: Slice = ReplayDriver.slice([9], next: 10, end: 10)
-        for input in [.slice(late), .sliceFailed, .outputDrained, .tick] as [Replay.Input] {
+        for input in [.slice(late), .sliceFailed, .outputDrained, .tick] as [ReadInput] {
             #expect(driver.step(input) == [])
         }
     }

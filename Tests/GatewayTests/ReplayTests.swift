@@ -144,7 +144,9 @@ import Testing
     @Test func `a page ends with its first events, or when its time to wait is over`() throws {
         var gateway = TestGateway()
         let planned: RequestPlan = gateway.admit(.get("/v1/events")).admission
-        guard case .replay(let plan) = planned else { throw ReplayDriver.NoReplay(plan: planned) }
+        guard case .readLog(let plan as ReplayPlan) = planned else {
+            throw ReplayDriver.NoReplay(plan: planned)
+        }
         let page = EventPage(
             reader: Identifier(high: 0, low: 0), size: 5, waiting: 3 * ReplayDriver.second,
             now: .zero)
@@ -166,7 +168,7 @@ import Testing
     }
 
     @Test func `an export falls back once for an older leader, and a replay is refused`() throws {
-        let older: Replay.Input = .sliceUnsupported(Refusal(.notReady))
+        let older: ReadInput = .sliceUnsupported
         var export = try ReplayDriver("/v1/export?format=ndjson")
         export.start()
         #expect(export.query?.slice.form == .export)

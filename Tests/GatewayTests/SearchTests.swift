@@ -259,7 +259,7 @@ struct SearchTests {
         // A log that has less than the cursor says is another one.
         var gateway = TestGateway()
         guard
-            case .index(var search) = gateway.admit(
+            case .readLog(var search as SearchRun) = gateway.admit(
                 request(way, ["page.after": "\"\(next)\""])
             ).admission
         else { throw Unexpected() }
@@ -346,7 +346,8 @@ struct SearchTests {
         _ way: Way, of log: inout ModelLog, more: KeyValuePairs<String, String>
     ) throws -> IndexAnswer {
         var gateway = TestGateway()
-        guard case .index(var search) = gateway.admit(request(way, more)).admission else {
+        guard case .readLog(var search as SearchRun) = gateway.admit(request(way, more)).admission
+        else {
             throw Unexpected()
         }
         if way.isOlder {

@@ -68,7 +68,9 @@ import Testing
         var gateway = TestGateway()
         var request = TestRequest.get("/v1/events?" + query)
         request.headers += headers
-        guard case .replay(let replay) = gateway.admit(request).admission else { return nil }
+        guard case .readLog(let replay as ReplayPlan) = gateway.admit(request).admission else {
+            return nil
+        }
         return replay
     }
 

@@ -40,7 +40,9 @@ import Testing
             record(in: &gateway)
             admission = gateway.admit(request).admission
         }
-        guard case .replay(let replay) = admission else { throw Unexpected(admission: admission) }
+        guard case .readLog(let replay as ReplayPlan) = admission else {
+            throw Unexpected(admission: admission)
+        }
         return replay
     }
 
@@ -120,7 +122,9 @@ import Testing
                 "/v1/subscriptions/siem/acknowledge",
                 "{\"sequence\":\(sequence),\"lease\":\"\(lease)\"}")
         }
-        guard case .checkPosition(let check) = gateway.admit(request(11, "\(reader)")).admission
+        guard
+            case .readLog(let check as PositionCheck) = gateway.admit(request(11, "\(reader)"))
+                .admission
         else {
             Issue.record("accepted beyond the known end of the log")
             return

@@ -40,8 +40,8 @@ struct TailDriver {
 
     var end: Sequence { Sequence(UInt64(log.count)) }
 
-    private var context: Replay.Context {
-        Replay.Context(
+    private var context: ReaderContext {
+        ReaderContext(
             time: Moment(now: gateway.now, wall: gateway.wall), wasPaused: false,
             leaderEnd: hasLeader ? end : nil)
     }
@@ -149,9 +149,9 @@ struct TailDriver {
         return readers.count - 1
     }
 
-    mutating func step(_ index: Int, _ input: Replay.Input) {
+    mutating func step(_ index: Int, _ input: ReadInput) {
         let exchange = ExchangeID(UInt64(index))
-        let (context, state): (Replay.Context, GatewayState) = (context, gateway.core.state)
+        let (context, state): (ReaderContext, GatewayState) = (context, gateway.core.state)
         var actions: [ExchangeAction] = []
         readers[index].replay.step(input, context, state, into: &actions)
         if !readers[index].isBlocked {
@@ -185,7 +185,7 @@ struct TailDriver {
     /// One turn of the loop.
     mutating func advance() {
         var actions: [TailReader.Action] = []
-        let context: Replay.Context = context
+        let context: ReaderContext = context
         work += tail.advance(
             context, gateway.core.state, erasedThrough: erasedThrough, into: &actions)
         for action in actions {

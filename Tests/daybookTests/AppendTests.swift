@@ -1,116 +1,71 @@
 import EventFiles
 import HTTPWire
 import JSON
+import Records
 import Testing
 
 @testable import ClientCommands
 
-/// A window whose calls can stand inside an expectation.
-private final class SentWindow {
-    private var window = AppendWindow()
-
-    init(_ count: UInt64) {
-        for number in 0..<count {
-            let content = Array("{\(number + 1)}".utf8)
-            window.append(FileEvent(line: number + 1, .event(content)))
-        }
+struct PendingLinesTests {
+    private static func recorded(_ sequence: Int, duplicate: Bool = false) -> String {
+        #"{"code":200,"data":{"sequence":\#(sequence),"duplicate":\#(duplicate)}}"#
     }
 
-    var isEmpty: Bool { window.isEmpty }
-    var count: Int { window.count }
-    var firstLine: UInt64? { window.firstLine }
-    var isAnswered: Bool { window.isAnswered }
-    var interruption: LineAnswer? { window.interruption }
+    private static let refused = #"{"code":400,"status":"invalid-param","message":"m"}"#
+    private static let notReady = #"{"code":503,"status":"not-ready","message":"m"}"#
 
-    func hasRoom(for event: FileEvent) -> Bool { window.hasRoom(for: event) }
-    func append(_ event: FileEvent) { window.append(event) }
-    func begin() -> String { String(decoding: window.begin(), as: UTF8.self) }
-    func take(_ answer: LineAnswer) -> Bool { window.take(answer) }
-    func removeSettled() -> [AppendWindow.Settled] { window.removeSettled() }
-}
-
-struct AppendWindowTests {
-    private func answer(_ code: Int, _ slug: String) throws -> LineAnswer {
-        let line = "{\"code\":\(code),\"status\":\"\(slug)\",\"message\":\"m\"}"
-        return try #require(LineAnswer(Array(line.utf8)))
+    private func lines(_ count: Int, keepsOrder: Bool = true) -> PendingLines {
+        PendingLines((1...count).map { Array("{\($0)}".utf8) }, keepsOrder: keepsOrder)
     }
 
-    @Test func `a window takes 512 events or one mebibyte, and always one event`() {
-        var sent = SentWindow(512)
-        let small = FileEvent(line: 1, .event([1]))
-        #expect(!sent.hasRoom(for: small))
-        sent = SentWindow(0)
-        let large = FileEvent(line: 1, .event([UInt8](repeating: 1, count: 1_024 * 1_024)))
-        #expect(sent.hasRoom(for: large))
-        sent.append(large)
-        #expect(!sent.hasRoom(for: small))
+    private func response(_ lines: String...) -> [UInt8] {
+        Array(lines.map { $0 + "\n" }.joined().utf8)
     }
 
-    @Test func `events are settled up to the first that is not, and the rest is sent again`() throws
-    {
-        let sent = SentWindow(4)
-        #expect(sent.begin() == "{1}\n{2}\n{3}\n{4}\n")
-        let refused = try answer(400, "invalid-param")
-        let answers = [refused, try answer(503, "not-ready"), .recorded(sequence: 7), refused]
-        for answer in answers { #expect(sent.take(answer)) }
-        #expect(sent.isAnswered)
-        #expect(sent.removeSettled().map(\.event.line) == [1])
-        #expect(sent.begin() == "{2}\n{3}\n{4}\n")
-        // What was recorded behind it is now a duplicate of itself.
-        for answer in [.recorded(sequence: 9), .duplicate(sequence: 7), refused] {
-            #expect(sent.take(answer))
-        }
-        #expect(sent.interruption == nil)
+    @Test func `in order, everything from the first unsettled line is sent again`() {
+        var sent = lines(4)
+        #expect(sent.body == Array("{1}\n{2}\n{3}\n{4}\n".utf8))
+        let first = sent.take(response(Self.refused, Self.notReady, Self.recorded(7), Self.refused))
+        #expect(first.settled.map(\.index) == [0])
+        #expect(sent.body == Array("{2}\n{3}\n{4}\n".utf8))
+        // The third line is now a duplicate of itself.
+        let second = sent.take(
+            response(Self.recorded(9), Self.recorded(7, duplicate: true), Self.refused))
         #expect(
-            sent.removeSettled().map(\.answer)
-                == [.recorded(sequence: 9), .recorded(sequence: 7), refused])
-        #expect(sent.isEmpty)
+            second.settled.prefix(2).map(\.answer) == [
+                .recorded(sequence: 9), .recorded(sequence: 7),
+            ])
+        #expect(second.obstacle == nil && sent.isEmpty)
+    }
+
+    @Test func `without order, only unsettled lines are sent again`() {
+        var sent = lines(3, keepsOrder: false)
+        let taken = sent.take(response(Self.refused, Self.notReady, Self.recorded(7)))
+        #expect(taken.settled.map(\.index) == [0, 2])
+        #expect(sent.body == Array("{2}\n".utf8))
     }
 
     @Test func `answers that came before a connection was lost count`() {
-        let sent = SentWindow(3)
-        _ = sent.begin()
-        #expect(sent.take(.recorded(sequence: 1)))
-        #expect(!sent.isAnswered)
-        #expect(sent.removeSettled().count == 1)
-        _ = sent.begin()
-        #expect(sent.removeSettled().isEmpty)
-        #expect(sent.firstLine == 2 && sent.count == 2)
+        var sent = lines(3)
+        let taken = sent.take(response(Self.recorded(1)) + #"{"code":2"#.utf8)
+        #expect(taken.settled.count == 1 && taken.obstacle == .mismatch)
+        #expect(sent.body == Array("{2}\n{3}\n".utf8))
     }
 
-    @Test func `what could not be read has its place and is not sent`() throws {
-        let sent = SentWindow(1)
-        sent.append(FileEvent(line: 2, .fault("x")))
-        sent.append(FileEvent(line: 3, .event(Array("{3}".utf8))))
-        sent.append(FileEvent(line: 4, .fault("y")))
-        #expect(sent.begin() == "{1}\n{3}\n")
-        #expect(sent.take(.recorded(sequence: 1)))
-        #expect(sent.take(try answer(503, "not-ready")))
-        #expect(sent.isAnswered)
-        #expect(sent.removeSettled().map(\.answer) == [.recorded(sequence: 1), .unreadable("x")])
-        #expect(sent.begin() == "{3}\n")
-        #expect(sent.take(.recorded(sequence: 2)))
-        #expect(!sent.take(.recorded(sequence: 3)))
-        #expect(sent.removeSettled().map(\.event.line) == [3, 4])
-        sent.append(FileEvent(line: 5, .fault("z")))
-        #expect(sent.begin() == "" && sent.removeSettled().count == 1)
+    @Test func `more answers than lines settle none`() {
+        var sent = lines(1)
+        let taken = sent.take(response(Self.recorded(1), Self.recorded(2)))
+        #expect(taken.settled.isEmpty && taken.obstacle == .mismatch)
     }
 
-    @Test func `more answers than events are refused`() {
-        let sent = SentWindow(1)
-        _ = sent.begin()
-        #expect(sent.take(.recorded(sequence: 1)))
-        #expect(!sent.take(.recorded(sequence: 2)))
-    }
-
-    @Test func `a token that is refused ends the window`() throws {
-        let sent = SentWindow(2)
-        _ = sent.begin()
-        let fatal = try answer(401, "invalid-token")
-        #expect(sent.take(fatal))
-        #expect(sent.take(.recorded(sequence: 2)))
-        #expect(sent.interruption == fatal)
-        #expect(sent.removeSettled().isEmpty)
+    @Test func `a refused token settles nothing behind it`() {
+        var sent = lines(2)
+        let taken = sent.take(response(#"{"code":401,"status":"invalid-token"}"#, Self.recorded(2)))
+        guard case .refusal(let refusal) = taken.obstacle else {
+            Issue.record("no refusal")
+            return
+        }
+        #expect(taken.settled.isEmpty && !refusal.isTransient)
     }
 }
 
@@ -144,6 +99,18 @@ struct LineAnswerTests {
         #expect(
             refusal.description
                 == "missing-param: host_name: missing (it is required); notes: wrong type")
+    }
+
+    @Test(arguments: [
+        (
+            #""reason":"upgrade-unfinished","message":"Other words.""#,
+            RefusalReason.upgradeUnfinished
+        ),
+        (#""reason":"damaged","message":"Run upgrade finish.""#, .damaged),
+        (#""message":"It needs `daybook upgrade finish` first.""#, .upgradeUnfinished),
+    ]) func `the wording counts only without a reason`(members: String, reason: RefusalReason) {
+        let body = Array(#"{"status":"not-ready",\#(members)}"#.utf8)
+        #expect(ServiceRefusal(HTTPResponseHead(status: 503), body).reason == reason)
     }
 
     @Test(arguments: [

@@ -1,3 +1,4 @@
+import JSON
 import Replica
 import Testing
 
@@ -79,10 +80,10 @@ struct CompactTests {
 
     @Test func `the status says how far the log is ahead of a clock`() throws {
         for (ahead, isTold) in [("999", false), ("1000", true)] {
-            let body = "{\"serves\":true,\"nodes\":[{\"id\":3,\"log_ahead_ms\":\(ahead)}]}"
+            let body =
+                "{\"serves\":true,\"nodes\":[{\"id\":3,\"reachable\":true,\"log_ahead_ms\":\(ahead)}]}"
             let text = try StatusCommand.describe(Array(body.utf8)).text
-            #expect(
-                text.contains("the log's time is 1000 ms ahead of the clock of node 3") == isTold)
+            #expect(text.contains("The log's time is 1 s ahead") == isTold)
         }
     }
 
@@ -112,6 +113,7 @@ struct CompactTests {
         }
         #expect(try schedule() == nil)
         #expect(try schedule("--compact-every", "30m") == 1_800_000_000)
+        #expect(try schedule("--compact-every", "1h30m") == 5_400_000_000)
         #expect(try schedule("--compact-every", "24h") == 86_400_000_000)
         #expect(try schedule("--compact-every", "7d", "--compact-policy", "newer-than:3") != nil)
         for wrong in ["", "24", "h", "0h", "-1h", "1w", "100001d"] {

@@ -1,3 +1,7 @@
+import Bytes
+import Diagnosis
+import Gateway
+import JSON
 import Records
 import Testing
 
@@ -17,6 +21,7 @@ struct DoctorTests {
     }
 
     /// Three nodes of which the second is down, lags, or whatever `second` says.
+    /// The gateway's response has to show the same findings.
     private func findings(
         second: String = "", others: String = "", root: String = "", serves: Bool = true
     ) throws -> [Finding] {
@@ -42,10 +47,13 @@ struct DoctorTests {
                 ("nodes", "[\(node(1, others)),\(node(2, second)),\(node(3, others))]"),
             ])
         let now = try #require(EventTimes.moment(Self.now))
-        var examination = ClusterExamination(
-            try JSONAnswer(Array(text.utf8)), flags: " --to http://g:7400", now: now)
-        examination.look()
-        return examination.findings
+        let response = try JSONAnswer(
+            ClusterFindings(JSONAnswer(Array(text.utf8)), now: now).status)
+        let found = ClusterExamination(response, flags: " --to http://g:7400", now: now).findings
+        let shown = response.elements("findings", response.document.root)
+        #expect(shown.map { response.text("finding", $0) } == found.map(\.name))
+        #expect(shown.map { response.text("problem", $0) } == found.map(\.problem))
+        return found
     }
 
     @Test(arguments: [10, 90]) func `a certificate is named weeks ahead`(days: Int) throws {
@@ -60,41 +68,69 @@ struct DoctorTests {
         #expect(try findings().isEmpty)
     }
 
-    @Test(arguments: [
-        ("\"reachable\":false,", "node-silent"), ("\"disk_went_back\":true,", "disk-went-back"),
-        ("\"lag_entries\":5000,", "node-lags"), ("\"disk_low\":true,", "disk-full"),
-        ("\"takeover\":{\"fetched_bytes\":1,\"total_bytes\":9},", "node-taking-over"),
-        ("\"damaged_entries\":\"5-9\",", "damage-under-repair"),
-        ("\"repaired_chunks\":2,", "disk-damages"), ("\"clock_ahead_ms\":-5000,", "clock-apart"),
-        ("\"protocol\":4,", "release-older"),
-    ])
-    func `trouble of one node is found, with a command that helps`(
-        member: String, name: String
-    ) throws {
-        let found = try findings(second: member)
-        #expect(found.map(\.name) == [name])
-        #expect(found.first?.node == "2")
+    /// The members of the second node, of the others, and of the root that show a kind of trouble.
+    private static func trouble(_ kind: FindingKind) -> (
+        second: String, others: String, root: String
+    ) {
+        let noLeader = #""leader":null,"serves":false,"#
+        let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
+        func node(_ members: String) -> (String, String, String) { (members + ",", "", "") }
+        func root(_ members: String) -> (String, String, String) { ("", "", members + ",") }
+        func sink(_ members: String) -> (String, String, String) {
+            root(#""sinks":[{"name":"siem",\#(members)}]"#)
+        }
+        return switch kind {
+        case .noMajority: ("", #""reachable":false,"#, noLeader)
+        case .noLeader: ("", "", noLeader)
+        case .leaderNotServing: root(#""serves":false"#)
+        case .leaderUnreached: (#""reachable":false,"#, "", noLeader + #""unreached_leader":2,"#)
+        case .nodeSilent: node(#""reachable":false"#)
+        case .nodeCutOff: node(#""answers_leader":false"#)
+        case .nodeStalled: node(#""stalled":true"#)
+        case .nodeTakingOver: node(#""takeover":{"fetched_bytes":1,"total_bytes":9}"#)
+        case .nodeLags: node(#""lag_entries":5000"#)
+        case .linkDown: node(#""does_not_hear":[3]"#)
+        case .diskWentBack: node(#""disk_went_back":true"#)
+        case .damageUnmended: (#""damaged_entries":"5-9","#, #""damaged_entries":"1-6","#, "")
+        case .damageUnderRepair: node(#""damaged_entries":"5-9""#)
+        case .diskDamages: node(#""repaired_chunks":2"#)
+        case .filesAltered: node(#""alteration":"event 5 differs""#)
+        case .eventsDiffered: node(#""differed_from":5"#)
+        case .witnessConflict: root(#""witnesses":[{"name":"w","conflict_events":9}]"#)
+        case .witnessFailing: root(#""witnesses":[{"name":"w","failures":3}]"#)
+        case .logKeyMissing: (#""has_log_key":false,"#, key, "")
+        case .logKeysDiffer: (#""has_log_key":true,"log_key_id":"b","#, key, "")
+        case .signingStalled: (key, key + #""signing_stalled":true,"#, "")
+        case .diskFull: node(#""disk_low":true"#)
+        case .roomNeeded: node(#""needs_room":{"for":"erasure","bytes":9}"#)
+        case .diskFills: node(#""space":{"growth_seconds":86400,"bytes_per_day":180000000}"#)
+        case .clockApart: node(#""clock_ahead_ms":-5000"#)
+        case .logAhead: ("", #""log_ahead_ms":5000,"#, "")
+        case .certificateRunsOut: root(#""certificates":[{"holder":"a","days_left":3}]"#)
+        case .compactionFailed:
+            root(#""compaction":{"run":{"policy":"latest","state":"no-majority","segments":3}}"#)
+        case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)
+        case .erasuresPending: root(#""erasures_wait_since":"2026-12-21T19:00:00.000000Z""#)
+        case .mailStuck: root(#""mail":{"owed":3,"oldest_owed_at":"2026-12-21T19:00:00.000000Z"}"#)
+        case .notificationsUnread: root(#""mail":{"owed":0,"unread_notifications":2}"#)
+        case .sinkSkipped: sink(#""state":"delivering","behind":0,"skipped":2"#)
+        case .sinkPaused: sink(#""state":"paused","behind":4"#)
+        case .sinkFailing: sink(#""state":"failing","behind":4,"reason":"503""#)
+        case .sinkWaiting: sink(#""state":"waiting","behind":4"#)
+        case .gatewayLacksLibcurl: root(#""gateway_library_error":"no libcurl""#)
+        case .releaseOlder: node(#""protocol":4"#)
+        case .upgradeUnfinished: root(#""upgrade":{"rules":2,"newest_rules":3,"waits_for":[]}"#)
+        case .addressUnrecorded: node(#""reaches_elsewhere":[{"id":3,"address":"10.0.0.9:7401"}]"#)
+        case .settingDoubtful: root(#""doubted_settings":[{"message":"m","command":"daybook x"}]"#)
+        }
     }
 
-    @Test(arguments: [
-        (
-            "\"compaction\":{\"run\":{\"id\":7,\"policy\":\"latest\",\"state\":\"no-majority\","
-                + "\"segments\":3,\"done_segments\":1}},", "compaction-failed"
-        ),
-        ("\"mail\":{\"owed\":3,\"oldest_owed_at\":\"2026-12-21T19:00:00.000000Z\"},", "mail-stuck"),
-        ("\"mail\":{\"owed\":0,\"unread_notifications\":2},", "notifications-unread"),
-        (
-            "\"sinks\":[{\"name\":\"siem\",\"state\":\"failing\",\"behind\":4,\"reason\":\"503\"}],",
-            "sink-failing"
-        ),
-        ("\"upgrade\":{\"rules\":2,\"newest_rules\":3,\"waits_for\":[]},", "upgrade-unfinished"),
-        (
-            "\"doubted_settings\":[{\"message\":\"m\",\"command\":\"daybook application update a\"}],",
-            "setting-doubtful"
-        ),
-    ])
-    func `trouble of the cluster is found`(member: String, name: String) throws {
-        #expect(try findings(root: member).map(\.name) == [name])
+    @Test(arguments: FindingKind.allCases)
+    func `each kind of trouble is found, and nothing else`(kind: FindingKind) throws {
+        let (second, others, root) = Self.trouble(kind)
+        let found = try findings(second: second, others: others, root: root)
+        let alsoSilent = kind == .noMajority ? ["node-silent"] : []
+        #expect(Set(found.map(\.name)) == Set([kind.rawValue] + alsoSilent))
     }
 
     @Test func `mail that is owed for a moment, and a sink that has all, are no trouble`() throws {
@@ -118,20 +154,12 @@ struct DoctorTests {
     }
 
     @Test func `a disk that fills up is told of when its history is known`() throws {
-        let answer = try JSONAnswer(
-            Array(
-                ("{\"next_sequence\":1000,\"nodes\":[{\"id\":1,\"reachable\":true,\"log_bytes\":1000000,"
-                    + "\"disk_free_bytes\":11000000,\"disk_total_bytes\":1,\"disk_watermark_bytes\":1000000}]}")
-                    .utf8))
-        let now = try #require(EventTimes.moment(Self.now))
-        var examination = ClusterExamination(answer, flags: "", now: now)
-        examination.look(atGrowth: nil)
-        examination.look(atGrowth: 100)
-        #expect(examination.findings.isEmpty)
-        // 2,000 events a day of 1,000 bytes each, and room for 10,000.
-        examination.look(atGrowth: 2_000)
-        #expect(examination.findings.map(\.name) == ["disk-fills"])
-        #expect(examination.findings[0].problem.contains("full in 5 days"))
+        func space(_ seconds: Int) -> String {
+            #""space":{"growth_seconds":\#(seconds),"bytes_per_day":180000000},"#
+        }
+        #expect(try findings(second: space(600)).isEmpty)
+        #expect(
+            try findings(second: space(86_400)).first?.problem.contains("full in 5 days") == true)
     }
 
     @Test func `words are quoted as a shell reads them`() {

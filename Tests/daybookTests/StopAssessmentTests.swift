@@ -1,3 +1,5 @@
+import Diagnosis
+import JSON
 import Testing
 
 @testable import ClientCommands

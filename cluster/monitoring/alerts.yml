@@ -8,6 +8,9 @@
 #
 #   sed -i 's|runbook_url: |&https://wiki.example.com/daybook/|' alerts.yml
 #
+# The words after an alert's name are the findings of `daybook doctor` that it covers. DaybookFinding
+# covers all others.
+#
 # Several gateways report the same node: `max without (instance)` makes one alert of it. Gateways of
 # release 0.1.0 report 0 for what they do not know of a silent node: `and daybook_node_up == 1` leaves
 # that out.
@@ -16,7 +19,7 @@ groups:
   - name: daybook-service
     rules:
       # Without a leader, or with one that finds too few voters with room on their disks.
-      - alert: DaybookTakesNoEvents
+      - alert: DaybookTakesNoEvents  # no-majority no-leader leader-not-serving leader-unreached
         expr: daybook_cluster_has_leader == 0 or daybook_cluster_disks_full == 1
         for: 1m
         labels: {severity: critical}
@@ -87,7 +90,7 @@ groups:
             daybook_repair_chunks_total + daybook_repair_entries_total
               and daybook_node_up == 1)
 
-      - alert: DaybookNodeDown
+      - alert: DaybookNodeDown  # node-silent
         expr: max without (instance) (daybook_node_up) == 0
         for: 5m
         labels: {severity: warning}
@@ -114,7 +117,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#a-node-lags
 
       # Of a node that is down, DaybookNodeDown tells; of a disk that went back, its own alert.
-      - alert: DaybookNodeCutOff
+      - alert: DaybookNodeCutOff  # node-cut-off
         expr: |
           max without (instance) (daybook_member_answers_leader) == 0
             and max without (instance) (daybook_node_up) == 1
@@ -127,7 +130,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#a-link-is-down
 
       # Between two nodes that both answer the leader.
-      - alert: DaybookLinkDown
+      - alert: DaybookLinkDown  # link-down
         expr: |
           max without (instance) (daybook_node_hears_peer) == 0
             and ignoring (peer) max without (instance) (daybook_member_answers_leader) == 1
@@ -153,7 +156,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#a-link-is-down
 
       # However few entries it lacks.
-      - alert: DaybookNodeStalled
+      - alert: DaybookNodeStalled  # node-stalled
         expr: |
           max without (instance) (daybook_member_no_progress_seconds) > 60
             and max without (instance) (daybook_member_answers_leader) == 1
@@ -188,7 +191,7 @@ groups:
             voters, none.
           runbook_url: docs/guides/runbooks.md#a-voter-is-missing
 
-      - alert: DaybookDiskWentBack
+      - alert: DaybookDiskWentBack  # disk-went-back
         expr: max without (instance) (daybook_member_disk_went_back) == 1
         for: 1m
         labels: {severity: warning}
@@ -199,7 +202,7 @@ groups:
             count until it is replaced.
           runbook_url: docs/guides/runbooks.md#a-disk-was-set-back
 
-      - alert: DaybookFilesAltered
+      - alert: DaybookFilesAltered  # files-altered
         expr: max without (instance) (daybook_node_altered) == 1
         labels: {severity: critical}
         annotations:
@@ -209,7 +212,7 @@ groups:
             edited events from it.
           runbook_url: docs/guides/runbooks.md#altered-files
 
-      - alert: DaybookEventsDiffered
+      - alert: DaybookEventsDiffered  # events-differed
         expr: max without (instance) (daybook_node_differed) == 1
         labels: {severity: critical}
         annotations:
@@ -219,7 +222,7 @@ groups:
             may have changed its files.
           runbook_url: docs/guides/runbooks.md#a-node-had-other-events
 
-      - alert: DaybookWitnessConflict
+      - alert: DaybookWitnessConflict  # witness-conflict
         expr: max without (instance) (daybook_witness_conflict) == 1
         labels: {severity: critical}
         annotations:
@@ -229,7 +232,7 @@ groups:
             missing.
           runbook_url: docs/guides/runbooks.md#the-log-conflicts-with-a-witness
 
-      - alert: DaybookDamage
+      - alert: DaybookDamage  # damage-unmended damage-under-repair
         expr: max without (instance) (daybook_damaged_segments) > 0
         for: 5m
         labels: {severity: critical}
@@ -240,7 +243,7 @@ groups:
             them.
           runbook_url: docs/guides/runbooks.md#damaged-files
 
-      - alert: DaybookDiskLosesData
+      - alert: DaybookDiskLosesData  # disk-damages
         expr: increase(node:daybook_repairs:max[1d]) > 0
         labels: {severity: warning}
         annotations:
@@ -256,7 +259,7 @@ groups:
           max without (instance) (
             daybook_node_disk_free_bytes - daybook_node_disk_watermark_bytes)
 
-      - alert: DaybookDiskFull
+      - alert: DaybookDiskFull  # disk-full
         expr: max without (instance) (daybook_node_disk_low) == 1
         for: 1m
         labels: {severity: warning}
@@ -286,7 +289,7 @@ groups:
 
   - name: daybook-care
     rules:
-      - alert: DaybookClockWrong
+      - alert: DaybookClockWrong  # log-ahead
         expr: max without (instance, node) (daybook_node_log_ahead_seconds) > 1
         for: 5m
         labels: {severity: warning}
@@ -296,7 +299,7 @@ groups:
             No event is lost and the order is right, but `recorded_at` may be wrong by that much.
           runbook_url: docs/guides/runbooks.md#a-wrong-clock
 
-      - alert: DaybookWitnessFails
+      - alert: DaybookWitnessFails  # witness-failing
         expr: daybook_witness_failures > 0 unless daybook_witness_conflict == 1
         for: 15m
         labels: {severity: warning}
@@ -306,7 +309,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#a-witness-does-not-sign
 
       # On all nodes: one that lags or is cut off has its own alert. Also fires without any key.
-      - alert: DaybookSigningStalled
+      - alert: DaybookSigningStalled  # signing-stalled
         expr: min without (instance, node) (daybook_node_signing_stalled) == 1
         for: 5m
         labels: {severity: warning}
@@ -316,7 +319,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#checkpoints-are-not-signed
 
       # Longer than the restarts of a key rotation. A missing key has the id 0.
-      - alert: DaybookSigningKeysDiffer
+      - alert: DaybookSigningKeysDiffer  # log-keys-differ
         expr: |
           max without (instance, node) (daybook_node_log_key_id)
             != min without (instance, node) (daybook_node_log_key_id)
@@ -328,7 +331,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#checkpoints-are-not-signed
 
       # They are renewed by a command; whoever looks once a month has the time for it.
-      - alert: DaybookCertificateRunsOut
+      - alert: DaybookCertificateRunsOut  # certificate-runs-out
         expr: |
           min without (instance) (daybook_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
           unless min without (instance) (daybook_certificate_warning_timestamp_seconds) > time()
@@ -339,7 +342,7 @@ groups:
           description: Nothing is lost. From then on, new connections to it are refused.
           runbook_url: docs/guides/runbooks.md#expired-certificates
 
-      - alert: DaybookCompactionIncomplete
+      - alert: DaybookCompactionIncomplete  # compaction-failed
         expr: |
           max without (instance, node) (
             daybook_node_compaction_failed + daybook_node_compaction_abandoned) > 0
@@ -349,6 +352,23 @@ groups:
           summary: A compaction did not complete.
           description: Nothing is lost. Old revisions still take disk space.
           runbook_url: docs/guides/runbooks.md#a-compaction-does-not-complete
+
+      - alert: DaybookFinding
+        expr: |
+          max without (instance) (daybook_findings{
+            finding!~"no-majority|no-leader|leader-not-serving|leader-unreached|node-silent",
+            finding!~"node-cut-off|node-stalled|link-down|disk-went-back|files-altered",
+            finding!~"events-differed|witness-conflict|damage-unmended|damage-under-repair",
+            finding!~"disk-damages|disk-full|log-ahead|witness-failing|signing-stalled",
+            finding!~"log-keys-differ|certificate-runs-out|compaction-failed",
+            finding!~"erasures-pending|mail-stuck|sink-paused|sink-waiting",
+            finding!~"notifications-unread"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Daybook has reported {{ $labels.finding }} for an hour.
+          description: The console's Cluster page and `daybook doctor` say what it means.
+          runbook_url: docs/guides/runbooks.md#another-finding
 
       # From the node exporter of the host that makes backups.
       - alert: DaybookBackupLate
@@ -361,7 +381,7 @@ groups:
           description: Events since the last good backup are on the nodes alone.
           runbook_url: docs/guides/runbooks.md#a-backup-is-late
 
-      - alert: DaybookErasureWaits
+      - alert: DaybookErasureWaits  # erasures-pending
         expr: max without (instance, node) (daybook_node_erasures_pending) > 0
         for: 1h
         labels: {severity: warning}
@@ -372,7 +392,7 @@ groups:
 
   - name: daybook-delivery
     rules:
-      - alert: DaybookMailWaits
+      - alert: DaybookMailWaits  # mail-stuck
         expr: |
           time() - (max without (instance) (daybook_mail_oldest_owed_timestamp_seconds) > 0) > 900
         labels: {severity: warning}
@@ -393,7 +413,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#monitors-are-not-evaluated
 
       # Not `daybook_sink_troubled`: that stays 0 for a sink that no gateway delivers to.
-      - alert: DaybookSinkStuck
+      - alert: DaybookSinkStuck  # sink-paused sink-waiting
         expr: |
           max without (instance) (
             min_over_time(daybook_sink_behind_entries[5m]) > 0
@@ -406,7 +426,7 @@ groups:
             They wait in the log. A compaction that removes them does not wait for the sink.
           runbook_url: docs/guides/runbooks.md#a-sink-gets-no-events
 
-      - alert: DaybookNotificationsUnread
+      - alert: DaybookNotificationsUnread  # notifications-unread
         expr: max without (instance) (daybook_mail_notifications_unread) > 0
         for: 1h
         labels: {severity: warning}

@@ -151,3 +151,18 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="DaybookVoterMissing"}', value: 1}
+
+  - name: a finding without an alert of its own, and one that has one
+    interval: 5m
+    input_series:
+      - {series: 'up{job="daybook", instance="a"}', values: '1x20'}
+      - {series: 'daybook_findings{instance="a", finding="log-key-missing"}', values: '1x20'}
+      - {series: 'daybook_findings{instance="b", finding="log-key-missing"}', values: '1x20'}
+      - {series: 'daybook_findings{instance="a", finding="node-silent"}', values: '1x20'}
+      - {series: 'daybook_findings{instance="a", finding="sink-skipped"}', values: '0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 55m}
+      - expr: count by (alertname, finding) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="DaybookFinding", finding="log-key-missing"}', value: 1}

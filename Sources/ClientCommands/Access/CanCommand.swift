@@ -33,7 +33,7 @@ package enum CanCommand {
         let body: [UInt8]
         do {
             body = try HTTPClient(arguments).answer(to: HTTPRequest(target: target))
-        } catch let failure as CommandFailure where failure.description.hasPrefix("not-found") {
+        } catch let failure as CommandFailure where failure.isNotFound {
             throw UpgradeCommand.olderGateway
         }
         let answer = try JSONAnswer(body)

@@ -110,8 +110,9 @@ package enum TokenCommand {
         object.member("kind", kind, to: &body)
         if let application { object.member("application", application, to: &body) }
         if let name = arguments.value("name") { object.member("name", name, to: &body) }
-        if let text = arguments.value("expires") {
-            object.member("expires_at", try expiry(text), to: &body)
+        if let text = arguments.time("expires", looksAhead: true) {
+            guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
+            object.member("expires_at", text, to: &body)
         }
         if let reach = try Flag.reach(arguments) { object.member("reach", reach, to: &body) }
         if case let permissions = arguments.all("permission"), !permissions.isEmpty {
@@ -119,16 +120,6 @@ package enum TokenCommand {
         }
         object.close(to: &body)
         return body
-    }
-
-    /// A length of time counts from now. The gateway reads anything else as a time.
-    private static func expiry(_ text: String) throws(UsageError) -> String {
-        guard !text.isEmpty else { throw UsageError("--expires takes a time, or such as 90d") }
-        guard let seconds = try? WrittenDuration.seconds(text, flag: "expires") else {
-            return text
-        }
-        let now: Int64 = Clock.wallMicroseconds() / 1_000_000
-        return RFC3339.text(Timestamp(microseconds: (now + Int64(seconds)) * 1_000_000))
     }
 
     /// Shows the secret, or writes it where it is not seen.

@@ -56,7 +56,7 @@ package enum BackupCommand {
     }
 
     private static func make(_ path: String, _ arguments: Arguments) throws -> BackupRun.Result {
-        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let keeping = try arguments.value("keep").map(Keeping.init)
         let run = BackupRun(
             source: BackupSource(client: try HTTPClient(arguments), patienceSeconds: wait))

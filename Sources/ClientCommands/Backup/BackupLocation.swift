@@ -1,3 +1,4 @@
+import Bytes
 import Linux
 
 /// Keeps a backup off the disk that lies under a missing mount.

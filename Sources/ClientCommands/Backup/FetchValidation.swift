@@ -1,4 +1,5 @@
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import SegmentInspection

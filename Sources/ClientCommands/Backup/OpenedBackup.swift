@@ -1,5 +1,6 @@
 import Bytes
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import SegmentInspection

@@ -38,7 +38,7 @@ enum VerifyFlags {
 
     /// The value of `--recorded-since` or `--recorded-until`.
     static func time(_ name: String, _ arguments: Arguments) throws(UsageError) -> Timestamp? {
-        guard let text = arguments.value(name) else { return nil }
+        guard let text = arguments.time(name) else { return nil }
         let bytes: [UInt8] = Array(text.utf8)
         guard let time = ExactTime.timestamp(bytes) ?? ExactTime.midnight(bytes) else {
             throw UsageError(

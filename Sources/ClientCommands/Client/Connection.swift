@@ -63,24 +63,28 @@ extension HTTPClient {
 
     /// One exchange; any status but 2xx is a failure. Gateways that cannot serve are passed over while
     /// there are others; one alone gets no second attempt.
-    func answer(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+    func answer(
+        to request: HTTPRequest, idleNanoseconds: UInt64 = idleNanoseconds, limit: Int = answerLimit
+    ) throws(CommandFailure) -> [UInt8] {
         for _ in endpoints.dropFirst() {
             do throws(CommandFailure) {
-                return try answerOnce(to: request)
+                return try answerOnce(to: request, idleNanoseconds, limit: limit)
             } catch {
                 guard isWorthAnother else { throw error }
                 drop()
             }
         }
-        return try answerOnce(to: request)
+        return try answerOnce(to: request, idleNanoseconds, limit: limit)
     }
 
-    private func answerOnce(to request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+    private func answerOnce(to request: HTTPRequest, _ idleNanoseconds: UInt64, limit: Int)
+        throws(CommandFailure) -> [UInt8]
+    {
         var head = HTTPResponseHead()
         var body: [UInt8] = []
         do throws(HTTPFailure) {
-            head = try send(request)
-            body = try collectBody(limit: Self.answerLimit)
+            head = try send(request, idleNanoseconds: idleNanoseconds)
+            body = try collectBody(limit: limit)
         } catch {
             throw CommandFailure(.notReady, "\(error)")
         }

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 
 /// Follows the attempts of one streamed read, so that damaged storage is not reported as an outage.

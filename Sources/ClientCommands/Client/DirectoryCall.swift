@@ -1,6 +1,6 @@
 import Bytes
 import Crypto
-import JSON
+package import JSON
 import Linux
 
 /// Requests of the compatible surface about the directory.

@@ -1,4 +1,5 @@
 import ExportFormat
+import JSON
 
 /// The member `expired` of a search or a report: events that it asks for may have expired.
 struct ExpiryWarning {

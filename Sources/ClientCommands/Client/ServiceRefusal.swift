@@ -1,14 +1,27 @@
 import HTTPWire
 import JSON
+import Records
+
+extension JSONAnswer {
+    /// An answer that is no JSON is the service's fault: nobody answers there that we know.
+    init(_ bytes: [UInt8]) throws(CommandFailure) {
+        do { try self.init(parsing: bytes) } catch {
+            throw CommandFailure(.notReady, "the response is not JSON: is this a daybook gateway?")
+        }
+    }
+}
 
 /// Why the service did not do something, out of either surface's form.
-struct ServiceRefusal: Equatable, Sendable {
+struct ServiceRefusal: Error, Equatable {
     let code: Int
     /// The status slug, or the title of a problem.
     let slug: String
     let message: String
     /// One text for each faulty parameter.
     let faults: [String]
+    /// Whether its only fault is that `expected_revision` is not the newest.
+    private(set) var isConflict: Bool = false
+    private(set) var reason: RefusalReason?
     var retryAfterSeconds: UInt64?
 
     /// Reads the answer to a whole request, whatever its body is.
@@ -34,6 +47,7 @@ struct ServiceRefusal: Equatable, Sendable {
             }
         }
         var faults: [String] = []
+        var hasConflict = false
         if let errors = document.member("errors", of: node, in: bytes.span),
             document.kind(errors) == .array
         {
@@ -43,12 +57,23 @@ struct ServiceRefusal: Equatable, Sendable {
                 let fault = text("message", current) ?? "?"
                 let detail = text("detail", current).map { " (\($0))" } ?? ""
                 faults.append("\(attribute): \(fault)\(detail)")
+                if attribute == "expected_revision", fault == "conflict" { hasConflict = true }
                 element = document.next(after: current, in: errors)
             }
         }
         self.init(
             code: code, slug: text("status", node) ?? text("title", node) ?? "HTTP \(code)",
             message: text("message", node) ?? text("detail", node) ?? "", faults: faults)
+        isConflict = hasConflict && faults.count == 1
+        reason = text("reason", node).map(RefusalReason.init(rawValue:)) ?? reasonOfOlderGateway
+    }
+
+    /// Gateways up to release 0.3.0 send no `reason`. Nothing else may depend on a message's words.
+    private var reasonOfOlderGateway: RefusalReason? {
+        if slug == "application-crash", message.hasPrefix("What is stored there is damaged") {
+            return .damaged
+        }
+        return code == 503 && message.contains("upgrade finish") ? .upgradeUnfinished : nil
     }
 
     private init(code: Int, slug: String, message: String, faults: [String]) {
@@ -69,10 +94,7 @@ struct ServiceRefusal: Equatable, Sendable {
         }
     }
 
-    /// Whether a read has met damaged storage. Gateways of all releases say so in these words.
-    var isDamage: Bool {
-        slug == "application-crash" && message.hasPrefix("What is stored there is damaged")
-    }
+    var isDamage: Bool { reason == .damaged }
 
     var description: String {
         let reasons = faults.isEmpty ? message : faults.joined(separator: "; ")
@@ -81,6 +103,9 @@ struct ServiceRefusal: Equatable, Sendable {
 
     var failure: CommandFailure {
         if isDamage { return CommandFailure(damage: description) }
-        return CommandFailure(isTransient ? .notReady : .refused, Printable.text(description))
+        var failure = CommandFailure(
+            isTransient ? .notReady : .refused, Printable.text(description))
+        failure.isNotFound = slug == "not-found"
+        return failure
     }
 }

@@ -1,3 +1,20 @@
+import Diagnosis
+import JSON
+
+extension ClusterView {
+    static func fetch(_ client: HTTPClient) throws(CommandFailure) -> (JSONAnswer, ClusterView) {
+        let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        var view = ClusterView(answer)
+        if !view.reportsLinks, view.serves,
+            let list = try? JSONAnswer(
+                client.answer(to: HTTPRequest(target: "/v1/cluster/members")))
+        {
+            view.take(members: list)
+        }
+        return (answer, view)
+    }
+}
+
 /// The views of a command's gateways, asked in turn until one is good enough.
 ///
 /// `GET /v1/cluster` succeeds at a gateway that reaches no leader, so `HTTPClient` alone would

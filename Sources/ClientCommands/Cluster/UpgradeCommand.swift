@@ -44,7 +44,7 @@ package enum UpgradeCommand {
             let code = try HTTPClient.show(request, arguments, describeRules)
             if !arguments.isSet("json") { try showAccess(try HTTPClient(arguments)) }
             return code
-        } catch let failure as CommandFailure where failure.description.hasPrefix("not-found") {
+        } catch let failure as CommandFailure where failure.isNotFound {
             throw olderGateway
         }
     }

@@ -48,7 +48,7 @@ package enum CollectCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let (path, isJSON): (String, Bool) = (arguments.positional[0], arguments.isSet("json"))
         let options: CollectOptions = try options(arguments)
-        let wait: UInt64 = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let wait: UInt64 = try arguments.waitSeconds() ?? Patience.standardSeconds
         let isFollowing: Bool = arguments.isSet("follow")
         if arguments.isSet("dry-run") {
             guard !isFollowing else { throw UsageError("--dry-run cannot be used with --follow") }

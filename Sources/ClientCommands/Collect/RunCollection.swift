@@ -44,7 +44,6 @@ final class RunCollection {
             startOver()
             return try connect()
         }
-        gateway.noteProgress()
         if let refusal = response.refusal {
             if refusal.code == 401 { throw refusal.failure }
             return

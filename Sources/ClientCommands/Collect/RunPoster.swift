@@ -73,7 +73,9 @@ struct RunPoster {
         discard()
         flight = Flight(
             lines: lines, suppressesAlerts: suppressesAlerts,
-            task: try gateway.begin(Self.request(lines, suppressesAlerts)))
+            task: try gateway.begin(
+                Self.request(
+                    PendingLines(lines.map(\.bytes), keepsOrder: false).body, suppressesAlerts)))
         return results
     }
 
@@ -105,7 +107,6 @@ struct RunPoster {
     private func askToSuppressAlerts() throws -> Bool {
         let response: CollectGateway.Response = try gateway.exchange(
             .events("/v1/events", body: [], dateOrder: nil, suppressesAlerts: true))
-        gateway.noteProgress()
         if response.refusal == nil, response.head.confirmsSuppressedAlerts { return true }
         Warnings.print(
             "warning: runs that ended over 24 hours ago may set off alerts. Preventing that needs "
@@ -137,57 +138,38 @@ struct RunPoster {
         _ lines: [Line], _ suppressesAlerts: Bool, sent: CollectGateway.Response?,
         results: inout Results
     ) throws -> [RunPost] {
-        var sent: CollectGateway.Response? = sent
-        var (pending, conflicts): ([Line], [RunPost]) = (lines, [])
-        while !pending.isEmpty {
-            let answers: [[UInt8]] = try (sent.take() ?? post(pending, suppressesAlerts)).lines
-            var (again, reason): ([Line], String) = ([], "the response lacks some events")
-            for (line, bytes) in zip(pending, answers) {
-                switch LineAnswer(bytes) {
-                case .recorded?:
-                    results.append((line.post, .recorded(revision: revision(bytes, line.post))))
-                case .duplicate?:
-                    results.append((line.post, .duplicate(revision: revision(bytes, line.post))))
-                case .erased?: results.append((line.post, .duplicate(revision: 0)))
-                case .refused(let refusal)? where refusal.isConflict: conflicts.append(line.post)
-                case .refused(let refusal)?:
-                    results.append((line.post, .refused(refusal.description)))
-                case .fatal(let refusal)?: throw refusal.failure
-                case .transient(let refusal)?:
-                    again.append(line)
-                    reason = refusal.description
-                case .unreadable?, nil: again.append(line)
+        var conflicts: [RunPost] = []
+        var settled: Set<Int> = []
+        do {
+            try gateway.post(
+                lines.map(\.bytes), as: { Self.request($0, suppressesAlerts) }, sent: sent
+            ) { line in
+                let post = lines[line.index].post
+                settled.insert(line.index)
+                switch line.answer {
+                case .recorded:
+                    results.append((post, .recorded(revision: revision(line.text, post))))
+                case .duplicate:
+                    results.append((post, .duplicate(revision: revision(line.text, post))))
+                case .refused(let refusal) where refusal.isConflict: conflicts.append(post)
+                case .refused(let refusal): results.append((post, .refused(refusal.description)))
+                default: results.append((post, .duplicate(revision: 0)))
                 }
             }
-            again += pending.dropFirst(answers.count)
-            if again.count < pending.count { gateway.noteProgress() }
-            if !again.isEmpty { try gateway.pause(because: reason) }
-            pending = again
+            return conflicts
+        } catch let refusal as ServiceRefusal {
+            // The permission may have been taken away since it was asked for.
+            if suppressesAlerts, refusal.code == 403 {
+                canSuppressAlerts = try askToSuppressAlerts()
+            }
+            guard suppressesAlerts, canSuppressAlerts == false else { throw refusal.failure }
+            let rest = lines.indices.filter { !settled.contains($0) }.map { lines[$0] }
+            return conflicts + (try send(rest, false, sent: nil, results: &results))
         }
-        return conflicts
     }
 
-    private static func request(_ lines: [Line], _ suppressesAlerts: Bool) -> HTTPRequest {
-        var body: [UInt8] = []
-        for line in lines {
-            body.append(contentsOf: line.bytes)
-            body.append(0x0A)
-        }
-        return .events("/v1/events", body: body, dateOrder: nil, suppressesAlerts: suppressesAlerts)
-    }
-
-    private mutating func post(_ lines: [Line], _ suppressesAlerts: Bool) throws
-        -> CollectGateway.Response
-    {
-        let response: CollectGateway.Response = try gateway.exchange(
-            Self.request(lines, suppressesAlerts))
-        guard let refusal = response.refusal else { return response }
-        // The permission may have been taken away since it was asked for.
-        if suppressesAlerts, refusal.code == 403 {
-            canSuppressAlerts = try askToSuppressAlerts()
-            if canSuppressAlerts == false { return try post(lines, false) }
-        }
-        throw refusal.failure
+    private static func request(_ body: [UInt8], _ suppressesAlerts: Bool) -> HTTPRequest {
+        .events("/v1/events", body: body, dateOrder: nil, suppressesAlerts: suppressesAlerts)
     }
 
     /// 0 for a final run, whose revision nobody needs.
@@ -202,7 +184,6 @@ struct RunPoster {
     private func merge(_ post: RunPost, results: inout Results) throws -> RunPost? {
         let response: CollectGateway.Response = try gateway.exchange(
             HTTPRequest(target: "/v1/events/\(post.id)"))
-        gateway.noteProgress()
         if let refusal = response.refusal {
             guard refusal.code != 401 else { throw refusal.failure }
             let isGone: Bool = refusal.code == 404 && post.expectedRevision > 0
@@ -222,11 +203,5 @@ struct RunPoster {
         if merged.isNew { return merged.post }
         results.append((merged.post, .duplicate(revision: revision)))
         return nil
-    }
-}
-
-extension ServiceRefusal {
-    fileprivate var isConflict: Bool {
-        faults.contains { $0.hasPrefix("expected_revision: conflict") }
     }
 }

@@ -16,6 +16,8 @@ package enum ExitCode: Int32, Sendable {
 package struct CommandFailure: Error, Equatable, CustomStringConvertible {
     package let code: ExitCode
     package let description: String
+    /// The gateway has nothing at the path, as an older one has no newer route.
+    var isNotFound: Bool = false
 
     package init(_ code: ExitCode, _ description: String) {
         self.code = code

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import Linux
 import Records
 import SegmentInspection
@@ -21,7 +22,7 @@ struct BackupExamination {
         self.marker = marker
     }
 
-    func diagnosis(now: Timestamp) throws(CommandFailure) -> Diagnosis {
+    func diagnosis(now: Timestamp) throws(CommandFailure) -> DoctorReport {
         let newest = Generations.newest(in: path).map { "\(path)/\($0)" } ?? path
         let word = ShellWord.quoted(newest)
         var findings: [Finding] = []
@@ -55,7 +56,7 @@ struct BackupExamination {
                     command: "daybook verify \(word)"))
         }
         let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
-        return Diagnosis(
+        return DoctorReport(
             lookedAt: [
                 "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and the "
                     + "beginnings and sizes of its files (every byte: `daybook verify \(word)`)"

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Linux
 import Maintenance
@@ -31,7 +32,7 @@ struct DirectoryExamination {
         }
     }
 
-    mutating func diagnosis() throws(CommandFailure) -> Diagnosis {
+    mutating func diagnosis() throws(CommandFailure) -> DoctorReport {
         guard SmallFile.exists(given) else {
             throw CommandFailure(.local, "there is no directory \(given)")
         }
@@ -68,7 +69,7 @@ struct DirectoryExamination {
         seen +=
             "owners, identity, room, and the beginnings and sizes of its files (every byte: "
             + "`daybook segment verify --data \(ShellWord.quoted(given))`)"
-        return Diagnosis(lookedAt: [seen], findings: findings)
+        return DoctorReport(lookedAt: [seen], findings: findings)
     }
 
     private mutating func lookAtDifference() {

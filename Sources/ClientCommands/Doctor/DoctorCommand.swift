@@ -1,3 +1,4 @@
+import JSON
 import Linux
 
 /// `daybook doctor`: what is wrong with a cluster or a node's directory, and which command helps.
@@ -6,7 +7,7 @@ package enum DoctorCommand {
         if let node = try arguments.number("can-stop", in: 1...UInt64(UInt32.max)) {
             return try StopCheck.run(node, arguments)
         }
-        var diagnosis = Diagnosis()
+        var diagnosis = DoctorReport()
         var cluster: JSONAnswer?
         let path = arguments.positional.first
         // A directory alone needs neither gateway nor token.

@@ -1,3 +1,5 @@
+import Bytes
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux
@@ -10,8 +12,6 @@ struct GatewayVisit {
     private static let pauseNanoseconds: UInt64 = 250_000_000
     /// Longest silence of a gateway that is asked whether it is ready.
     private static let silenceNanoseconds: UInt64 = 8_000_000_000
-    /// Shorter histories say nothing of the days that a disk has left.
-    private static let historyMicroseconds: Int64 = 6 * 3_600 * 1_000_000
     /// Tokens of a cluster up to release 0.2.0, revoked ones included.
     private static let olderTokenLimit: Int = 10_000
 
@@ -38,7 +38,7 @@ struct GatewayVisit {
         }.joined()
     }
 
-    mutating func diagnosis() throws -> Diagnosis {
+    mutating func diagnosis() throws -> DoctorReport {
         let endpoints = gateways.endpoints
         let states = endpoints.map { ($0, Self.state(of: $0, security)) }
         let silent = states.compactMap { endpoint, state -> Finding? in
@@ -49,7 +49,7 @@ struct GatewayVisit {
             states.filter { $0.1 == .ready }.map(\.0)
             + states.filter { if case .unready = $0.1 { true } else { false } }.map(\.0)
         guard let first = answering.first else {
-            return Diagnosis(
+            return DoctorReport(
                 serves: false, lookedAt: endpoints.map { "\($0.url), which does not answer" },
                 findings: silent)
         }
@@ -57,18 +57,16 @@ struct GatewayVisit {
             answering, token: gateways.token, security: security)
         let (answer, view) = try settled(client)
         cluster = answer
-        var examination = ClusterExamination(
+        let examination = ClusterExamination(
             answer, view: view, flags: Self.flags(arguments), now: Timestamp.now)
-        examination.look()
-        var diagnosis = Diagnosis(serves: examination.takesEvents)
+        var diagnosis = DoctorReport(
+            serves: examination.takesEvents, findings: examination.findings,
+            warnings: examination.warnings)
         // The rest would be waited for in vain.
-        if diagnosis.serves { try askFurther(client, &examination, &diagnosis) }
-        diagnosis.findings = examination.findings + silent + unready(states, diagnosis.serves)
-        diagnosis.findings += Self.missingLibrary(of: first, answer)
+        if diagnosis.serves { try askFurther(client, examination, &diagnosis) }
+        diagnosis.findings += silent + unready(states, diagnosis.serves)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
-        diagnosis.warnings += SigningFindings(examination).warnings
-        diagnosis.warnings += RetentionLines.warnings(answer).map { "\($0)." }
         if let retention = answer.member("retention", answer.document.root),
             answer.text("policy", retention) != "-"
         {
@@ -81,14 +79,8 @@ struct GatewayVisit {
 
     /// What takes requests of its own.
     private func askFurther(
-        _ client: HTTPClient, _ examination: inout ClusterExamination, _ diagnosis: inout Diagnosis
+        _ client: HTTPClient, _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
     ) throws {
-        if examination.answer.text("pending_erasures", examination.compaction) != "0" {
-            examination.look(atErasures: try? lastErasure(client))
-        }
-        let rate = try? growth(client)
-        examination.look(atGrowth: rate)
-        if rate == nil { diagnosis.lookedAt.append("days until disks are full: not known yet") }
         diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
         diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
         let limits = LimitWarnings(examination.answer)
@@ -96,12 +88,33 @@ struct GatewayVisit {
             let tokens: (administrators: Int, all: Int) = try tokenCounts()
             // A cluster that reports no limits counts revoked tokens too.
             let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
-            examination.look(atTokens: tokens.administrators, isAtLimit: isAtLimit)
+            if tokens.administrators == 1 {
+                diagnosis.findings += Self.singleToken(isAtLimit: isAtLimit, examination)
+            }
         } catch let failure as CommandFailure {
             diagnosis.unseen.append("tokens (\(failure))")
         }
-        diagnosis.warnings += limits.warnings
         diagnosis.unseen += limits.unseen
+    }
+
+    /// Nothing if an administrator user stands in for the only token.
+    private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
+    {
+        let users = examination.answer.member("access", examination.root).flatMap {
+            examination.answer.member("administrators", $0)
+        }
+        guard users.map({ examination.number("count", $0) }) ?? 0 == 0 else { return [] }
+        let create = "token create --kind admin --name spare --out admin-token-2"
+        return [
+            Finding(
+                name: "token-single",
+                problem: "The cluster has only one administrator token, and no administrator user.",
+                meaning:
+                    "If the token is lost, nobody can administer the cluster. Keep a second one "
+                    + "elsewhere."
+                    + (isAtLimit ? " The limit of tokens leaves no room for it yet." : ""),
+                command: examination.daybook(isAtLimit ? "token list" : create))
+        ]
     }
 
     // MARK: Warnings
@@ -242,24 +255,10 @@ struct GatewayVisit {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
             let (answer, view) = try? ClusterView.fetch(client)
         else { return [] }
-        let signing = SigningFindings(
-            ClusterExamination(answer, view: view, flags: "", now: Timestamp.now))
-        return signing.witnesses(of: endpoint) + Self.missingLibrary(of: endpoint, answer)
+        let examination = ClusterExamination(answer, view: view, now: Timestamp.now)
+        let gateway = (endpoint.url, endpoint.host)
+        return examination.witnesses(of: gateway) + examination.missingLibrary(at: gateway)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
-    }
-
-    /// A gateway that is set up to deliver, and has no libcurl that can.
-    private static func missingLibrary(of endpoint: Endpoint, _ status: JSONAnswer) -> [Finding] {
-        let name: StaticString = "gateway_library_error"
-        guard status.member(name, status.document.root) != nil else { return [] }
-        return [
-            Finding(
-                name: "gateway-lacks-libcurl",
-                problem: "The gateway \(endpoint.url) cannot deliver: "
-                    + "\(status.text(name, status.document.root)).",
-                meaning: "Its HTTP sinks, mail and witnesses wait until the library is installed.",
-                host: endpoint.host, command: "apt-get install libcurl4 ca-certificates")
-        ]
     }
 
     /// Nodes that the first gateway reaches, and this further one does not.
@@ -290,7 +289,7 @@ struct GatewayVisit {
             var view = fetched
             let motionless = view.motionless(since: first ?? view)
             first = first ?? view
-            let examination = ClusterExamination(answer, view: view, flags: "", now: Timestamp.now)
+            let examination = ClusterExamination(answer, view: view, now: Timestamp.now)
             if examination.isSteady, view.isSettled, motionless.isEmpty { return (answer, view) }
             if Clock.monotonicNanoseconds() >= end {
                 view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
@@ -298,40 +297,6 @@ struct GatewayVisit {
             }
             client.pause(nanoseconds: Self.pauseNanoseconds)
         }
-    }
-
-    /// When something was erased last; nil if nobody knows.
-    private func lastErasure(_ client: HTTPClient) throws -> String? {
-        let query = "resource=administration&newest=1&search.term=audit_events_fmp/erase"
-        let rows = try client.answer(to: HTTPRequest(target: "/v1/events?" + query))
-        guard !rows.isEmpty else { return nil }
-        let row = try JSONAnswer(rows)
-        return row.text("recorded_at", row.document.root)
-    }
-
-    /// Entries a day over the last week; nil while the log is younger than a few hours.
-    private func growth(_ client: HTTPClient) throws -> Double? {
-        let now = Timestamp.now
-        let week = now.advanced(byMicroseconds: -7 * 86_400 * 1_000_000)
-        func place(_ query: String) throws -> (time: Timestamp, sequence: Double, until: Double)? {
-            let answer = try JSONAnswer(
-                try client.answer(to: HTTPRequest(target: "/v1/volume?buckets=1" + query)))
-            let root = answer.document.root
-            guard let bucket = answer.elements("buckets", root).first,
-                let time = EventTimes.moment(answer.text("time", bucket)),
-                let sequence = Double(answer.text("sequence", bucket)),
-                let until = Double(answer.text("until", root))
-            else { return nil }
-            return (time, sequence, until)
-        }
-        guard var start = try place("") else { return nil }
-        if start.time < week {
-            let since = PercentEncoding.encode(RFC3339.text(week))
-            start = try place("&recorded_since=\(since)") ?? start
-        }
-        let age = now.microseconds - start.time.microseconds
-        guard age >= Self.historyMicroseconds else { return nil }
-        return (start.until - start.sequence) * 86_400_000_000 / Double(age)
     }
 
     /// How many administrator's tokens are valid, and how many tokens there are at all.

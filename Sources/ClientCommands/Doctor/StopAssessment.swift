@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import Records
 
 /// Whether a cluster keeps taking events without one node. A value without a clock or connection.

@@ -1,3 +1,5 @@
+import Bytes
+
 /// What helps when a gateway accepts connections and TLS fails. A restart does not.
 struct TLSRemedy {
     let advice: String

@@ -1,3 +1,4 @@
+import JSON
 import Linux
 import Records
 import Times
@@ -26,15 +27,13 @@ enum EventTimes {
 
     /// How long it took.
     static func lasted(_ row: Int, _ answer: JSONAnswer) -> String {
-        guard answer.member("duration_seconds", row) != nil else {
-            return answer.text("stop_time", row)
-        }
-        let text = answer.text("duration_seconds", row)
-        guard let seconds = UInt64(text.prefix { $0 != "." }), seconds >= 60 else {
-            return text + " s"
-        }
-        let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400)
-        if hours == 0 { return "\(minutes) min \(seconds % 60) s" }
-        return days == 0 ? "\(hours) h \(minutes % 60) min" : "\(days) d \(hours % 24) h"
+        answer.duration("duration_seconds", row) ?? answer.text("stop_time", row)
+    }
+}
+
+extension JSONAnswer {
+    /// The seconds in a member, for people; nil if it has none.
+    func duration(_ name: StaticString, _ object: Int) -> String? {
+        Double(text(name, object)).flatMap(DurationText.text(measured:))
     }
 }

@@ -61,7 +61,7 @@ package enum ExportCommand {
         query.isComplete = arguments.isSet("complete")
         if query.isComplete { try validateComplete(arguments) }
         let wait =
-            try arguments.number("wait", in: 0...86_400)
+            try arguments.waitSeconds()
             ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
         let isTar: Bool =
             arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false

@@ -39,7 +39,12 @@ struct RunOptions: Sendable {
             try name("host", limit: Limits.shortStringBytes, arguments)
             ?? (ownHost.isEmpty ? host : ownHost)
         application = try name("application", limit: Limits.applicationBytes, arguments)
-        waitSeconds = try number("wait", in: 0...Self.longestWaitSeconds, arguments)
+        do throws(UsageError) {
+            waitSeconds = try arguments.seconds(
+                "wait", in: 0...Self.longestWaitSeconds, allowsNumber: true)
+        } catch {
+            try reject("wait", error, arguments)
+        }
         spoolLimit =
             try number("spool-limit", in: 1...Self.largestSpoolLimit, arguments).map { Int($0) }
             ?? spoolLimit

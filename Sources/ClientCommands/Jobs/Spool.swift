@@ -1,3 +1,4 @@
+import Bytes
 import Linux
 
 /// A run in the spool, open.

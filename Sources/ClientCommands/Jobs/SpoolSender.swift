@@ -107,7 +107,7 @@ final class SpoolSender {
     private func sendBatch() throws -> CommandFailure? {
         guard !batch.isEmpty else { return nil }
         defer { clearBatch() }
-        let deliveries: [RunDelivery] = try client.post(batch.map(\.events))
+        let deliveries: [RunDelivery] = client.post(batch.map(\.events))
         for (entry, delivery) in zip(batch.map(\.entry), deliveries) where entry.isComplete {
             try settle(entry, delivery)
         }

@@ -39,7 +39,7 @@ enum DueTimesCommand {
         }
         let count: UInt64 = try arguments.number("count", in: 1...countLimit) ?? 5
         let zone: ZoneRules = try zone(named: arguments.value("time-zone") ?? "UTC")
-        var time: Timestamp = try start(arguments.value("after"))
+        var time: Timestamp = try start(arguments.time("after", looksAhead: true))
         for _ in 0..<count {
             guard let due = expression.firstDue(after: time, in: zone) else {
                 throw CommandFailure(

@@ -91,10 +91,7 @@ package enum IncidentCommand {
             ("now", "recent_seconds"), ("over", "limit_seconds"), ("usually", "usual_seconds"),
         ]
         for (label, member) in durations {
-            let text: String = page.text(member, incident)
-            guard let seconds = UInt64(text.prefix { $0 != "." }) else { continue }
-            parts.append(
-                "\(label) " + (seconds == 0 ? "under 1s" : WrittenDuration.text(seconds: seconds)))
+            if let text = page.duration(member, incident) { parts.append("\(label) \(text)") }
         }
         return parts.joined(separator: ", ")
     }

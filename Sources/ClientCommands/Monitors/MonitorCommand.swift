@@ -139,9 +139,8 @@ package enum MonitorCommand {
 
     private static func mute(_ arguments: Arguments) throws -> ExitCode {
         let until: String
-        switch (arguments.value("for"), arguments.value("until")) {
-        case (let text?, nil):
-            let seconds: UInt64 = try WrittenDuration.seconds(text, flag: "for")
+        switch (try arguments.seconds("for"), arguments.time("until", looksAhead: true)) {
+        case (let seconds?, nil):
             let end: Int64 = Clock.wallMicroseconds() + Int64(seconds) * 1_000_000
             until = RFC3339.text(Timestamp(microseconds: end))
         case (nil, let text?): until = text

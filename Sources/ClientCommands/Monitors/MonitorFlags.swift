@@ -139,7 +139,7 @@ enum MonitorFlags {
         case .text: JSONWriter.append(value, to: &output)
         case .toggle: JSONWriter.append(value == "true", to: &output)
         case .duration:
-            JSONWriter.append(try WrittenDuration.seconds(value, flag: flag), to: &output)
+            JSONWriter.append(try arguments.seconds(flag) ?? 0, to: &output)
         case .count:
             guard let count = UInt64(value) else {
                 throw UsageError("--\(flag) takes a whole number, not \"\(value)\"")

@@ -134,7 +134,7 @@ struct MonitorText {
     }
 
     private func duration(_ name: StaticString) -> String? {
-        UInt64(response.text(name, node)).map { WrittenDuration.text(seconds: $0) }
+        UInt64(response.text(name, node)).map { DurationText.text(seconds: $0) }
     }
 }
 

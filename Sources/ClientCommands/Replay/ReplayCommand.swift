@@ -45,7 +45,7 @@ package enum ReplayCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try ReplayQuery(arguments)
         let now = Clock.monotonicNanoseconds()
-        let wait = try arguments.number("wait", in: 0...86_400) ?? Patience.standardSeconds
+        let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
             guard let name = LogName(text) else {
                 throw UsageError("--log takes 32 hexadecimal digits, as in the header Daybook-Log")
@@ -126,8 +126,8 @@ struct ReplayQuery: Sendable {
         until = try arguments.number("until", in: 0...(.max - 1))
         newest = try arguments.number("newest", in: 0...UInt64(UInt32.max))
         uniqueID = arguments.value("unique-id")
-        text = arguments.value("query") ?? ""
-        queryTime = arguments.value("query-time")
+        text = arguments.query ?? ""
+        queryTime = arguments.time("query-time")
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
         includesRemoved = arguments.isSet("include-removed")
@@ -135,7 +135,7 @@ struct ReplayQuery: Sendable {
         if let resource, !resources.contains(resource) {
             throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
         }
-        for text in RelativeFilter.all(in: arguments) {
+        for text in arguments.filters {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
                 throw UsageError("--filter \(filter.name) can be given only once")
@@ -150,7 +150,11 @@ struct ReplayQuery: Sendable {
             ("recorded-since", "recorded_since"), ("recorded-until", "recorded_until"),
         ] {
             guard let time = arguments.value(flag) else { continue }
-            conditions.append((name, time))
+            conditions.append(
+                (
+                    name,
+                    String(Arguments.resolve(filter: "\(name):\(time)").dropFirst(name.count + 1))
+                ))
         }
         isFollowing = arguments.isSet("follow")
         isStale = arguments.isSet("stale")

@@ -126,14 +126,14 @@ package enum ReportCommand {
         let limit = try arguments.number("limit", in: 1...1_000) ?? 20
         object.member("page.size", limit, to: &body)
         if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
-        let query: String = arguments.value("query") ?? ""
+        let query: String = arguments.query ?? ""
         if !query.isEmpty { object.member("q", query, to: &body) }
         if let zone = arguments.value("time-zone") {
             object.member("time_zone", zone, to: &body)
             object.member("filters_in_time_zone", true, to: &body)
         }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
-        object.member("filters", RelativeFilter.all(in: arguments), to: &body)
+        object.member("filters", arguments.filters, to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
@@ -174,10 +174,12 @@ package enum ReportCommand {
         for (row, length) in zip(rows, lengths) {
             let value = answer.text("value", row)
             table.append([
-                answer.text("count", row), answer.text("running", row), seconds(average(row)),
-                seconds(number("longest_seconds", row)), value.isEmpty ? "-" : value,
+                answer.text("count", row), answer.text("running", row),
+                DurationText.text(measured: average(row)) ?? "-",
+                answer.duration("longest_seconds", row) ?? "-", value.isEmpty ? "-" : value,
                 bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
-                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
+                answer.duration("median_seconds", row) ?? "-",
+                answer.duration("p95_seconds", row) ?? "-",
                 time("first_start_time", row), time("last_start_time", row),
             ])
         }
@@ -197,15 +199,11 @@ package enum ReportCommand {
             table.append([
                 answer.text("time", row), answer.text("count", row),
                 bar(count, of: highest), answer.text("failed", row), answer.text("running", row),
-                duration("median_seconds", row, answer), duration("p95_seconds", row, answer),
+                answer.duration("median_seconds", row) ?? "-",
+                answer.duration("p95_seconds", row) ?? "-",
             ])
         }
         return table.text()
-    }
-
-    /// `-` if no run has finished, or an older server does not send the member.
-    private static func duration(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
-        answer.member(name, row) == nil ? "-" : seconds(answer.amount(name, row))
     }
 
     /// What was recorded over time, whoever did.
@@ -214,7 +212,7 @@ package enum ReportCommand {
             throw UsageError("`report recorded` does not support --query")
         }
         var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
-        for filter in RelativeFilter.all(in: arguments) {
+        for filter in arguments.filters {
             let filter = try FilterArgument(filter)
             guard filter.name.hasPrefix("recorded_") else {
                 throw UsageError(
@@ -245,13 +243,6 @@ package enum ReportCommand {
     private static func bar(_ length: Double, of longest: Double) -> String {
         guard length > 0, longest > 0 else { return "" }
         return String(repeating: "#", count: max(Int(length / longest * Double(barWidth)), 1))
-    }
-
-    /// With as many digits as people read.
-    static func seconds(_ seconds: Double) -> String {
-        if seconds >= 3_600 { return "\(Int(seconds / 360) / 10).\(Int(seconds / 360) % 10) h" }
-        if seconds >= 60 { return "\(Int(seconds / 6) / 10).\(Int(seconds / 6) % 10) min" }
-        return "\(Int(seconds * 10) / 10).\(Int(seconds * 10) % 10) s"
     }
 }
 

@@ -56,7 +56,10 @@ enum CaseHoldCommand {
     static func add(_ name: String, reason: String, _ arguments: Arguments) throws -> ExitCode {
         var members: [(StaticString, String)] = [("name", name), ("reason", reason)]
         for (flag, member) in conditions {
-            guard let value = arguments.value(flag.name) else { continue }
+            let isTime = flag.form == .value("TIME")
+            guard let value = isTime ? arguments.time(flag.name) : arguments.value(flag.name) else {
+                continue
+            }
             guard !value.isEmpty else { throw UsageError("--\(flag.name) is empty") }
             guard arguments.overridden[flag.name] == nil else {
                 throw UsageError("--\(flag.name) takes one value: add a hold for each")

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 
 /// Which members have replaced their files after the last compaction, by `GET /v1/cluster`.

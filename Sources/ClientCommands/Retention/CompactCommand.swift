@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Linux
 import Records
@@ -38,11 +39,11 @@ package enum CompactCommand {
         if arguments.isSet("dry-run") {
             let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
             StandardStream.output.write(arguments.isSet("json") ? total.json(policy) : total.text)
-            CompactionPreview.warn(kind, client)
+            CompactionPreview.warn(policy: policy, isDryRun: true, client)
             return .done
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
-        LaggingReaders.warn(kind, client)
+        CompactionPreview.warn(policy: policy, isDryRun: false, client)
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
         let run = answer.text("run", answer.document.root)

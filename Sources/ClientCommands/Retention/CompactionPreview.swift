@@ -1,16 +1,12 @@
 import Bytes
+import Diagnosis
+import HTTPWire
 import JSON
 import Linux
 import Records
 
 /// What a compaction would remove, for `compact --dry-run` and the preview of `retention set`.
 enum CompactionPreview {
-    private static let priceOfExpiry: String =
-        "an expired event leaves no unique_id behind: if it is posted again, it is recorded as new"
-    private static let priceOfDropping: String =
-        "dropped events are gone for good, held ones too, and readers see them as expired. If a "
-        + "backup has the damaged segment, copy it from there instead"
-
     static func fetch(policy: String, _ client: HTTPClient) throws -> EstimateSum {
         try fetch("/v1/compactions", client) { object, body in
             object.member("policy", policy, to: &body)
@@ -43,16 +39,30 @@ enum CompactionPreview {
     }
 
     /// Writes to standard error what the figures do not show.
-    static func warn(_ policy: CompactionPolicy, _ client: HTTPClient) {
-        var warnings: [String] = policy == .expire ? [priceOfExpiry] : []
-        if policy == .dropDamaged { warnings.append(priceOfDropping) }
-        if let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
-            let status = try? JSONAnswer(body)
-        {
-            warnings += CompactionObstacles(status: status).dryRunWarnings(for: policy)
+    static func warn(policy: String, isDryRun: Bool, _ client: HTTPClient) {
+        let target = "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
+        var warnings: [String] = []
+        do throws(CommandFailure) {
+            let response = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
+            let root = response.document.root
+            let rows =
+                (isDryRun ? response.elements("warnings", root) : [])
+                + response.elements("lagging_readers", root)
+            warnings = rows.compactMap { response.document.string($0, from: response.bytes.span) }
+        } catch {
+            // An older gateway lacks the route.
+            if isDryRun, let order = CompactionOrder(policy, sealsFirst: false),
+                let (status, _) = try? ClusterView.fetch(client)
+            {
+                warnings = CompactionObstacles(status: status).dryRunWarnings(for: order.policy)
+            }
+            warnings.append(
+                "sinks and subscriptions could not be listed: any that lag will miss the unread events "
+                    + "that this compaction removes")
         }
-        for warning in warnings { StandardStream.error.write("warning: \(warning)\n") }
-        LaggingReaders.warn(policy, client)
+        for warning in warnings {
+            StandardStream.error.write("warning: \(Printable.text(warning))\n")
+        }
     }
 }
 

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux
@@ -52,7 +53,9 @@ package enum EraseCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         do {
-            return try erase(arguments)
+            let code = try erase(arguments)
+            if !arguments.isSet("dry-run") { OrphanedHosts.warn(try HTTPClient(arguments)) }
+            return code
         } catch let failure as CommandFailure where failure.code == .notReady {
             // A leader that cannot read the event responds as if it were not ready.
             guard let (_, view) = try? ClusterView.fetch(HTTPClient(arguments)), view.serves,
@@ -207,7 +210,7 @@ package enum EraseCommand {
 
     /// The end of the log, which a replay from beyond it reports; nil from an older gateway.
     /// `consequence` ends the message of a failure.
-    static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64? {
+    private static func nextSequence(_ client: HTTPClient, consequence: String) throws -> UInt64? {
         do {
             let head = try client.send(HTTPRequest(target: "/v1/events?from=\(UInt64(1) << 52)"))
             let body: [UInt8] = try client.collectBody(limit: HTTPClient.answerLimit)
@@ -339,14 +342,18 @@ final class MatchedEvents {
     /// Most that one command erases.
     static let limit = 1_000_000
 
-    private(set) var ids: [String]
-    private var known: Set<[UInt8]> = []
-    private var revisions: Int
+    private(set) var ids: [String] = []
+    private var sequences: [[UInt8]: [UInt64]] = [:]
+    private var revisions: Int = 0
 
-    /// Without arguments, it is filled by `take`.
-    init(ids: [String] = [], revisions: Int = 0) {
-        self.ids = ids
-        self.revisions = revisions
+    /// Of its revisions that match; nil if it has none.
+    func sequences(of id: String) -> [UInt64]? { sequences[Array(id.utf8)] }
+
+    func add(_ id: String, _ sequence: UInt64) {
+        let key = Array(id.utf8)
+        if sequences[key] == nil { ids.append(id) }
+        sequences[key, default: []].append(sequence)
+        revisions += 1
     }
 
     func take(_ row: [UInt8]) {
@@ -358,8 +365,7 @@ final class MatchedEvents {
                 answer.document.string($0, from: answer.bytes.span)
             }), !answer.isTrue("erased", root)
         else { return }
-        revisions += 1
-        if known.insert(Array(id.utf8)).inserted { ids.append(id) }
+        add(id, UInt64(answer.text("sequence", root)) ?? 0)
     }
 
     func text(_ quotes: ErasedQuotes) -> String {

@@ -50,15 +50,14 @@ struct ErasureSelection {
     }
 
     func events() throws -> MatchedEvents {
-        if let matches { return try matches.find(within: listing) }
         let matched = MatchedEvents()
-        guard let listing else { return matched }
+        guard let listing else { return matches?.matched(within: nil) ?? matched }
         var replay: ReplayRun<MatchedRows> = ReplayRun(
             client: client, query: listing, output: MatchedRows(matched),
             patience: Patience(
                 seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
         try replay.carryOut()
-        return matched
+        return matches?.matched(within: matched) ?? matched
     }
 
     /// Searches the cluster's own records. Only `--search` and `--query` with a reason erase them.

@@ -31,9 +31,8 @@ struct RetentionChange {
     init(_ arguments: Arguments) throws(UsageError) {
         policy = arguments.value("policy")
         if let policy { _ = try CompactCommand.parse(policy: policy) }
-        if let text = arguments.value("every") {
-            seconds = try ScheduleInterval.seconds(text, flag: "every")
-        }
+        seconds = try arguments.seconds(
+            "every", in: 60...UInt64(RetentionSetting.intervalSeconds.upperBound))
         for text in arguments.all("period") {
             let parts: [Substring] = text.split(separator: ":", omittingEmptySubsequences: false)
             guard parts.count == 2, Permission.isWord(parts[0]),

@@ -56,7 +56,6 @@ package enum RetentionCommand {
         let client = try HTTPClient(arguments)
         let current: JSONAnswer = try fetch(target, client)
         let wanted: RetentionChange.Setting = try change.applied(to: current)
-        let policy: CompactionPolicy = try CompactCommand.parse(policy: wanted.policy)
         guard arguments.isSet("confirm") else {
             let total: EstimateSum = try CompactionPreview.fetch(
                 target, client, members: wanted.append)
@@ -66,10 +65,10 @@ package enum RetentionCommand {
                     ? total.json(wanted.policy)
                     : Printable.lines("now: \(before)\nnew: \(wanted.text)\n") + total.summary
                         + "repeat with --confirm to store the setting and begin the first run\n")
-            CompactionPreview.warn(policy, client)
+            CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
             return .done
         }
-        LaggingReaders.warn(policy, client)
+        CompactionPreview.warn(policy: wanted.policy, isDryRun: false, client)
         let earlier: [String] = runWarnings(try? fetch("/v1/cluster", client))
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)

@@ -1,17 +1,16 @@
 import Bytes
+import Diagnosis
 import JSON
 import Records
+import Times
 
 /// What `daybook status`, `doctor` and `retention` say of retention.
 enum RetentionLines {
-    static let confirmCommand: String = "retention set --confirm"
-
     /// Empty without a leader, and for servers of older releases.
     static func text(_ status: JSONAnswer) -> String {
         let root: Int = status.document.root
         guard let retention = status.member("retention", root) else { return "" }
-        var lines: [String] = [headline(retention, status)] + warnings(status)
-        if let suspension = suspension(retention, status) { lines.append(suspension) }
+        var lines: [String] = [headline(retention, status)]
         for node in status.elements("nodes", root) {
             guard let own = status.member("retention", node) else { continue }
             let id: String = status.text("id", node)
@@ -35,22 +34,10 @@ enum RetentionLines {
     static func setting(_ response: JSONAnswer) -> String {
         let root: Int = response.document.root
         let notes: [String?] = [
-            heldBack(root, response, advises: true), suspension(root, response),
+            CompactionObstacles.heldBack(root, response, advises: true), suspension(root, response),
         ]
         let lines: [String] = [headline(root, response)] + notes.compactMap { $0 }
         return lines.map { Printable.text($0) + "\n" }.joined()
-    }
-
-    /// Why events stay longer than the schedule says, as far as clocks are the cause.
-    static func warnings(_ status: JSONAnswer) -> [String] {
-        guard let retention = status.member("retention", status.document.root) else { return [] }
-        let order: CompactionOrder? = CompactionOrder(
-            status.text("policy", retention), sealsFirst: false)
-        let isPaused: Bool =
-            order?.policy.isByAge == true && CompactionObstacles(status: status).isLogAhead
-        let paused: String? =
-            isPaused ? "retention is paused: \(CompactionObstacles.logAheadText)" : nil
-        return [heldBack(retention, status, advises: !isPaused), paused].compactMap { $0 }
     }
 
     /// The schedule in force, and where it comes from.
@@ -91,7 +78,7 @@ enum RetentionLines {
     }
 
     static func schedule(_ policy: String, seconds: UInt64) -> String {
-        "\(policy) every \(ScheduleInterval.text(seconds: seconds))"
+        "\(policy) every \(DurationText.text(seconds: seconds))"
             + (policy == "latest" ? " (removes earlier revisions, not old events)" : "")
     }
 
@@ -116,17 +103,6 @@ enum RetentionLines {
             return "no schedule, events are kept"
         }
         return schedule(response.text("policy", retention), seconds: seconds)
-    }
-
-    private static func heldBack(_ retention: Int, _ response: JSONAnswer, advises: Bool) -> String?
-    {
-        guard response.isTrue("held_back", retention) else { return nil }
-        let command: String =
-            response.text("source", retention) == "setting"
-            ? confirmCommand : "compact --policy \(response.text("policy", retention))"
-        return "retention is held back at \(response.text("time_bound", retention)), as after a "
-            + "clock jump or a downtime"
-            + (advises ? "; if the clock is right, catch up: daybook \(command)" : "")
     }
 
     private static func suspension(_ retention: Int, _ response: JSONAnswer) -> String? {

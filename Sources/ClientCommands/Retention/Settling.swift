@@ -1,3 +1,4 @@
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux

@@ -1,3 +1,4 @@
+import Bytes
 import JSON
 
 /// Asks a gateway about scripts.

@@ -186,10 +186,7 @@ struct ScriptTables {
     }
 
     private func duration(_ name: StaticString, _ object: Int) -> String {
-        guard let seconds = Double(response.text(name, object)),
-            let microseconds = UInt64(exactly: (seconds * 1e6).rounded())
-        else { return "-" }
-        return DurationText.text(microseconds: microseconds)
+        response.duration(name, object) ?? "-"
     }
 
     /// The name comes from a server, and must not lead out of the tz database.

@@ -169,9 +169,9 @@ struct SearchQuery: Equatable, Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         term = arguments.positional.first
-        query = arguments.value("query") ?? ""
+        query = arguments.query ?? ""
         attributes = arguments.all("attribute")
-        filters = RelativeFilter.all(in: arguments)
+        filters = arguments.filters
         sort = arguments.value("sort")
         order = arguments.value("order") ?? order
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit

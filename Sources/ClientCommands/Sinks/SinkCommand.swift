@@ -95,7 +95,7 @@ package enum SinkCommand {
 
     /// A blank query, as from an unset variable of a script, would deliver every event.
     static func query(_ arguments: Arguments) throws(UsageError) -> String? {
-        guard let query = arguments.value("query") else { return nil }
+        guard let query = arguments.query else { return nil }
         guard !query.allSatisfy(\.isWhitespace) else {
             throw UsageError("--query is blank, and would match every event")
         }

@@ -1,4 +1,5 @@
 package import Bytes
+import Crypto
 import Records
 
 // What commands of retention and entries of compactions mean. Those that are void where they stand
@@ -8,6 +9,17 @@ extension Ledger {
     /// The mark of a unique_id, which stays of it when it is erased.
     package func mark(of uniqueID: [UInt8]) -> Digest {
         mark(of: uniqueID.span, 0..<uniqueID.count)
+    }
+
+    /// What administrative events call the unique_id with this mark. Their readers know the key of marks,
+    /// so from rules 5 on it is keyed again, by a digest that no response has.
+    package func subject(of mark: Digest) -> Digest {
+        guard rules.version >= .v5, let key = genesis?.administrator.secretDigest else {
+            return mark
+        }
+        var bytes: [UInt8] = []
+        mark.append(to: &bytes)
+        return MessageCode(key: key).code(of: bytes.span, in: 0..<bytes.count)
     }
 
     /// Whether the unique_id in `range` of `bytes` was erased.

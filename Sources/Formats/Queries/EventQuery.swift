@@ -17,6 +17,19 @@ package struct EventQuery: Equatable, Sendable {
         hasRelativeTime = parser.ranges.hasRelativeTime
     }
 
+    /// The same query with its durations as release 0.3.0 spells them. An invalid one is unchanged.
+    package static func portable(_ text: String) -> String {
+        guard let scanner = try? QueryScanner(text) else { return text }
+        var parser = QueryParser(
+            scanner, ranges: RangeParser(now: Timestamp(microseconds: 0), times: TimeReading()))
+        guard (try? parser.query()) != nil else { return text }
+        var scalars = Array(text.unicodeScalars)
+        for (value, spelling) in parser.ranges.respellings.reversed() {
+            scalars.replaceSubrange(value.start..<value.end, with: spelling.unicodeScalars)
+        }
+        return String(String.UnicodeScalarView(scalars))
+    }
+
     /// Whether the text had no condition.
     package var isBlank: Bool { expression == .all([]) }
 

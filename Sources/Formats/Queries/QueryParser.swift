@@ -172,7 +172,7 @@ struct QueryParser {
             return .term(.member(member))
         case .duration:
             let comparison: QueryComparison? = scanner.comparison()
-            return .duration(try RangeParser.durations(comparison, try scanner.value()))
+            return .duration(try ranges.durations(comparison, try scanner.value()))
         case .started, .recorded:
             let comparison: QueryComparison? = scanner.comparison()
             let value: QueryScanner.Value = try scanner.value()

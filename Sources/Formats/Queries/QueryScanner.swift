@@ -5,6 +5,7 @@ struct QueryScanner {
     /// What follows a field's colon.
     struct Value {
         let start: Int
+        let end: Int
         /// The texts between its wildcards, without their quotes.
         let parts: [String]
 
@@ -150,7 +151,7 @@ struct QueryScanner {
                 parts[parts.count - 1].unicodeScalars.append(next)
             } else {
                 guard offset > start else { throw QueryError(at: start, "a value is missing") }
-                return Value(start: start, parts: parts)
+                return Value(start: start, end: offset, parts: parts)
             }
         }
     }

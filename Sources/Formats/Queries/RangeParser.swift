@@ -3,14 +3,11 @@ import Times
 
 /// Turns the values of `duration`, `started` and `recorded` into ranges of microseconds.
 struct RangeParser {
-    private static let units: [(name: String, microseconds: Int64)] = [
-        ("ms", 1_000), ("s", 1_000_000), ("m", 60_000_000), ("h", 3_600_000_000),
-        ("d", 86_400_000_000),
-    ]
-
     private let now: Timestamp?
     private let times: TimeReading
     private(set) var hasRelativeTime: Bool = false
+    /// The values that release 0.3.0 does not read, each with a spelling that it does.
+    private(set) var respellings: [(value: QueryScanner.Value, text: String)] = []
 
     init(now: Timestamp?, times: TimeReading) {
         self.now = now
@@ -18,11 +15,11 @@ struct RangeParser {
     }
 
     /// nil for an empty range.
-    static func durations(
+    mutating func durations(
         _ comparison: QueryComparison?, _ value: QueryScanner.Value
     ) throws(QueryError) -> ClosedRange<UInt64>? {
-        let length = UInt64(try microseconds(Array(value.text.utf8), value))
-        guard let comparison else { throw missingComparison(value) }
+        let length = UInt64(try microseconds(value))
+        guard let comparison else { throw Self.missingComparison(value) }
         return comparison.range(length...length)
     }
 
@@ -30,21 +27,16 @@ struct RangeParser {
     mutating func instants(
         _ comparison: QueryComparison?, _ value: QueryScanner.Value
     ) throws(QueryError) -> ClosedRange<Int64>? {
-        let text: [UInt8] = Array(value.text.utf8)
+        let text = Array(try date(of: value).utf8)
         let first: Int64
         if text.first == UInt8(ascii: "-") {
-            let length: Int64 = try Self.microseconds(Array(text.dropFirst()), value)
-            guard let now else {
-                throw QueryError(
-                    at: value.start, "a relative time is not allowed here; write a date or a time")
-            }
-            hasRelativeTime = true
-            first = now.advanced(byMicroseconds: -Int(length)).microseconds
+            let length = try microseconds(value, sign: "-")
+            first = try relativeBase(value).advanced(byMicroseconds: -Int(length)).microseconds
         } else {
             do throws(TimeDefect) {
                 first = try times.moment(try WrittenTime(text.span, 0..<text.count)).microseconds
             } catch {
-                let isLength: Bool = (try? Self.microseconds(text, value)) != nil
+                let isLength: Bool = (try? DurationText.parse(value.text)) != nil
                 throw QueryError(
                     at: value.start, error.detail(of: text),
                     suggestion: isLength ? "-\(value.text)" : nil)
@@ -57,6 +49,29 @@ struct RangeParser {
         }
         guard let comparison else { throw Self.missingComparison(value) }
         return comparison.range(first...first)
+    }
+
+    /// The value's text, or the date or time that a word such as `today` stands for.
+    private mutating func date(of value: QueryScanner.Value) throws(QueryError) -> String {
+        guard value.text.first?.isLetter == true, let time = RelativeTime(value.text) else {
+            return value.text
+        }
+        let now = try relativeBase(value)
+        guard let offset = times.secondsAhead(at: now) else {
+            throw QueryError(
+                at: value.start, TimeDefect.unknownZone.detail(of: Array(value.text.utf8)))
+        }
+        return time.text(now: now, secondsAhead: offset) ?? value.text
+    }
+
+    private mutating func relativeBase(_ value: QueryScanner.Value) throws(QueryError) -> Timestamp
+    {
+        guard let now else {
+            throw QueryError(
+                at: value.start, "a relative time is not allowed here; write a date or a time")
+        }
+        hasRelativeTime = true
+        return now
     }
 
     /// nil unless the text is a date alone. If the clocks go back at midnight, the later end counts.
@@ -75,26 +90,28 @@ struct RangeParser {
             suggestion: ">=" + (hasSpace ? EventQuery.quote(value.text) : value.text))
     }
 
-    /// Reads a length of time such as `90s` or `1.5h`, rounded down to microseconds.
-    private static func microseconds(
-        _ text: [UInt8], _ value: QueryScanner.Value
+    /// Reads the duration behind `sign`.
+    private mutating func microseconds(
+        _ value: QueryScanner.Value, sign: String = ""
     ) throws(QueryError) -> Int64 {
-        let number: ArraySlice<UInt8> = text.prefix { $0 &- 0x30 <= 9 || $0 == UInt8(ascii: ".") }
-        let name = String(decoding: text[number.endIndex...], as: UTF8.self)
-        let pieces: [ArraySlice<UInt8>] = number.split(
-            separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        let isNumber: Bool = pieces.count <= 2 && !pieces.contains(where: \.isEmpty)
-        guard isNumber, let unit = units.first(where: { $0.name == name })?.microseconds else {
+        let text = String(value.text.dropFirst(sign.count))
+        let length: UInt64
+        do throws(DurationText.Defect) { length = try DurationText.parse(text) } catch {
+            if error == .tooLarge {
+                throw QueryError(at: value.start, "this length of time is too large")
+            }
+            let isNumber =
+                (try? DurationText.parse(text + "s")) != nil && text.last?.isNumber == true
             throw QueryError(
-                at: value.start, "a length of time is a number and one of ms, s, m, h and d",
-                suggestion: isNumber && name.isEmpty ? value.text + "s" : nil)
+                at: value.start, "a length of time is such as 250ms, 90s, 10min, 1h30m or 7d",
+                suggestion: isNumber ? value.text + "s" : nil)
         }
-        var fraction: Int64 = 0
-        for digit in pieces.dropFirst().joined().reversed() {
-            fraction = (fraction + Int64(digit - 0x30) * unit) / 10
+        if !["ms", "s", "m", "h", "d"].contains(text.drop { $0.isNumber || $0 == "." }) {
+            let (size, name) =
+                [(60_000_000, "m"), (1_000_000, "s")].first { length.isMultiple(of: UInt64($0.0)) }
+                ?? (1_000, "ms")
+            respellings.append((value, "\(sign)\(length / UInt64(size))\(name)"))
         }
-        guard let whole = Int64(String(decoding: pieces[0], as: UTF8.self)), whole < .max / unit
-        else { throw QueryError(at: value.start, "this length of time is too large") }
-        return whole * unit + fraction
+        return Int64(length)
     }
 }

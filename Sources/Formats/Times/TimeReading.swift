@@ -31,6 +31,9 @@ package struct TimeReading: Sendable {
         return moment
     }
 
+    /// How far the application's clocks are ahead of UTC; nil if the machine does not know its zone.
+    package func secondsAhead(at moment: Timestamp) -> Int? { zone?.secondsAhead(at: moment) }
+
     private func order(
         of date: WrittenTime.Date, beside other: WrittenTime.Date?
     ) -> TimeConventions.DateOrder {

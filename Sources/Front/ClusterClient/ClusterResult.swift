@@ -1,11 +1,22 @@
 package import PeerWire
 package import Records
 
-/// Names one request of one connection; the driver knows which.
+/// Names one exchange with the cluster, so that its result finds who waits for it.
 package struct ExchangeID: Hashable, Sendable {
-    package let value: UInt64
+    package enum Owner: Hashable, Sendable {
+        /// The connection in this slot.
+        case request(slot: UInt32)
+        case tail, sink, monitors, notice, witness
+    }
 
-    package init(_ value: UInt64) { self.value = value }
+    /// Tells the exchanges of one owner apart.
+    package let value: UInt64
+    package let owner: Owner
+
+    package init(_ value: UInt64, of owner: Owner = .request(slot: 0)) {
+        self.value = value
+        self.owner = owner
+    }
 }
 
 /// What came of a request that went to the cluster.
@@ -24,6 +35,16 @@ package enum ClusterResult: Sendable {
     case cluster(ExchangeID, ClusterReply.Outcome, wasSo: Bool)
     /// nil: the node did not answer.
     case fetched(ExchangeID, FetchItem, Fetched?)
+
+    package var exchange: ExchangeID {
+        switch self {
+        case .receipt(let id, _, _), .notAppended(let id, _, _), .rows(let id, _, _),
+            .slice(let id, _),
+            .noRows(let id), .readCrashed(let id, _), .unspoken(let id), .command(let id, _),
+            .cluster(let id, _, _), .fetched(let id, _, _):
+            id
+        }
+    }
 }
 
 /// Why there is no receipt.

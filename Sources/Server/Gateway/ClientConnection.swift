@@ -26,14 +26,8 @@ final class ClientConnection {
         case read(ReadPlan)
         case command(CommandPlan)
         case cluster
-        case index(SearchRun)
         case bulk(BulkExchange)
-        case replay(Box<Replay>)
-        /// What an export has to know before it begins.
-        case period(PeriodPlan)
-        /// The end of the log.
-        case position(PositionCheck)
-        case quotes(QuoteSearch)
+        case reader(ReadExchange)
         case proof(Box<ProofWait>)
     }
 
@@ -97,41 +91,27 @@ final class ClientConnection {
         try poller.register(self.socket.descriptor, token: token, interest: interest)
     }
 
-    var isSearching: Bool {
-        if case .index = exchange { true } else { false }
+    var read: ReadExchange? {
+        if case .reader(let read) = exchange { read } else { nil }
     }
 
-    /// Moves the search out of the exchange.
-    func takeSearch() -> SearchRun? {
-        guard case .index(let search) = exchange else { return nil }
-        exchange = .none
-        return search
-    }
+    var stream: StreamState? { read?.reader?.stream }
 
     /// Bytes that are kept for this client.
     var memoryBytes: Int {
         let held =
             http.heldBytes + (unpacking?.heldBytes ?? 0) + (compressor?.heldBytes ?? 0)
             + unpacked.endIndex
-        switch exchange {
-        case .index(let search): return held + search.heldBytes
-        case .bulk(let bulk): return held + bulk.heldBytes
-        case .replay(let replay): return held + replay.value.heldBytes
-        case .period(let period): return held + period.heldBytes
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .position, .quotes,
-            .proof:
-            return held
-        }
+        if case .bulk(let bulk) = exchange { return held + bulk.heldBytes }
+        return held + (read?.heldBytes ?? 0)
     }
 
     /// Asks a client that has sent its end whether it is there, where the answer costs much; true when there is
     /// something to write.
     func probeEnd(now: Instant) -> Bool {
         switch exchange {
-        case .index, .bulk, .proof, .replay: http.probeEnd(now: now.nanoseconds)
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .period, .position,
-            .quotes:
-            false
+        case .reader, .bulk, .proof: http.probeEnd(now: now.nanoseconds)
+        case .none, .directory, .thread, .event, .read, .command, .cluster: false
         }
     }
 
@@ -148,7 +128,7 @@ final class ClientConnection {
 
     /// The name under which the cluster's client knows the current exchange.
     var exchangeID: ExchangeID {
-        ExchangeID(UInt64(exchangeNumber) << 32 | UInt64(UInt32(slot)))
+        ExchangeID(UInt64(exchangeNumber), of: .request(slot: UInt32(slot)))
     }
 
     /// Writes what the kernel takes, and lets `poller` watch for what can happen next. False when the

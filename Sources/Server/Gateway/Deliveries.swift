@@ -1,6 +1,7 @@
 import ClusterClient
 import Delivery
 import Gateway
+import HTTPWire
 import Ledger
 import PeerWire
 import Records
@@ -15,20 +16,21 @@ extension GatewayServer {
         var deliveries: [ClusterResult] = []
         swap(&deliveries, &spareDeliveries)
         swap(&deliveries, &cluster.deliveries)
-        for delivery in deliveries where !deliverToTail(delivery, now: now) {
-            if deliverToMonitors(delivery, now: now) || deliverToNotices(delivery, now: now) {
-                continue
+        for delivery in deliveries {
+            let owner = delivery.exchange.owner
+            if case .request = owner {
+                deliver(delivery, now: now)
+            } else {
+                features.all.first { $0.owner == owner }?.take(delivery, self, now: now)
             }
-            deliver(delivery, now: now)
         }
         deliveries.removeAll(keepingCapacity: true)
         spareDeliveries = deliveries
     }
 
     func connection(_ exchange: ExchangeID) -> ClientConnection? {
-        let slot = Int(UInt32(truncatingIfNeeded: exchange.value))
-        guard slot < slots.count, let connection = slots[slot],
-            connection.exchangeID == exchange
+        guard case .request(let slot) = exchange.owner, slot < slots.count,
+            let connection = slots[Int(slot)], connection.exchangeID == exchange
         else { return nil }
         return connection
     }
@@ -43,34 +45,17 @@ extension GatewayServer {
             metrics.refusedEvents += 1
             guard let connection = connection(exchange) else { return }
             deliverFailure(item: item, why, connection, now: now)
-        case .rows(let exchange, let head, let rows):
-            guard let connection = connection(exchange), reauthorize(connection, now: now) else {
-                return
-            }
-            deliver(head, rows, connection, now: now)
-        case .slice(let exchange, let slice):
-            if SinkScheduler.isOfSink(exchange) {
-                return sinks.desk.take(slice, of: exchange, now: now)
-            }
-            guard let connection = connection(exchange) else { return }
-            deliver(slice, connection, now: now)
-        case .noRows(let exchange):
-            if SinkScheduler.isOfSink(exchange) {
-                return sinks.desk.take(nil, of: exchange, now: now)
-            }
-            guard let connection = connection(exchange) else { return }
-            failRead(connection, Refusal(.notReady), now: now)
-        case .readCrashed(let exchange, let node):
-            refuseRead(exchange, Refusal(readCrashed: node), now: now)
-        case .unspoken(let exchange):
-            guard let connection = connection(exchange) else { return }
-            deliverUnspoken(connection, now: now)
+        case .rows, .slice, .noRows, .readCrashed, .unspoken:
+            guard let connection = connection(delivery.exchange) else { return }
+            deliver(read: delivery, connection, now: now)
         case .command(let exchange, let outcome):
             guard let connection = connection(exchange),
                 case .command(let command) = connection.exchange
             else { return }
             if let version = core.state.directory?.version { loops.answered(by: version) }
-            if awaitsMail(outcome, command, connection, now: now) { return }
+            if features.mail.holds(outcome, command, for: connection, core.state, now: now) {
+                return
+            }
             if let next = command.then, case .done = outcome {
                 core.readAudit.noteRecorded(command, now: now)
                 return carryOut(next, connection, now: now)
@@ -102,9 +87,6 @@ extension GatewayServer {
     private func deliver(
         _ found: Fetched?, of item: FetchItem, to exchange: ExchangeID, now: Instant
     ) {
-        if let place = WitnessPost.place(exchange) {
-            return take(found, of: item, forWitness: place, now: now)
-        }
         guard let connection = connection(exchange) else { return }
         if item.endsWithNote, holdForCosignatures(found, of: item, connection, now: now) {
             return
@@ -115,22 +97,10 @@ extension GatewayServer {
     func deliver(
         _ found: Fetched?, of item: FetchItem, _ connection: ClientConnection, now: Instant
     ) {
-        if case .period(let period) = connection.exchange, found?.outcome == .found {
-            let bytes: [UInt8] = found?.bytes ?? []
-            return advance(period, connection, now: now) { period throws(Refusal) in
-                try period.take(bytes)
-            }
-        }
-        if case .period = connection.exchange, found?.isExpired == true {
-            let detail: String = "Events of this period have just expired. Try again."
-            return refuse(Refusal(.notReady, detail), on: .native, connection, now: now)
-        }
-        // A new log, or one that has just got its key, is about to sign its first checkpoint.
-        if case .period(let period) = connection.exchange, found?.outcome == .absent,
-            cluster.nodes.contains(where: { $0.status?.signing?.keyID != nil }),
-            awaitsSignature(of: period, connection, now: now)
-        {
-            return
+        if connection.read != nil {
+            let isSigning = cluster.nodes.contains { $0.status?.signing?.keyID != nil }
+            return deliver(
+                .fetched(found, item, isSigning: isSigning), toReaderOf: connection, now: now)
         }
         if case .proof = connection.exchange {
             return advanceProofWait(.fetched(found), connection, now: now)
@@ -160,7 +130,9 @@ extension GatewayServer {
                 metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
                 SettingWarnings.note(receipt, of: event, in: &core)
             }
-            if awaitsMail(receipt, item: item, connection, now: now) { return }
+            if features.mail.holds(receipt, item: item, for: connection, core.state, now: now) {
+                return
+            }
         }
         switch connection.exchange {
         case .event(let event):
@@ -182,9 +154,7 @@ extension GatewayServer {
             if bulk.finish(item, line, status, isSettled: receipt.verdict != .unjudged) {
                 continueBulk(connection, now: now)
             }
-        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
-            .position, .quotes,
-            .proof:
+        case .none, .directory, .thread, .read, .command, .cluster, .reader, .proof:
             log.write(.error, "a receipt for a request that is no append")
         }
     }
@@ -215,71 +185,34 @@ extension GatewayServer {
             if bulk.finish(item, line, refusal.status, isSettled: false) {
                 continueBulk(connection, now: now)
             }
-        case .none, .directory, .thread, .read, .command, .cluster, .index, .replay, .period,
-            .position, .quotes,
-            .proof:
+        case .none, .directory, .thread, .read, .command, .cluster, .reader, .proof:
             log.write(.error, "a failed append for a request that is none")
         }
     }
 
-    private func deliver(
-        _ head: RowsHead, _ rows: [UInt8], _ connection: ClientConnection, now: Instant
-    ) {
-        switch connection.exchange {
-        case .read(let read):
+    private func deliver(read result: ClusterResult, _ connection: ClientConnection, now: Instant) {
+        let input: ReadInput
+        switch result {
+        case .rows(_, let head, let rows): input = .page(head, rows)
+        case .slice(_, let slice):
+            input = connection.http.pendingOutput == 0 ? .sliceWhileDrained(slice) : .slice(slice)
+            if connection.read?.isStream == false { metrics.indexPages += 1 }
+        case .readCrashed(_, let node): input = .sliceRefused(Refusal(readCrashed: node))
+        case .unspoken: input = .sliceUnsupported
+        default: input = .sliceFailed
+        }
+        guard case .read(let read) = connection.exchange else {
+            return deliver(input, toReaderOf: connection, now: now)
+        }
+        switch input {
+        case .page(let head, let rows):
+            guard reauthorize(connection, now: now) else { return }
             respond(
                 ReadResponse.response(
                     head, rows: rows, read, requestID: connection.requestID, now: now, core.state),
                 on: connection, now: now)
-        case .index: continueIndex(head, rows, connection, now: now) { $0.take(head, rows) }
-        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .replay, .period,
-            .position, .quotes,
-            .proof:
-            log.write(.error, "rows for a request that is no read")
-        }
-    }
-
-    private func deliver(_ slice: Slice, _ connection: ClientConnection, now: Instant) {
-        // A switch would keep a second reference to the search, and each slice would copy its state.
-        if connection.isSearching {
-            guard reauthorize(connection, now: now) else { return }
-            return continueIndex(slice.head, slice.rows, connection, now: now) { $0.take(slice) }
-        }
-        switch connection.exchange {
-        case .replay: deliver(slice, toReplayOf: connection, now: now)
-        case .position(let check): finish(check, slice.head, connection, now: now)
-        case .quotes(let search): finish(search, slice, connection, now: now)
-        case .period(let period):
-            advance(period, connection, now: now) { period throws(Refusal) in
-                try period.take(slice)
-            }
-        case .none, .directory, .thread, .event, .read, .command, .cluster, .bulk, .proof, .index:
-            log.write(.error, "a slice for a request that reads none")
-        }
-    }
-
-    /// Ends a read that is not to be sent again, even that of a client who follows.
-    private func refuseRead(_ exchange: ExchangeID, _ refusal: Refusal, now: Instant) {
-        if SinkScheduler.isOfSink(exchange) {
-            return sinks.desk.refuseRead(of: exchange, refusal.message, now: now)
-        }
-        guard let connection = connection(exchange) else { return }
-        guard case .replay = connection.exchange else {
-            return failRead(connection, refusal, now: now)
-        }
-        advanceReplay(.sliceRefused(refusal), connection, now: now)
-    }
-
-    private func failRead(_ connection: ClientConnection, _ refusal: Refusal, now: Instant) {
-        switch connection.exchange {
-        case .read(let read):
-            refuse(refusal, on: read.surface, connection, now: now)
-        case .index: failIndex(connection, refusal, now: now)
-        case .replay: advanceReplay(.sliceFailed, connection, now: now)
-        case .position, .quotes: refuse(refusal, on: .native, connection, now: now)
-        case .period: breakOff(connection, refusal, hasBegun: false, now: now)
-        case .none, .directory, .thread, .event, .command, .cluster, .bulk, .proof:
-            log.write(.error, "a failed read for a request that is none")
+        case .sliceRefused(let refusal): refuse(refusal, on: read.surface, connection, now: now)
+        default: refuse(Refusal(.notReady), on: read.surface, connection, now: now)
         }
     }
 }

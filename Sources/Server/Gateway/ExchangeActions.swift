@@ -5,7 +5,7 @@ import Linux
 import PeerWire
 import Records
 
-// Carries out what `Replay`, `ProofWait` and `CosignatureWait` decide.
+// Carries out what a `LogReader`, `ProofWait` and `CosignatureWait` decide.
 
 extension GatewayServer {
     /// Lets `step` decide, then performs its actions.
@@ -24,10 +24,13 @@ extension GatewayServer {
     func perform(_ action: ExchangeAction, on connection: ClientConnection, now: Instant) {
         switch action {
         case .query(let consistency, let request, let anywhere):
-            if joinTail(connection, now: now) { return }
+            if features.tails.join(connection, self, now: now) { return }
             cluster.query(
                 consistency, .slice(request), anywhere: anywhere, exchange: connection.exchangeID,
                 now: now)
+        case .ask(let consistency, let subject):
+            cluster.query(consistency, subject, exchange: connection.exchangeID, now: now)
+        case .compute: compute(for: connection)
         case .fetch(let item):
             cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
         case .cancelReads:
@@ -53,7 +56,11 @@ extension GatewayServer {
         case .forward(let item):
             begin(.cluster, connection)
             cluster.fetch(item, from: nil, exchange: connection.exchangeID, now: now)
-        case .resumeExport(let period): ask(for: period, connection, now: now)
+        case .carryOut(let plan): carryOut(plan, connection, now: now)
+        case .planAgain: admit(connection, isOversized: false, now: now)
+        case .awaitSignature(let sequence, let plan, let response):
+            if awaitsProof(of: sequence, for: .resume(plan), connection, now: now) { return }
+            perform(.respond(response), on: connection, now: now)
         case .releaseHeldProof: advanceHeldProof(.release, of: connection, now: now)
         case .deliverProof(let proof, let item):
             // Under a new id, so that the reply to a repeated fetch does not find it.
@@ -63,6 +70,12 @@ extension GatewayServer {
         case .countReplayed(let bytes): metrics.replayedBytes += UInt64(bytes)
         case .log(let incident): write(incident)
         }
+    }
+
+    /// Nobody waits for the connection's reads any more.
+    func abandonReads(of connection: ClientConnection) {
+        cluster.abandon(connection.exchangeID)
+        features.tails.leave(connection.exchangeID)
     }
 
     private func beginStream(_ head: StreamHead, _ connection: ClientConnection, now: Instant) {

@@ -45,7 +45,8 @@ extension GatewayServer {
             if refusal == nil, bulkBytes >= configuration.memory.bulkBytes, !makeBulkRoom(now: now)
             {
                 refusal = Refusal(
-                    .notReady, "Too many bulk requests are being read. Send it again.")
+                    .notReady, "Too many bulk requests are being read. Send it again.",
+                    reason: .overloaded)
             }
             if let refusal {
                 return refuse(refusal, on: .native, connection, now: now)
@@ -112,8 +113,8 @@ extension GatewayServer {
 
     /// Goes on with the request whose password was hashed.
     func resume(_ result: PasswordThreads.Result, now: Instant) {
-        passwordsAtWork -= 1
-        guard let connection = connection(ExchangeID(result.exchange)),
+        passwords.pendingCount -= 1
+        guard let connection = connection(result.exchange),
             case .thread = connection.exchange
         else { return }
         let requestID = connection.requestID
@@ -129,14 +130,14 @@ extension GatewayServer {
     }
 
     private func hash(_ work: PasswordWork, _ connection: ClientConnection, now: Instant) {
-        guard passwordsAtWork < PasswordThreads.limit else {
+        guard passwords.pendingCount < PasswordThreads.limit else {
             return refuse(
                 Refusal(.rateLimitExceeded, "Too many passwords are judged at the moment."),
                 on: .compatible, connection, now: now)
         }
-        passwordsAtWork += 1
+        passwords.pendingCount += 1
         begin(.thread, connection)
-        passwords.perform(.init(exchange: connection.exchangeID.value, work: work))
+        passwords.perform(.init(exchange: connection.exchangeID, work: work))
     }
 
     /// Goes on with the requests that came before the directory was known, or before it showed their
@@ -175,7 +176,8 @@ extension GatewayServer {
             + "--nodes ID=HOST:PORT of a current member."
         let refusal = Refusal(
             .notReady,
-            "No node that takes events has been heard yet." + (hasReachedNoNode ? advice : ""))
+            "No node that takes events has been heard yet." + (links.hasReachedNoNode ? advice : "")
+        )
         refuse(refusal, on: surface, connection, now: now)
     }
 
@@ -193,13 +195,11 @@ extension GatewayServer {
                 .of(stale: read.stale, after: read.after),
                 read.subject,
                 anywhere: read.after != nil, exchange: connection.exchangeID, now: now)
-        case .replay(let replay): beginReplay(replay, connection, now: now)
-        case .period(let period): ask(for: period, connection, now: now)
+        case .readLog(let reader): beginRead(reader, connection, now: now)
         case .command(let command):
             begin(.command(command), connection)
             cluster.command(
                 command.command, record: command.record, exchange: connection.exchangeID, now: now)
-        case .index(let search): beginIndex(search, connection, now: now)
         case .hash(let work): hash(work, connection, now: now)
         case .settings: respond(ClusterSettingsJSON.response(core.state), on: connection, now: now)
         case .subscription(let name, let application):
@@ -208,9 +208,9 @@ extension GatewayServer {
                     name, of: application, at: Self.wall, requestID: connection.requestID,
                     core.state),
                 on: connection, now: now)
-        case .trySink(let row): test(row, connection)
-        case .checkPosition(let check): begin(check, connection, now: now)
-        case .searchQuotes(let search): begin(search, connection, now: now)
+        case .trySink(let row):
+            begin(.thread, connection)
+            features.sinks.test(row, for: connection.exchangeID, inbox)
         case .awaitUse(let id): preconditionFailure("the request of \(id) waits")
         case .cluster(let action, let author):
             begin(.cluster, connection)
@@ -226,6 +226,7 @@ extension GatewayServer {
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
         case .clusterStatus(let showsAddresses, let tellsAccess, let warnings):
             respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
+        case .withStatus(let response): respond(response(status()), on: connection, now: now)
         case .targets:
             respond(targetsResponse(requestID: connection.requestID), on: connection, now: now)
         case .live: respond(health(200, "live", []), on: connection, now: now)
@@ -246,7 +247,9 @@ extension GatewayServer {
         guard cluster.hasRoom else {
             metrics.refusedEvents += 1
             return refuse(
-                Refusal(.notReady, "Too many events wait at the moment. Send it again."),
+                Refusal(
+                    .notReady, "Too many events wait at the moment. Send it again.",
+                    reason: .overloaded),
                 on: .compatible, connection, now: now)
         }
         begin(.event(event), connection)
@@ -254,13 +257,5 @@ extension GatewayServer {
             core.features.events.draft, 0..<core.features.events.draft.count,
             expected: event.expected,
             exchange: connection.exchangeID, item: 0, now: now)
-    }
-}
-
-extension Query.Consistency {
-    /// Of a read that may be stale, or must hold what is recorded through a sequence.
-    static func of(stale: Bool, after: Sequence?) -> Self {
-        if stale { return .stale }
-        return after.map { .after($0.advanced(by: 1)) } ?? .linearizable
     }
 }

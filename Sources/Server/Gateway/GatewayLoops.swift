@@ -53,7 +53,11 @@ final class GatewayLoops: Sendable {
 
     var areSeveral: Bool { places.count > 1 }
 
-    func tell(_ message: GatewayServer.Message) { for place in places { place.inbox.put(message) } }
+    func tell(_ message: @escaping GatewayServer.Message) {
+        for place in places { place.inbox.put(message) }
+    }
+
+    func stop() { tell { $0.beginStop(now: $1) } }
 
     // MARK: Connections
 
@@ -131,7 +135,7 @@ final class GatewayLoops: Sendable {
                     ended.put(nil)
                 } catch {
                     ended.put("\(error)")
-                    tell(.stop)
+                    stop()
                 }
             }
             _ = consume thread
@@ -157,7 +161,7 @@ extension GatewayServer {
         do {
             try serve()
         } catch {
-            loops.tell(.stop)
+            loops.stop()
             throw error
         }
         try loops.waitForOthers()
@@ -171,7 +175,8 @@ extension GatewayServer {
             for: peer.flatMap { ClientAddress(endpoint: $0) },
             trusted: configuration.settings.trustedProxies)
         guard chosen != place else { return try take(socket, now: now) }
-        loops.places[chosen].inbox.put(.accepted(GatewayLoops.HandedSocket(socket)))
+        let handed = GatewayLoops.HandedSocket(socket)
+        loops.places[chosen].inbox.put { $0.take(handed, now: $1) }
     }
 
     /// Takes a connection that another loop accepted.
@@ -186,9 +191,10 @@ extension GatewayServer {
 
     var counters: GatewayCounters {
         GatewayCounters(
-            gateway: metrics, mail: mail.metrics,
-            isDeliveringMail: mail.desk.isDelivering(at: Self.now), sinks: sinks.metrics,
-            monitors: monitors.metrics, limited: core.features.rateLimits.refused,
+            gateway: metrics, mail: features.mail.metrics,
+            isDeliveringMail: features.mail.desk.isDelivering(at: Self.now),
+            sinks: features.sinks.metrics,
+            monitors: features.monitors.metrics, limited: core.features.rateLimits.refused,
             resent: cluster.resentCount)
     }
 }

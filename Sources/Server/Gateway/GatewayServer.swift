@@ -10,21 +10,8 @@ import Records
 
 /// A running gateway, or one of its event loops (`GatewayLoops`), which owns its sockets. Made and run on one thread.
 package final class GatewayServer {
-    /// What other threads say.
-    enum Message: Sendable {
-        case hashed(PasswordThreads.Result)
-        case mailed(MailThreads.Result)
-        case alerted(ChatWorkers.Result)
-        case heartbeat(failure: String?)
-        case delivered(SinkScheduler.Attempt, SinkOutcome?)
-        case tested(ExchangeID, SinkOutcome, Sink.Kind?)
-        case stop
-        /// For connections to come; those that are there go on.
-        case renew(TLSContext)
-        case witnessed(Int, WitnessPost.Outcome)
-        /// A connection that another loop accepted.
-        case accepted(GatewayLoops.HandedSocket)
-    }
+    /// What another thread wants done on this loop.
+    typealias Message = @Sendable (GatewayServer, Instant) -> Void
 
     static let listenToken: UInt64 = 0
     static let inboxToken: UInt64 = 1
@@ -36,9 +23,6 @@ package final class GatewayServer {
     static let connectionLimit = 16_384
     /// How often deadlines of connections are looked at.
     static let sweepNanoseconds: UInt64 = 250_000_000
-
-    /// A node that is silent for so long is taken for gone.
-    static let silenceNanoseconds: UInt64 = 3_000_000_000
 
     let configuration: GatewayConfiguration
     let log: ServerLog
@@ -52,33 +36,20 @@ package final class GatewayServer {
     let unidentified: Poller
     /// Of the first loop, which accepts for all.
     let listener: Listener?
-    let handshake: Handshake
     let inbox: Mailbox<Message>
     let passwords: PasswordThreads
     let accessLog: AccessLog?
-    /// Passwords that are hashed or wait for it.
-    var passwordsAtWork = 0
+    /// The worker of the readers that compute.
+    let computations: WorkerThreads<Computation>
+    let features: Features
+    private(set) lazy var links: NodeLinks = .init(of: self)
     /// For connections to come; nil for plain HTTP.
     var web: TLSContext?
-    var certificateWatch = CertificateWatch()
-    var mail: MailWorkers
-    var chat: ChatWorkers
-    var sinks: SinkWorkers
-    var monitors: MonitorWorker
-    var notices: NoticeReader = .init()
-    var heartbeat: Heartbeat?
-    var witnesses: WitnessPost
     var core: GatewayCore
     var cluster: ClusterClient
     var metrics = GatewayMetrics()
     /// Of answers that are made now.
     var date = HTTPDate()
-    var links: [OutboundLink] = []
-    var known: KnownMembers
-    /// `known` has changed, and `links` not yet.
-    var areLinksOutdated: Bool = false
-    /// When to warn that no node has answered; nil once one has.
-    var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
     var slots: [ClientConnection?] = []
     var freeSlots: [Int] = []
     var slotOfToken: [UInt64: Int] = [:]
@@ -86,13 +57,10 @@ package final class GatewayServer {
     /// Connections whose responses were completed, until `startNextRequests`.
     var responded: [ClientConnection] = []
     var waiting = WaitingClients()
-    var nextLinkToken = GatewayServer.firstLinkToken
     var nextClientToken = GatewayServer.firstClientToken
     var input: [UInt8] = []
     /// Numbers exchanges over all connections, so that no two have one name.
     var lastExchange: UInt32 = 0
-    /// What others may know the cluster by.
-    let clusterName: Identifier
     /// Empty: its room is used again.
     var spareDeliveries: [ClusterResult] = []
     var spareActions: [ExchangeAction] = []
@@ -102,15 +70,10 @@ package final class GatewayServer {
     var awaitingDirectory: [ClientConnection] = []
     /// Of the directory that they were judged by last.
     var judgedVersion: UInt64?
-    /// Of the directory whose applications' zones were looked at last.
-    var zonesToldOf: UInt64?
-    /// Applications with zones that the operator was told of.
-    var toldZones: Set<String> = []
     /// Bytes that connections hold, those with bulk requests apart.
     var heldBytes = 0
     /// Bytes that those with bulk requests hold.
     var bulkBytes = 0
-    var tails: [TailReader] = GatewayServer.makeTails()
     var sweepSchedule: SweepSchedule = .init(
         periodNanoseconds: GatewayServer.sweepNanoseconds)
     /// The idle connections as `makeRoom` last found them, the longest idle one last.
@@ -120,9 +83,6 @@ package final class GatewayServer {
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
     var stopsBy: Instant?
     var isStopping: Bool { stopsBy != nil }
-    /// The notification of the newest doubt that was logged.
-    private var loggedDoubt: UInt64 = 0
-    var lastSilenceCheck = Instant.zero
 
     /// Listens; the links to the nodes are opened by the first turn.
     package convenience init(_ configuration: GatewayConfiguration) throws {
@@ -142,28 +102,13 @@ package final class GatewayServer {
         listener = place == 0 ? try Self.listen(configuration) : nil
         let inbox = loops.places[place].inbox
         self.inbox = inbox
-        passwords = try PasswordThreads { inbox.put(.hashed($0)) }
-        let name = configuration.clusterID.publicName
-        clusterName = name
-        let random = RandomBytes.make(count: Identifier.encodedSize)
-        let gateway = Identifier(random.span, at: 0)
-        mail = try MailWorkers(configuration.mail, gateway: gateway, cluster: name) {
-            inbox.put(.mailed($0))
+        passwords = try PasswordThreads { result in inbox.put { $0.resume(result, now: $1) } }
+        computations = try WorkerThreads(count: 1, name: "reports") { work in
+            work.reader.withLock { $0?.compute() }
+            inbox.put { $0.finish(work, now: $1) }
         }
-        chat = ChatWorkers(gateway: gateway)
-        monitors = MonitorWorker(gateway: gateway)
-        heartbeat = Heartbeat(configuration, gateway: gateway, place: place)
-        sinks = SinkWorkers(
-            configuration.sinks, gateway: gateway, cluster: name, version: configuration.version
-        ) { inbox.put(.delivered($0, $1)) }
-        witnesses = WitnessPost(
-            place == 0 ? configuration.witnesses : [], version: configuration.version
-        ) { inbox.put(.witnessed($0, $1)) }
-        let statuses: [WitnessStatus] = witnesses.trackers.map(\.status)
-        if place == 0 { loops.cosignatures.withLock { $0.witnesses = statuses } }
-        handshake = Handshake(
-            role: .gateway, clusterID: configuration.clusterID, node: nil,
-            incarnation: Identifier(high: 0, low: 0))
+        features = try Features(configuration, loops, place: place)
+        let name = configuration.clusterID.publicName
         var settings = configuration.settings
         settings.clusterTag = name.low
         settings.logName = "\(name)"
@@ -172,15 +117,12 @@ package final class GatewayServer {
             router: .standard, settings: settings,
             zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
+        core.state.clusterName = name
         core.console = ConsoleFiles.console(for: configuration)
         cluster = ClusterClient(
             nodes: configuration.members.map(\.id),
             deadlineNanoseconds: configuration.settings.requestDeadlineNanoseconds,
             key: RandomBytes.make(count: KeyStream.keyByteCount))
-        known = KnownMembers(configuration.members, overrides: configuration.addresses)
-        links = configuration.members.map {
-            OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
-        }
         core.features.rateLimits.sharedLogins = { change in loops.logins.withLock(change) }
         cluster.waitingLimitBytes = configuration.memory.waitingBytes
         cluster.presence = GatewayPresence(
@@ -209,13 +151,26 @@ package final class GatewayServer {
     /// Something that ends the gateway from another thread.
     package var stopper: @Sendable () -> Void {
         let loops = loops
-        return { loops.tell(.stop) }
+        return { loops.stop() }
     }
 
     /// Something that gives connections to come another certificate, from another thread.
     package var renewer: @Sendable (TLSContext) -> Void {
         let loops = loops
-        return { loops.tell(.renew($0)) }
+        return { context in
+            loops.tell { loop, _ in
+                loop.web = context
+                if loop.place == 0 { loop.log.write(.info, "has another certificate", []) }
+            }
+        }
+    }
+
+    /// Takes over one end of a connection inside this process, to the only node.
+    package func adopt(_ socket: consuming StreamSocket) throws { try links.adopt(socket) }
+
+    var leaderStatus: NodeStatus? {
+        let leader = cluster.leader
+        return cluster.nodes.first { $0.id == leader }?.status
     }
 
     static var now: Instant { Instant(nanoseconds: Clock.monotonicNanoseconds()) }
@@ -237,40 +192,40 @@ package final class GatewayServer {
                 switch event.token {
                 case Self.unidentifiedToken: break
                 case Self.inboxToken: takeMessages(now: now)
-                case ..<Self.firstClientToken: takeLink(event, now: now)
+                case ..<Self.firstClientToken: links.take(event, now: now)
                 default: takeClient(event, now: now)
                 }
             }
-            try openLinks(now: now)
+            try links.open(now: now)
             cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
-            logDoubts()
             reportUses(now: now)
             cluster.endTurn(now: now)
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
-            advanceTails(now: now)
-            advanceMonitors(now: now)
-            advanceNotices(now: now)
-            advanceMail(now: now)
-            advanceChat(now: now)
-            advanceSinks(now: now)
+            for work in features.all { work.advance(self, now: now) }
             startNextRequests(now: now)
             cluster.leaseGrants.removeAll(keepingCapacity: true)
             reportUses(now: now)
             cluster.report(core.features.warnings.takeReports())
             cluster.endTurn(now: now)
-            sendFrames(now: now)
+            links.sendFrames(now: now)
             if flushQueued(now: now) {
                 // Replays whose clients took everything: nobody else may wake this loop for long.
                 cluster.endTurn(now: now)
-                sendFrames(now: now)
+                links.sendFrames(now: now)
             }
             if hasServedOthers { Thread.rest() }
-            if let stopsBy, !isDelivering || now >= stopsBy { return stop(now: now) }
-            guard now >= nextSweep else { continue }
-            sweep(now: now)
-            advanceHeartbeat(now: now)
+            if let stopsBy, now >= stopsBy || !features.all.contains(where: \.isDelivering) {
+                return stop(now: now)
+            }
+            if now >= nextSweep { sweep(now: now) }
         }
+    }
+
+    private func takeMessages(now: Instant) {
+        var messages: [Message] = []
+        inbox.take(into: &messages)
+        for message in messages { message(self, now) }
     }
 
     /// Those that it presents, and the cluster's authority.
@@ -291,50 +246,30 @@ package final class GatewayServer {
         cluster.report(subscriptions)
     }
 
-    /// Writes a line for each doubt about a setting that the directory has and this log has not.
-    private func logDoubts() {
-        guard place == 0, let doubts = core.state.directory?.doubts,
-            let newest = doubts.last?.notification, newest > loggedDoubt
-        else { return }
-        for told in doubts where told.notification > loggedDoubt {
-            log.write(
-                .warning, "a setting is probably wrong",
-                [
-                    // Without the host's name: no erasure reaches this log.
-                    ("application", told.doubt.application), ("setting", told.doubt.setting.slug),
-                    ("notification", "\(told.notification)"), ("run", told.doubt.command),
-                ])
-        }
-        loggedDoubt = newest
+    func beginStop(now: Instant) {
+        for work in features.all { work.close() }
+        stopsBy = stopsBy ?? now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
+        for case let connection? in slots { tickProofWait(connection, now: now) }
     }
 
     private func stop(now: Instant) {
-        leaveChat()
-        leaveMonitors()
-        cluster.report(mail.desk.leave(at: now))
-        cluster.report(mail.desk.leaseRequests)
-        cluster.report(sinks.desk.leave())
-        sendFrames(now: now)
+        for work in features.all { work.stop(self, now: now) }
+        links.sendFrames(now: now)
         for case let connection? in slots where connection.http.isIdle {
             _ = try? connection.socket.shutdownWrite()
         }
         passwords.stop()
-        mail.stop()
-        sinks.stop()
+        computations.stop()
     }
 
     private func timeout() -> UInt64 {
         let now = Self.now
-        guard waiting.isEmpty, responded.isEmpty, !tailsHaveWork(now: now) else { return 0 }
-        var deadline = nextSweep
-        if let waiting = cluster.nextDeadline() { deadline = min(deadline, waiting) }
-        if let waiting = mail.desk.deadline { deadline = min(deadline, waiting) }
-        if let waiting = chat.scheduler.deadline { deadline = min(deadline, waiting) }
-        if let waiting = sinks.deadline { deadline = min(deadline, waiting) }
-        if let waiting = monitors.deadline { deadline = min(deadline, waiting) }
-        if let stopsBy { deadline = min(deadline, stopsBy) }
-        for link in links {
-            if case .waiting(let until) = link.state { deadline = min(deadline, until) }
+        guard waiting.isEmpty, responded.isEmpty else { return 0 }
+        var deadline = min(
+            nextSweep, stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
+            links.deadline ?? nextSweep)
+        for work in features.all {
+            deadline = min(deadline, work.deadline(self, now: now) ?? deadline)
         }
         return deadline.nanoseconds(since: now)
     }
@@ -421,7 +356,7 @@ package final class GatewayServer {
                 case .closed:
                     // Who follows without end and has closed is gone; others may be waiting for
                     // the answer to what they sent.
-                    if case .replay(let replay) = connection.exchange, replay.value.isEndless {
+                    if connection.stream?.isEndless == true {
                         close(connection, now: now)
                         return false
                     }

@@ -32,10 +32,7 @@ extension GatewayServer {
     /// Keeps the searches and counts of all loops within their limit. Only one that has grown can have
     /// exceeded it, so ending that one or a larger one of this loop is enough.
     private func countQuery(_ connection: ClientConnection, now: Instant) {
-        var held: Int = 0
-        if !connection.isClosed, case .index(let search) = connection.exchange {
-            held = search.heldBytes
-        }
+        let held = connection.read.map { $0.isStream ? 0 : $0.heldBytes } ?? 0
         let growth: Int = held - connection.queryBytes
         guard growth != 0 else { return }
         configuration.queryMemory.add(growth)
@@ -46,8 +43,10 @@ extension GatewayServer {
             let message: String =
                 "This query needs more than the gateway's \(limit >> 20) MiB for queries. Add filters, "
                 + "ask for fewer rows, attributes or buckets, or raise --query-memory-mib."
-            cluster.abandon(connection.exchangeID)
-            return failIndex(connection, Refusal(.invalidParam, message), now: now)
+            let refusal = Refusal(.invalidParam, message, reason: .queryMemory)
+            return breakOff(
+                connection, refusal, on: connection.read?.surface ?? .native, hasBegun: false,
+                now: now)
         }
         var largest: ClientConnection = connection
         for case let other? in slots where other.queryBytes > largest.queryBytes { largest = other }
@@ -84,9 +83,13 @@ extension GatewayServer {
     /// Takes back what is kept for a client. One that searches is told to come again.
     private func shed(_ connection: ClientConnection, now: Instant) {
         metrics.shedConnections += 1
-        guard case .index = connection.exchange else { return close(connection, now: now) }
-        cluster.abandon(connection.exchangeID)
-        failIndex(connection, now: now)
+        guard let read = connection.read, !read.isStream else { return close(connection, now: now) }
+        let message =
+            "The gateway's memory for queries is used up by those that run now. Send it again, or raise "
+            + "--query-memory-mib."
+        breakOff(
+            connection, Refusal(.notReady, message, reason: .queryMemory), on: read.surface,
+            hasBegun: false, now: now)
     }
 
     /// Makes room for a connection: the longest idle one is closed, or, when none is idle, the one

@@ -2,19 +2,55 @@ import Bytes
 import ClusterClient
 import Gateway
 import Ledger
-package import Linux
+import Linux
 import PeerWire
 import Records
 
-// The gateway's links to the nodes.
+/// A loop's links to the nodes. It hands what they say to the loop's cluster client and state.
+final class NodeLinks {
+    /// A node that is silent for so long is taken for gone.
+    private static let silenceNanoseconds: UInt64 = 3_000_000_000
 
-extension GatewayServer {
+    private unowned let loop: GatewayServer
+    private let handshake: Handshake
+    private(set) var links: [OutboundLink]
+    private var known: KnownMembers
+    /// `known` has changed, and `links` not yet.
+    private var areLinksOutdated: Bool = false
+    /// When to warn that no node has answered; nil once one has.
+    private var noNodeWarningAt: Instant? = GatewayServer.now.advanced(byNanoseconds: 5_000_000_000)
+    private var nextLinkToken: UInt64 = GatewayServer.firstLinkToken
+    private var lastSilenceCheck: Instant = .zero
+
+    init(of loop: GatewayServer) {
+        let configuration = loop.configuration
+        self.loop = loop
+        handshake = Handshake(
+            role: .gateway, clusterID: configuration.clusterID, node: nil,
+            incarnation: Identifier(high: 0, low: 0))
+        known = KnownMembers(configuration.members, overrides: configuration.addresses)
+        links = configuration.members.map {
+            OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
+        }
+    }
+
+    /// When the next link is to be opened.
+    var deadline: Instant? {
+        links.lazy.compactMap { if case .waiting(let until) = $0.state { until } else { nil } }
+            .min()
+    }
+
+    func sweep(now: Instant) {
+        dropSilentLinks(now: now)
+        reportNoNode(now: now)
+    }
+
     /// Takes over one end of a connection inside this process, to the only node.
-    package func adopt(_ socket: consuming StreamSocket) throws {
+    func adopt(_ socket: consuming StreamSocket) throws {
         links[0].isAdopted = true
         links[0].state = .connecting(
             try FrameConnection(
-                socket: socket, token: takeLinkToken(), isConnecting: true, poller: poller))
+                socket: socket, token: takeLinkToken(), isConnecting: true, poller: loop.poller))
     }
 
     private func takeLinkToken() -> UInt64 {
@@ -23,11 +59,11 @@ extension GatewayServer {
     }
 
     /// Begins to connect to the nodes whose time has come.
-    func openLinks(now: Instant) throws {
+    func open(now: Instant) throws {
         for link in links {
             if let deadline = link.openingDeadline, deadline <= now { drop(link, now: now) }
             guard case .waiting(let until) = link.state, until <= now else { continue }
-            link.reportAbsence(to: log, now: now)
+            link.reportAbsence(to: loop.log, now: now)
             guard !link.isAdopted else {
                 throw NodeFailure("the node in this process has ended its connection")
             }
@@ -36,7 +72,7 @@ extension GatewayServer {
                 continue
             }
             link.connect(
-                by: configuration.names, token: takeLinkToken(), poller: poller, now: now)
+                by: loop.configuration.names, token: takeLinkToken(), poller: loop.poller, now: now)
         }
     }
 
@@ -46,7 +82,7 @@ extension GatewayServer {
             let index = links.firstIndex(where: { $0 === link })
         else { return }
         links[index] = OutboundLink(
-            peer: member.id, address: member.address, security: configuration.security)
+            peer: member.id, address: member.address, security: loop.configuration.security)
         links[index].state = .waiting(
             until: now.advanced(byNanoseconds: OutboundLink.longestBackoffNanoseconds / 2))
     }
@@ -55,10 +91,10 @@ extension GatewayServer {
     var hasReachedNoNode: Bool { noNodeWarningAt != nil }
 
     /// Logs once a minute what to do when no node has answered since the start.
-    func reportNoNode(now: Instant) {
-        guard place == 0, let due = noNodeWarningAt, due <= now else { return }
+    private func reportNoNode(now: Instant) {
+        guard loop.place == 0, let due = noNodeWarningAt, due <= now else { return }
         noNodeWarningAt = now.advanced(byNanoseconds: 60_000_000_000)
-        log.write(
+        loop.log.write(
             .warning, "no node has answered since the start",
             [
                 ("tried", links.map { "\($0.peer)=\($0.address)" }.joined(separator: ",")),
@@ -66,18 +102,18 @@ extension GatewayServer {
             ])
     }
 
-    func takeLink(_ event: Readiness, now: Instant) {
+    func take(_ event: Readiness, now: Instant) {
         guard let link = links.first(where: { $0.anyConnection?.token == event.token }) else {
             return
         }
         switch link.state {
         case .waiting: break
         case .connecting(let connection):
-            if !link.greet(connection, handshake, poller) { drop(link, now: now) }
+            if !link.greet(connection, handshake, loop.poller) { drop(link, now: now) }
         case .greeting(let connection), .open(let connection):
-            if event.isWritable, !connection.flush(poller) { return drop(link, now: now) }
+            if event.isWritable, !connection.flush(loop.poller) { return drop(link, now: now) }
             guard event.isReadable else { return }
-            let isOpen = connection.read(poller)
+            let isOpen = connection.read(loop.poller)
             link.heardAt = now
             if !takeFrames(of: link, connection, now: now) || !isOpen { drop(link, now: now) }
             if areLinksOutdated { linkMembers() }
@@ -95,10 +131,12 @@ extension GatewayServer {
                 }
             }
             connection.frames.compact()
-            if !connection.frames.bytes.isEmpty { cluster.receiving(from: link.peer, now: now) }
+            if !connection.frames.bytes.isEmpty {
+                loop.cluster.receiving(from: link.peer, now: now)
+            }
             return true
         } catch {
-            log.write(
+            loop.log.write(
                 .warning, "closed a link", [("node", "\(link.peer)"), ("why", "\(error)")])
             return false
         }
@@ -119,22 +157,22 @@ extension GatewayServer {
             connection.frames.payloadLimit = Frame.payloadBytes
             link.opened(connection)
             noNodeWarningAt = nil
-            cluster.opened(link.peer, speaking: welcome.versions)
-            log.write(.info, "linked", [("node", "\(link.peer)")])
+            loop.cluster.opened(link.peer, speaking: welcome.versions)
+            loop.log.write(.info, "linked", [("node", "\(link.peer)")])
         case .refusal:
             note(HandshakeRefusal(payload, bytes.span).reason, link)
             return false
         case .status:
             let status = try NodeStatus(payload, bytes.span)
-            let leader = cluster.leader
-            cluster.heard(status)
+            let leader = loop.cluster.leader
+            loop.cluster.heard(status)
             note(status, now: now)
-            if cluster.leader != leader {
-                core.sessionUses.reportAgain()
-                core.features.subscriptionUses.reportAgain()
+            if loop.cluster.leader != leader {
+                loop.core.sessionUses.reportAgain()
+                loop.core.features.subscriptionUses.reportAgain()
             }
             if status.serves { adoptDirectory(of: link) }
-            // The link that is being read stays: `takeLink` changes the links afterwards.
+            // The link that is being read stays: `take` changes the links afterwards.
             if !link.isAdopted, known.heard(status) { areLinksOutdated = true }
         case .directoryPart: link.directoryBytes += bytes[payload]
         case .directory:
@@ -143,22 +181,22 @@ extension GatewayServer {
             do throws(ByteDefect) {
                 link.directory = try Directory(whole: directory.span)
             } catch {
-                core.state.isDirectoryUnreadable = true
+                loop.core.state.isDirectoryUnreadable = true
                 throw error
             }
-            core.state.isDirectoryUnreadable = false
-            if core.state.directory != nil { adoptDirectory(of: link) }
+            loop.core.state.isDirectoryUnreadable = false
+            if loop.core.state.directory != nil { adoptDirectory(of: link) }
         case .directoryChange:
             return follow(try AppliedChange(payload, bytes.span), of: link)
-        case .receipts: try cluster.receipts(payload, bytes.span, from: link.peer)
-        case .rows: try cluster.rows(payload, bytes.span, from: link.peer)
-        case .commandAnswer: try cluster.commandAnswer(payload, bytes.span, from: link.peer)
-        case .clusterAnswer: try cluster.clusterAnswer(payload, bytes.span, from: link.peer)
-        case .fetched: try cluster.fetched(payload, bytes.span, from: link.peer, now: now)
-        case .leaseGrants: try cluster.receiveLeaseGrants(payload, bytes.span)
+        case .receipts: try loop.cluster.receipts(payload, bytes.span, from: link.peer)
+        case .rows: try loop.cluster.rows(payload, bytes.span, from: link.peer)
+        case .commandAnswer: try loop.cluster.commandAnswer(payload, bytes.span, from: link.peer)
+        case .clusterAnswer: try loop.cluster.clusterAnswer(payload, bytes.span, from: link.peer)
+        case .fetched: try loop.cluster.fetched(payload, bytes.span, from: link.peer, now: now)
+        case .leaseGrants: try loop.cluster.receiveLeaseGrants(payload, bytes.span)
         case .readCrashed:
-            cluster.crashed(link.peer, in: try ReadFingerprint(payload, bytes.span))
-            log.write(.error, "a read crashed a node", [("node", "\(link.peer)")])
+            loop.cluster.crashed(link.peer, in: try ReadFingerprint(payload, bytes.span))
+            loop.log.write(.error, "a read crashed a node", [("node", "\(link.peer)")])
         default: throw FrameDefect.kind(kind.rawValue)
         }
         return true
@@ -167,14 +205,16 @@ extension GatewayServer {
     /// The node sends the changes of the directory before the status, so this copy is as recent as
     /// the node's was then.
     private func note(_ status: NodeStatus, now: Instant) {
-        core.state.logEnd = max(core.state.logEnd, status.nextSequence)
-        core.state.logRules = max(core.state.logRules, status.rules.version)
-        cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
-        core.state.erasedThrough = cluster.erasedThrough
+        loop.core.state.logEnd = max(loop.core.state.logEnd, status.nextSequence)
+        loop.core.state.logRules = max(loop.core.state.logRules, status.rules.version)
+        loop.cluster.erasedThrough = loop.loops.newestErasure(knowing: loop.cluster.erasedThrough)
+        loop.core.state.erasedThrough = loop.cluster.erasedThrough
         // A node in this process stands still with it.
         let isOwn: Bool = links.first?.isAdopted ?? false
-        if let time = status.currentAt(madeAt: isOwn ? now : standstill.earliestArrival(now: now)) {
-            core.state.heardAt = max(core.state.heardAt, time)
+        if let time = status.currentAt(
+            madeAt: isOwn ? now : loop.standstill.earliestArrival(now: now))
+        {
+            loop.core.state.heardAt = max(loop.core.state.heardAt, time)
         }
     }
 
@@ -183,8 +223,8 @@ extension GatewayServer {
     private func adoptDirectory(of link: OutboundLink) {
         guard let directory = link.directory else { return }
         link.directory = nil
-        if core.state.directory.map({ $0.version < directory.version }) ?? true {
-            core.state.directory = directory
+        if loop.core.state.directory.map({ $0.version < directory.version }) ?? true {
+            loop.core.state.directory = directory
         }
     }
 
@@ -196,9 +236,9 @@ extension GatewayServer {
             !members.contains { $0.id == link.peer && $0.address == link.address }
         }
         for link in links where isGone(link) {
-            link.anyConnection?.close(poller)
-            cluster.lost(link.peer)
-            log.write(
+            link.anyConnection?.close(loop.poller)
+            loop.cluster.lost(link.peer)
+            loop.log.write(
                 .info, "no member any more",
                 [("node", "\(link.peer)"), ("address", link.address)])
         }
@@ -206,16 +246,19 @@ extension GatewayServer {
         for member in members where !links.contains(where: { $0.peer == member.id }) {
             links.append(
                 OutboundLink(
-                    peer: member.id, address: member.address, security: configuration.security))
+                    peer: member.id, address: member.address, security: loop.configuration.security)
+            )
         }
-        cluster.follow(members.map(\.id))
+        loop.cluster.follow(members.map(\.id))
     }
 
     /// Carries out a change that a node has applied, unless another node told of it before. False
     /// when there is a gap: then all of the directory is asked for by a new connection.
     private func follow(_ applied: AppliedChange, of link: OutboundLink) -> Bool {
-        guard core.state.directory != nil else { return Self.follow(applied, in: &link.directory) }
-        return core.state.changeDirectory(by: applied.change) { Self.follow(applied, in: &$0) }
+        guard loop.core.state.directory != nil else {
+            return Self.follow(applied, in: &link.directory)
+        }
+        return loop.core.state.changeDirectory(by: applied.change) { Self.follow(applied, in: &$0) }
     }
 
     private static func follow(_ applied: AppliedChange, in directory: inout Directory?) -> Bool {
@@ -227,23 +270,23 @@ extension GatewayServer {
 
     private func note(_ reason: String, _ link: OutboundLink) {
         guard link.remember(refusal: reason) else { return }
-        log.write(.warning, "node refuses", [("node", "\(link.peer)"), ("why", reason)])
+        loop.log.write(.warning, "node refuses", [("node", "\(link.peer)"), ("why", reason)])
     }
 
     private func drop(_ link: OutboundLink, now: Instant) {
-        link.anyConnection?.close(poller)
+        link.anyConnection?.close(loop.poller)
         if link.connection != nil {
-            log.write(.warning, "lost a node", [("node", "\(link.peer)")])
+            loop.log.write(.warning, "lost a node", [("node", "\(link.peer)")])
         }
         link.backOff(now: now)
-        cluster.lost(link.peer)
+        loop.cluster.lost(link.peer)
     }
 
     /// Drops links on which a node has said nothing for too long: nodes say how they are every
     /// 100 ms at least, so the other end is gone and nobody told.
     ///
     /// Silence does not count while this loop itself stood still.
-    func dropSilentLinks(now: Instant) {
+    private func dropSilentLinks(now: Instant) {
         defer { lastSilenceCheck = now }
         if now.nanoseconds(since: lastSilenceCheck) > Self.silenceNanoseconds / 2 {
             for link in links { link.heardAt = now }
@@ -258,16 +301,16 @@ extension GatewayServer {
 
     /// Sends what the cluster's client wants sent.
     func sendFrames(now: Instant) {
-        for frames in cluster.frames {
+        for frames in loop.cluster.frames {
             guard let link = links.first(where: { $0.peer == frames.node }),
                 let connection = link.connection
             else { continue }
             connection.queue(frames.bytes)
         }
-        cluster.frames.removeAll(keepingCapacity: true)
+        loop.cluster.frames.removeAll(keepingCapacity: true)
         for link in links {
             guard let connection = link.connection, connection.pendingBytes > 0 else { continue }
-            if !connection.flush(poller) { drop(link, now: now) }
+            if !connection.flush(loop.poller) { drop(link, now: now) }
         }
     }
 }

@@ -1,5 +1,6 @@
 import ClusterClient
 import Gateway
+import JSON
 import Ledger
 import Linux
 import PeerWire
@@ -11,9 +12,20 @@ extension GatewayServer {
     func clusterAnswer(
         _ showsAddresses: Bool, _ tellsAccess: Bool, _ warnings: [ReportedWarning]
     ) -> Response {
+        let findings = ClusterFindings(
+            status(showsAddresses, tellsAccess, warnings), now: Self.wall)
+        return Response(
+            status: 200, contentType: "application/json; charset=utf-8", body: findings.status,
+            isCompressible: true)
+    }
+
+    func status(
+        _ showsAddresses: Bool = false, _ tellsAccess: Bool = false,
+        _ warnings: [ReportedWarning] = []
+    ) -> JSONAnswer {
         var body: [UInt8] = []
         var addresses: [NodeID: String] = [:]
-        for link in links { addresses[link.peer] = link.address }
+        for link in links.links { addresses[link.peer] = link.address }
         ClusterStatus.append(
             cluster.nodes, addresses: showsAddresses ? addresses : nil,
             clusterID: configuration.clusterID,
@@ -22,16 +34,28 @@ extension GatewayServer {
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, sendsMail: configuration.mail != nil,
             libraryProblem: showsAddresses ? libraryProblem : nil,
-            witnesses: loops.cosignatures.withLock { $0.witnesses }, at: Self.wall, to: &body)
-        return Response(
-            status: 200, contentType: "application/json; charset=utf-8", body: body,
-            isCompressible: true)
+            witnesses: loops.cosignatures.withLock { $0.witnesses },
+            erasuresWaitSince: features.warnings.erasures.waitsSince, at: Self.wall, to: &body)
+        guard let status = try? JSONAnswer(parsing: body) else {
+            preconditionFailure("the status is no JSON")
+        }
+        return status
+    }
+
+    /// The response to `GET /v1/targets`. The heartbeat's file is no target.
+    func targetsResponse(requestID: String) -> Response {
+        var files: [String]? = []
+        if let delivery = configuration.sinks { files = try? SmallFile.names(in: delivery.secrets) }
+        let heartbeatName: String? = configuration.heartbeat?.name
+        return TargetRoutes.response(
+            files: files?.filter { $0 != heartbeatName }, sendsMail: configuration.mail != nil,
+            requestID: requestID, core.state)
     }
 
     /// Its own, and those of nodes. A link knows the one that it began with, the node's status a renewed one.
     private var certificates: [CertificateRow] {
         [CertificateRow](ownCertificates)
-            + links.compactMap { link in
+            + links.links.compactMap { link in
                 guard let shown = link.connection?.socket.certificate else { return nil }
                 let told = cluster.nodes.first { $0.id == link.peer }?.status?.certificateEnd ?? 0
                 return CertificateRow(
@@ -84,6 +108,8 @@ extension GatewayServer {
         counters.monitors.append(
             core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
         certificates.appendMetric(to: &body)
+        ClusterFindings(status(true, true, core.state.directory?.doubts ?? []), now: Self.wall)
+            .appendMetric(to: &body)
         return Response(metrics: body)
     }
 }

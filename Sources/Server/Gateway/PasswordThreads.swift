@@ -1,21 +1,22 @@
+import ClusterClient
 import Crypto
 import Gateway
 import Linux
 import Records
 
 /// Threads that hash passwords, so that the loop goes on meanwhile.
-final class PasswordThreads: Sendable {
+final class PasswordThreads {
     static let threadCount = 2
     /// Passwords that wait or are at work. One more is `rate-limit-exceeded`.
     static let limit = 64
 
     struct Job: Sendable {
-        let exchange: UInt64
+        let exchange: ExchangeID
         let work: PasswordWork
     }
 
     struct Result: Sendable {
-        let exchange: UInt64
+        let exchange: ExchangeID
         let work: PasswordWork
         /// nil when OpenSSL could not hash the password.
         let digest: [UInt8]?
@@ -23,6 +24,8 @@ final class PasswordThreads: Sendable {
         let otherDigest: [UInt8]?
     }
 
+    /// Passwords that are hashed or wait for it.
+    var pendingCount: Int = 0
     private let threads: WorkerThreads<Job>
 
     /// Starts the threads; `report` is called on them.
@@ -43,7 +46,7 @@ final class PasswordThreads: Sendable {
             otherDigest: job.work.otherCost.flatMap(digest))
     }
 
-    func perform(_ job: Job) { threads.perform(job, number: Int(job.exchange >> 32)) }
+    func perform(_ job: Job) { threads.perform(job, number: Int(job.exchange.value)) }
 
     func stop() { threads.stop() }
 }

@@ -17,12 +17,9 @@ private struct Grant {
 
     static func of(_ exchange: ClientConnection.Exchange) -> Grant? {
         switch exchange {
-        case .none, .directory, .thread, .event, .command, .cluster, .period, .position, .proof,
-            .replay:
-            nil
-        case .quotes(let search): Grant(access: search.access)
+        case .none, .directory, .thread, .event, .command, .cluster, .proof: nil
         case .read(let read): Grant(access: read.access, surface: read.surface, isStale: read.stale)
-        case .index(let search): Grant(access: search.access, surface: search.surface)
+        case .reader(let read): read.grant.map { Grant(access: $0, surface: read.surface) }
         case .bulk(let bulk):
             // Without a leader no event is recorded, and each line says so.
             Grant(access: bulk.reading.access, isStale: true, hasBegun: bulk.hasBegun)

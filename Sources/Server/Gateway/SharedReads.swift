@@ -1,88 +1,73 @@
 import ClusterClient
 import Gateway
-import Linux
 import PeerWire
 import Records
 
-// Connects the loop's `TailReader`s to the cluster and to the connections that follow.
-
-extension GatewayServer {
-    /// Stands in a tail's `ExchangeID` where that of a request has its slot.
-    private static let tailMark: UInt64 = .init(UInt32.max - 2)
-
+/// Connects the loop's `TailReader`s to the cluster and to the connections that follow.
+final class SharedReads: BackgroundWork {
     /// One that reads from the leader, and one for readers with `stale=true`.
-    static func makeTails() -> [TailReader] {
-        [
-            TailReader(exchange: ExchangeID(tailMark), isStale: false),
-            TailReader(exchange: ExchangeID(1 << 32 | tailMark), isStale: true),
-        ]
+    private var tails: [TailReader] = [
+        TailReader(exchange: ExchangeID(0, of: .tail), isStale: false),
+        TailReader(exchange: ExchangeID(1, of: .tail), isStale: true),
+    ]
+
+    var owner: ExchangeID.Owner? { .tail }
+
+    func has(_ exchange: ExchangeID) -> Bool { tails.contains { $0.has(exchange) } }
+
+    func progress(of exchange: ExchangeID) -> ReadInput? {
+        tails[0].progress(of: exchange) ?? tails[1].progress(of: exchange)
     }
 
-    private func tailIndex(of exchange: ExchangeID) -> Int? {
-        tails.firstIndex { $0.exchange == exchange }
-    }
-
-    /// True if a tail takes over the query that the connection's replay has just made.
-    func joinTail(_ connection: ClientConnection, now: Instant) -> Bool {
-        guard case .replay(let replay) = connection.exchange, let follower = replay.value.follower
-        else { return false }
+    /// True if a tail takes over the query that the connection's reader has just made.
+    func join(_ connection: ClientConnection, _ loop: GatewayServer, now: Instant) -> Bool {
+        guard let follower = connection.read?.reader?.follower else { return false }
         return tails[follower.isStale ? 1 : 0].join(
-            follower, as: connection.exchangeID, replayContext(now: now), core.state)
+            follower, as: connection.exchangeID, loop.readerContext(now: now), loop.core.state)
     }
 
-    /// Nobody waits for the connection's reads any more.
-    func abandonReads(of connection: ClientConnection) {
-        cluster.abandon(connection.exchangeID)
-        for index in tails.indices { tails[index].leave(connection.exchangeID) }
+    func leave(_ exchange: ExchangeID) {
+        for index in tails.indices { tails[index].leave(exchange) }
     }
 
-    /// False if the result is not for a tail.
-    func deliverToTail(_ result: ClusterResult, now: Instant) -> Bool {
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        let index = Int(result.exchange.value)
         switch result {
-        case .slice(let exchange, let slice):
-            guard let index = tailIndex(of: exchange) else { return false }
-            tails[index].take(slice, now: now, core.state)
-        case .noRows(let exchange):
-            guard let index = tailIndex(of: exchange) else { return false }
-            let leaderEnd: Sequence? = leaderStatus?.nextSequence
-            tails[index].timeOut(leaderEnd: leaderEnd)
-        case .readCrashed(let exchange, _), .unspoken(let exchange):
-            guard let index = tailIndex(of: exchange) else { return false }
-            tails[index].pause(now: now)
-        case .receipt, .notAppended, .rows, .command, .cluster, .fetched: return false
+        case .slice(_, let slice): tails[index].take(slice, now: now, loop.core.state)
+        case .noRows: tails[index].timeOut(leaderEnd: loop.leaderStatus?.nextSequence)
+        default: tails[index].pause(now: now)
         }
-        return true
     }
 
-    /// Whether the loop must not sleep.
-    func tailsHaveWork(now: Instant) -> Bool {
-        tails.contains { $0.hasWork } && !awaitsNewStatus(now: now)
+    func deadline(_ loop: GatewayServer, now: Instant) -> Instant? {
+        tails.contains { $0.hasWork } && !loop.awaitsNewStatus(now: now) ? now : nil
     }
 
-    func advanceTails(now: Instant) {
-        for index in tails.indices where !tails[index].isUnused && !awaitsNewStatus(now: now) {
+    func advance(_ loop: GatewayServer, now: Instant) {
+        for index in tails.indices where !tails[index].isUnused && !loop.awaitsNewStatus(now: now) {
             var actions: [TailReader.Action] = []
             tails[index].advance(
-                replayContext(now: now), core.state, erasedThrough: cluster.erasedThrough,
+                loop.readerContext(now: now), loop.core.state,
+                erasedThrough: loop.cluster.erasedThrough,
                 into: &actions)
-            for action in actions { perform(action, now: now) }
+            for action in actions { perform(action, loop, now: now) }
         }
     }
 
-    private func perform(_ action: TailReader.Action, now: Instant) {
+    private func perform(_ action: TailReader.Action, _ loop: GatewayServer, now: Instant) {
         switch action {
         case .query(let exchange, let consistency, let request):
-            if let connection = connection(exchange) {
+            if let connection = loop.connection(exchange) {
                 // It reads alone, so the sweep has to look after it again.
-                queue(connection)
-            } else if tailIndex(of: exchange) == nil {
+                loop.queue(connection)
+            } else if exchange.owner != .tail {
                 return
             }
-            cluster.query(consistency, .slice(request), exchange: exchange, now: now)
+            loop.cluster.query(consistency, .slice(request), exchange: exchange, now: now)
         case .input(let exchange, let input):
-            guard let connection = connection(exchange) else { return }
-            advanceReplay(input, connection, now: now)
-            queue(connection)
+            guard let connection = loop.connection(exchange) else { return }
+            loop.advanceStream(input, connection, now: now)
+            loop.queue(connection)
         }
     }
 }

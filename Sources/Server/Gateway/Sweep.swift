@@ -12,14 +12,10 @@ extension GatewayServer {
         standstill.beat(now: now, next: nextSweep)
         listener?.resume(unidentified, token: Self.listenToken, now: now)
         if loops.areSeveral { loops.note(counters, of: place) }
-        dropSilentLinks(now: now)
-        reportNoNode(now: now)
+        links.sweep(now: now)
         Supervisor.present.beat(log.source, now: now.nanoseconds)
-        if place == 0 {
-            certificateWatch.look(at: ownCertificates, now: now, wall: Self.wall, log)
-        }
-        tellUnknownZones()
-        advanceWitnesses(now: now)
+        tickHeldProofs(now: now)
+        for work in features.all { work.sweep(self, now: now) }
         for slot in sweepSchedule.takeDue(now: now) {
             guard let connection = slots[slot] else { continue }
             visit(connection, now: now)
@@ -30,11 +26,10 @@ extension GatewayServer {
     }
 
     private func visit(_ connection: ClientConnection, now: Instant) {
-        for index in tails.indices {
-            guard let progress = tails[index].progress(of: connection.exchangeID) else { continue }
-            advanceReplay(progress, connection, now: now)
+        if let progress = features.tails.progress(of: connection.exchangeID) {
+            advanceStream(progress, connection, now: now)
         }
-        advanceReplay(.tick, connection, now: now)
+        advanceStream(.tick, connection, now: now)
         guard reauthorize(connection, now: now) else { return }
         if connection.probeEnd(now: now) { queue(connection) }
         tickProofWait(connection, now: now)
@@ -48,14 +43,13 @@ extension GatewayServer {
     private func nextVisit(of connection: ClientConnection, now: Instant) -> Instant? {
         guard !connection.isWaiting, connection.socket.isReady else { return .zero }
         let deadline: Instant? = connection.http.deadline().map { Instant(nanoseconds: $0) }
-        switch connection.exchange {
-        case .none where connection.http.isIdle: return deadline
-        case .replay(let replay) where tails.contains(where: { $0.has(connection.exchangeID) }):
-            return [deadline, replay.value.nextTick].compactMap { $0 }.min()
-        case .replay(let replay) where replay.value.awaitsFirstSlice:
-            let pause: UInt64 = UInt64(cluster.queuedQueryCount) * 1_000_000
-            return min(now.advanced(byNanoseconds: pause), deadline ?? Instant(nanoseconds: .max))
-        default: return .zero
+        if case .none = connection.exchange, connection.http.isIdle { return deadline }
+        guard let stream = connection.stream else { return .zero }
+        if features.tails.has(connection.exchangeID) {
+            return [deadline, stream.nextTick].compactMap(\.self).min()
         }
+        guard stream.awaitsFirstSlice else { return .zero }
+        let pause = UInt64(cluster.queuedQueryCount) * 1_000_000
+        return min(now.advanced(byNanoseconds: pause), deadline ?? Instant(nanoseconds: .max))
     }
 }

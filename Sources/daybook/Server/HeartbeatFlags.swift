@@ -16,7 +16,8 @@ enum HeartbeatFlags {
     /// Reads the file, so that a wrong one fails the start.
     static func settings(_ arguments: Arguments, sinks: SinkDelivery?) throws -> HeartbeatSettings?
     {
-        let seconds: UInt64? = try arguments.number("heartbeat-every-s", in: 1...86_400)
+        let seconds: UInt64? = try arguments.seconds(
+            "heartbeat-every-s", in: 1...86_400, allowsNumber: true)
         guard let name = arguments.value("heartbeat") else {
             guard seconds == nil else {
                 throw UsageError("--heartbeat-every-s requires --heartbeat")

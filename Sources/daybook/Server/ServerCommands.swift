@@ -105,10 +105,14 @@ enum ServerCommands {
         if let bytes = try arguments.number("segment-bytes", in: 65_536...1 << 30) {
             settings.segmentBytes = Int(bytes)
         }
-        if let seconds = try arguments.number("scrub-period-s", in: 1...31_536_000) {
+        if let seconds = try arguments.seconds(
+            "scrub-period-s", in: 1...31_536_000, allowsNumber: true)
+        {
             settings.scrubPeriodNanoseconds = seconds * 1_000_000_000
         }
-        if let seconds = try arguments.number("checkpoint-every-s", in: 1...86_400) {
+        if let seconds = try arguments.seconds(
+            "checkpoint-every-s", in: 1...86_400, allowsNumber: true)
+        {
             settings.checkpointNanoseconds = seconds * 1_000_000_000
             settings.treeNanoseconds = min(
                 settings.treeNanoseconds, settings.checkpointNanoseconds / 4)
@@ -143,8 +147,8 @@ enum ServerCommands {
             throw UsageError(
                 "--compact-policy takes \(CompactionOrder.policySyntax), not \"\(policy)\"")
         }
-        guard let text = arguments.value("compact-every") else { return nil }
-        let seconds: UInt64 = try ScheduleInterval.seconds(text, flag: "compact-every")
+        let range = 60...UInt64(RetentionSetting.intervalSeconds.upperBound)
+        guard let seconds = try arguments.seconds("compact-every", in: range) else { return nil }
         return CompactionSchedule(periodMicroseconds: seconds * 1_000_000, order: order)
     }
 

@@ -1,3 +1,4 @@
+import Bytes
 import ClientCommands
 import Crypto
 import Linux

@@ -326,6 +326,8 @@ enum AccessCases {
             route: "POST /v1/erasures/records", body: "{\"search.term\":\"a\",\"reason\":\"r\"}"),
         AccessCase(route: "POST /v1/erasures/plan", body: "{\"q\":\"a\"}"),
         AccessCase(route: "GET /v1/erasures/matches", path: "?q=a"),
+        AccessCase(route: "POST /v1/erasures/preview", body: "{\"q\":\"a\"}"),
+        AccessCase(route: "GET /v1/compactions/warnings"),
         AccessCase(route: "GET /tlog/checkpoint"),
         AccessCase(route: "GET /tlog/vkey"),
         AccessCase(route: "GET /tlog/proof", path: "?sequence=1"),

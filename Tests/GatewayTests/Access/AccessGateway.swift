@@ -81,17 +81,17 @@ struct AccessGateway {
                 precondition(!uses.isEmpty, "the session was used just now")
                 gateway.make(.leases(uses.map(\.change)), at: gateway.wall)
                 admission = gateway.admit(request).admission
-            case .checkPosition(let check):
+            case .readLog(let check as PositionCheck):
                 gateway.core.state.logEnd = check.position
                 admission = gateway.admit(request).admission
             case .read(let read): return answer(read)
-            case .replay(let replay): return Self.reached(replay.slice.filter)
-            case .period(let period): return Self.reached(period.replay.slice.filter)
-            case .index(let search): return Self.reached(search.filter)
+            case .readLog(let replay as ReplayPlan): return Self.reached(replay.slice.filter)
+            case .readLog(let period as PeriodPlan): return Self.reached(period.replay.slice.filter)
+            case .readLog(let search as SearchRun): return Self.reached(search.filter)
             case .clusterStatus(let showsAddresses, let tellsAccess, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")
-            case .cluster, .fetch, .searchQuotes, .live, .ready, .metrics, .targets:
+            case .cluster, .fetch, .readLog, .withStatus, .live, .ready, .metrics, .targets:
                 return Self.success
             }
         }

@@ -156,15 +156,4 @@ struct ScriptAssessmentTests {
             #expect(schedule.firstDue(after: moment).map { $0 > moment } != false)
         }
     }
-
-    @Test(
-        arguments: [
-            (0, "0 s"), (999, "under 1 ms"), (250_000, "250 ms"), (4_590_000, "4.5 s"),
-            (45_000_000, "45 s"),
-            (200_000_000, "3 min 20 s"), (7_500_000_000, "2 h 5 min"), (86_400_000_000, "1 d"),
-            (.max, "213503982 d 8 h"),
-        ] as [(UInt64, String)])
-    func `a duration has at most two units`(microseconds: UInt64, text: String) {
-        #expect(DurationText.text(microseconds: microseconds) == text)
-    }
 }

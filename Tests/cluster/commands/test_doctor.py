@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -34,7 +35,14 @@ def findings_in(directory, code=None):
 
 
 def until_found(cluster, name):
-    return until(lambda: findings(cluster).get(name), 60, f"doctor finds {name}", 0.1)
+    """In doctor, in the gateway's response and in its metric."""
+
+    def found_by_all():
+        is_shown = any(row["finding"] == name for row in cluster.status()["findings"])
+        count = re.search(rf'daybook_findings{{finding="{name}"}} (\d+)', cluster.ask("GET", "/metrics").body.decode())
+        return is_shown and count[1] != "0" and findings(cluster).get(name)
+
+    return until(found_by_all, 60, f"doctor and the gateway find {name}", 0.1)
 
 
 def until_gone(cluster, name):
@@ -85,7 +93,7 @@ class TestHealthyCluster:
             "--from",
             "0",
         )
-        assert "sink-waiting" in findings(cluster, code=1)
+        until_found(cluster, "sink-waiting")
         cluster.run("sink", "pause", "siem")
         cluster.run(*advice(findings(cluster, code=1)["sink-paused"]))
         cluster.run("sink", "delete", "siem")
@@ -157,6 +165,7 @@ def test_a_disk_without_room_is_found_from_the_gateway_and_the_directory():
                 "the disk counts as full",
             )
             assert "disk-full" in findings(server, code=3)
+            until_found(server, "disk-full")
             assert "disk-full" in findings_in(server.data())
             Path(disk, "filler").unlink()
             server.until_ready()

@@ -216,8 +216,8 @@ def test_an_invalid_query_an_incomplete_preview_and_a_lost_response_are_named(vi
         visit.look(page, "erase-form")
         press(page, "Cancel")
         page.route(
-            "**/erasures/matches*",
-            lambda route: route.fulfill(body='{"unique_id":"fragile","sequence":1}\n{"uni'),
+            "**/erasures/preview",
+            lambda route: route.fulfill(body='{"texts":[]}\n{"unique_id":"fragile","sequences":[1]}\n{"uni'),
         )
         preview(page, query="fragile")
         expect(page.get_by_role("alert")).to_contain_text("no complete preview")

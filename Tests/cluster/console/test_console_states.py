@@ -2,11 +2,13 @@
 
 import re
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
-from support.console_browser import ROWS, STREAM, go_live, look_for
+from support.console_browser import ROWS, STREAM, Console, go_live, look_for
+from support.harness import ROOT, until
 from support.wire import event
 
 pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
@@ -181,22 +183,37 @@ class TestBrowsing:
 
 
 class TestClusterPage:
-    def test_a_node_that_had_other_events_is_warned_of(self, page, console):
+    def test_any_finding_of_the_gateway_is_shown_as_text(self, page, console):
         headers = {"Authorization": f"Bearer {console.cluster.token}"}
         cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
-        cluster["nodes"][1]["differed_from"] = 0
+        finding = {"finding": "new-kind", "problem": "It is <b>new</b>.", "meaning": "See `this`.", "host": "fms-1"}
+        cluster["findings"] = [finding | {"command": "daybook x", "severity": "critical", "runbook": "new"}]
+        cluster["warnings"] = ["A limit is near."]
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto(f"{console.url}#/cluster")
-        expect(page.locator(".tasks")).to_contain_text(
-            "Node 2 had other events than the majority from entry 0"
-        )
-        expect(page.locator(".tasks")).to_contain_text("runbooks.md#a-node-had-other-events")
+        shown = "It is <b>new</b>. See this. On fms-1, run daybook x.Runbook: docs/guides/runbooks.md#new"
+        expect(page.locator(".tasks li")).to_have_text([shown, "A limit is near."])
         expect(page.locator("#health")).not_to_contain_text("healthy")
         expect(page.locator("main")).not_to_contain_text(cluster["cluster_id"])
-        console.take(page, "cluster-differed")
+        console.take(page, "cluster-finding")
         page.get_by_role("link", name="Skip to the content").press("Enter")
         expect(page.locator("main")).to_be_focused()
         expect(page).to_have_url(f"{console.url}#/cluster")
+
+    def test_an_older_gateway_without_findings_is_not_called_healthy(self, page, console):
+        cluster = console.cluster.status()
+        del cluster["findings"]
+        page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
+        page.goto("about:blank")
+        page.goto(f"{console.url}#/cluster")
+        expect(page.locator(".tasks")).to_contain_text("reports no findings. Run daybook doctor")
+        expect(page.locator("#health")).not_to_contain_text("healthy")
+
+    def test_durations_are_written_as_the_server_writes_them(self, page, console):
+        rows = [line.split(" ", 1) for line in Path(ROOT, "Tests", "durations.txt").read_text().splitlines()]
+        page.goto(f"{console.url}#/cluster")
+        script = "async (all) => all.map((await import('./time.js')).duration)"
+        assert page.evaluate(script, [int(row[0]) / 1e6 for row in rows]) == [row[1] for row in rows]
 
     def test_with_full_disks_the_page_says_that_no_events_are_taken(self, page, console):
         headers = {"Authorization": f"Bearer {console.cluster.token}"}
@@ -219,12 +236,10 @@ class TestClusterPage:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         first, second, third = cluster["nodes"]
 
-        def shows(name, heading, task):
+        def shows(name, heading):
             page.goto("about:blank")
             page.goto(f"{console.url}#/cluster")
             expect(page.get_by_role("heading", level=1)).to_have_text(heading)
-            expect(page.locator(".tasks")).to_contain_text(task)
-            expect(page.locator("#health")).not_to_contain_text("healthy")
             console.take(page, name)
 
         cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
@@ -232,7 +247,7 @@ class TestClusterPage:
         second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
         third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
         shows(
-            "cluster-link", "Events are taken. Not all nodes hear each other.", "Node 2 does not hear node 3"
+            "cluster-link", "Events are taken. Not all nodes hear each other."
         )
         expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are taken.")
 
@@ -240,7 +255,7 @@ class TestClusterPage:
         first.update(hears=[2], does_not_hear=[3])
         third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
         shows(
-            "cluster-cut-off", "Events are taken. Node 3 does not answer the leader.", "stores no new events"
+            "cluster-cut-off", "Events are taken. Node 3 does not answer the leader."
         )
 
         cluster.update(
@@ -251,7 +266,22 @@ class TestClusterPage:
             for member in ("answers_leader", "lag_entries"):
                 node.pop(member, None)
         first.update(reachable=False, role="down", hears=[])
-        shows("cluster-unreached", "Node 1 leads, and this gateway does not reach it.", "needs no restart")
+        shows("cluster-unreached", "Node 1 leads, and this gateway does not reach it.")
+
+
+def test_a_lost_signing_key_is_shown_on_the_cluster_page(start_cluster, browser, pytestconfig):
+    server = start_cluster(serve=True, environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
+    server.post("signed", application="planox2")
+    until(lambda: server.view()[1].get("signed_events"), 60, "there is a checkpoint")
+    server.stop()
+    for key in server.data().rglob("*tlog-key"):
+        key.unlink()
+    server.start_all()
+    with Console(browser, server, pytestconfig.getoption("pictures")) as pages, pages.page(server.admin_token) as page:
+        page.goto(f"{pages.url}#/cluster")
+        expect(page.locator("[data-finding=log-key-missing]")).to_contain_text("has no usable tlog-key")
+        expect(page.locator("#health")).not_to_contain_text("healthy")
+        pages.take(page, "cluster-key")
 
 
 @pytest.mark.usefixtures("sample_runs")

@@ -35,6 +35,15 @@ def test_each_alert_fires_when_it_must_and_not_earlier():
     assert [name for name in alerts if name not in tested] == [], "alerts without a test"
 
 
+def test_exactly_one_alert_covers_each_kind_of_finding(server):
+    kinds = re.findall(r'^daybook_findings\{finding="(.+)"\} ', server.ask("GET", "/metrics").body.decode(), re.MULTILINE)
+    rules = (MONITORING / "alerts.yml").read_text()
+    named = " ".join(re.findall(r"- alert: \w+  # (.+)", rules)).split()
+    left_to_others = "|".join(re.findall(r'finding!~"(.+?)"', rules)).split("|")
+    assert sorted(named) == sorted(set(left_to_others))
+    assert set(named) < set(kinds)
+
+
 def configure(directory, ports):
     """The example for these gateways, scraped each second; alerts wait for a second too."""
     text = (MONITORING / "prometheus.yml").read_text().replace("15s", "1s")

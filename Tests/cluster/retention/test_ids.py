@@ -1,5 +1,6 @@
 """Ids and values are bytes: two spellings of an accent stay apart, and a leading accent is data."""
 
+import hmac
 import json
 import re
 import subprocess
@@ -94,3 +95,25 @@ def test_a_quote_with_an_accent_stays_quoted_in_a_suggested_command(server, scra
     command = next(command for command in commands if "--token-file" in command)
     listed = subprocess.run(["sh", "-c", f"printf '%s\\n' {command}"], capture_output=True, check=False)
     assert str(token) in listed.stdout.decode().splitlines(), f"{command}: {listed}"
+
+
+def test_records_about_an_id_cannot_confirm_a_guess_with_the_cluster_id(server):
+    post(server, "guessed")
+    server.call("POST", "/v1/holds", {"unique_id": "guessed", "reason": "case 4"})
+    server.call("DELETE", "/v1/holds/guessed")
+    server.ask("GET", "/v1/export?unique_id=guessed&format=ndjson")
+    server.run("erase", "guessed", "--reason", "asked", "--wait")
+    key = bytes.fromhex(server.status()["cluster_id"].replace("-", ""))
+    records = server.run("replay", "--resource", "administration").stdout
+    subjects = re.findall(r'"subject":"([0-9a-f]{32,})"', records)
+    assert len(subjects) >= 4
+    assert len(set(subjects[-4:])) == 1, "records about one id still name the same subject"
+    assert hmac.digest(key, b"guessed", "sha256").hex()[:32] not in records
+
+
+def test_an_erasure_names_the_host_that_only_a_notification_still_has(server):
+    misdated = {"host_name": "zqdoubt", "start_time": "25/11/2026 08:00", "notes": ["dates"]}
+    post(server, *(f"doubt-{number}" for number in range(12)), **misdated)
+    until(lambda: server.status()["doubted_settings"], 60, "the date order is doubted")
+    done = server.run("erase", "--search", "dates", "--at-most", "20", "--reason", "asked", "--wait")
+    assert "daybook erase --search zqdoubt --dry-run" in done.stderr

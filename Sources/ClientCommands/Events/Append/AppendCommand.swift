@@ -40,7 +40,7 @@ package enum AppendCommand {
         let now = Clock.monotonicNanoseconds()
         let isDryRun = arguments.isSet("dry-run")
         let defaultWait = isDryRun ? 0 : Patience.standardSeconds
-        let wait = try arguments.number("wait", in: 0...86_400) ?? defaultWait
+        let wait = try arguments.waitSeconds() ?? defaultWait
         let fromLine = try ImportFlags.fromLine(arguments)
         let options = try ImportFlags.options(arguments)
         if isDryRun {
@@ -71,7 +71,7 @@ package enum AppendCommand {
         let progress = ProgressLine(
             total: reader.size, isShown: StandardStream.error.isTerminal, now: now)
         var run = AppendRun(
-            client: client, reader: reader, plan: plan, patience: Patience(seconds: wait, now: now),
+            poster: EventPoster(client, waitSeconds: wait), reader: reader, plan: plan,
             checkpoint: checkpoint, progress: progress, input: input)
         let end = run.carryOut(from: start)
         let milliseconds = (Clock.monotonicNanoseconds() - now) / 1_000_000

@@ -7,41 +7,32 @@ import Records
 struct AppendRun: ~Copyable {
     /// Refused lines that are shown; more are counted.
     static let reportLimit = 20
-    static let answerLineLimit = 1_024 * 1_024
+    /// Events and bytes of one request.
+    static let eventLimit: Int = 512
+    static let byteLimit: Int = 1_024 * 1_024
 
-    private let client: HTTPClient
+    private let poster: EventPoster
     private let input: String
     private var reader: EventReader
     private var plan: ImportPlan
-    private var patience: Patience
     private var checkpoint: AppendCheckpoint?
     private var progress: ProgressLine
-    private var window = AppendWindow()
+    /// The events that are sent together and not settled yet. What could not be read has its place among them.
+    private var window: ArraySlice<FileEvent> = []
     /// An event that was read and found no room in the window.
     private var held: FileEvent?
     private(set) var totals = AppendTotals()
     /// Everything in front of it is recorded or refused.
     private(set) var place = AppendCheckpoint.Place()
 
-    /// How an attempt at the window ended.
-    private enum Attempt {
-        /// Every event has its last word.
-        case whole
-        /// Some are to be sent again.
-        case interrupted(String, retryAfterSeconds: UInt64?)
-        /// The service will not take them.
-        case refused(ServiceRefusal)
-    }
-
     init(
-        client: HTTPClient, reader: consuming EventReader, plan: ImportPlan, patience: Patience,
+        poster: EventPoster, reader: consuming EventReader, plan: ImportPlan,
         checkpoint: AppendCheckpoint?, progress: ProgressLine, input: String
     ) {
         self.input = input
-        self.client = client
+        self.poster = poster
         self.reader = reader
         self.plan = plan
-        self.patience = patience
         self.checkpoint = checkpoint
         self.progress = progress
     }
@@ -143,9 +134,7 @@ struct AppendRun: ~Copyable {
             var unreadable: UnreadableFile?
             do { try fill() } catch let error as UnreadableFile { unreadable = error }
             let isOver = window.isEmpty
-            // Time spent reading the input does not count against `--wait`.
-            patience.progress(now: Clock.monotonicNanoseconds())
-            while !window.isEmpty { try sendWindow() }
+            try sendWindow()
             if let unreadable { throw unreadable }
             if isOver { return }
         }
@@ -155,6 +144,7 @@ struct AppendRun: ~Copyable {
     /// the input right now, nothing more has come.
     private mutating func fill() throws {
         defer { for name in reader.takeUnknownNames() { tell(name.warning) } }
+        var byteCount = 0
         while true {
             let mayWait = reader.isFile || window.isEmpty
             var next = held.take()
@@ -162,7 +152,10 @@ struct AppendRun: ~Copyable {
             guard let next else { return }
             let event = plan.apply(to: next)
             if window.isEmpty { plan.beginRequest() }
-            guard window.hasRoom(for: event), !plan.isOrderChanging else {
+            byteCount += event.byteCount + 1
+            let hasRoom =
+                window.isEmpty || window.count < Self.eventLimit && byteCount <= Self.byteLimit
+            guard hasRoom, !plan.isOrderChanging else {
                 held = next
                 return
             }
@@ -170,13 +163,38 @@ struct AppendRun: ~Copyable {
         }
     }
 
-    /// One attempt at the window, and the pause behind it where it did not settle everything.
     private mutating func sendWindow() throws {
-        let attempt = attempt()
-        let settled = window.removeSettled()
-        for event in settled { settle(event) }
-        let now = Clock.monotonicNanoseconds()
-        if !settled.isEmpty { patience.progress(now: now) }
+        let lines = window.compactMap {
+            if case .event(let bytes) = $0.content { bytes } else { nil }
+        }
+        let (poster, order, suppressesAlerts) = (poster, plan.requestOrder, plan.suppressesAlerts)
+        settleFaults()
+        do {
+            try poster.post(
+                PendingLines(lines, keepsOrder: true),
+                as: {
+                    .events(
+                        "/v1/events", body: $0, dateOrder: order, suppressesAlerts: suppressesAlerts
+                    )
+                },
+                notice: { progress.say("waiting: \(Printable.text($0))") },
+                settle: { try settle($0, head: $1) })
+        } catch let refusal as ServiceRefusal {
+            // A restored log may lack events that were acknowledged.
+            if refusal.isOtherLog { place = AppendCheckpoint.Place() }
+            throw refusal.failure
+        } catch let timeout as EventPoster.Timeout {
+            throw timeout.failure
+        }
+        window = []
+    }
+
+    private mutating func settle(_ lines: [PendingLines.Settled], head: HTTPResponseHead) throws {
+        plan.validate(head)
+        for line in lines {
+            settleNext(line.answer)
+            settleFaults()
+        }
         try keepCheckpoint(isLast: false)
         guard !plan.isSuppressionIgnored else {
             throw CommandFailure(
@@ -184,87 +202,24 @@ struct AppendRun: ~Copyable {
                 "a gateway that is too old for --no-alerts took the last events, which may raise "
                     + "alerts: upgrade it")
         }
-        progress.draw(events: totals.events, bytes: reader.consumedBytes, now: now)
-        switch attempt {
-        case .whole: break
-        case .refused(let refusal):
-            // A restored log may lack events that were acknowledged.
-            if refusal.isOtherLog { place = AppendCheckpoint.Place() }
-            throw refusal.failure
-        case .interrupted(let reason, let seconds):
-            guard let pause = patience.pause(now: now, retryAfterSeconds: seconds) else {
-                throw CommandFailure(
-                    .notReady, Printable.text("no progress for too long (\(reason))"))
-            }
-            progress.say("waiting: \(Printable.text(reason))")
-            client.pause(nanoseconds: pause)
-        }
+        progress.draw(
+            events: totals.events, bytes: reader.consumedBytes, now: Clock.monotonicNanoseconds())
     }
 
-    private mutating func settle(_ settled: AppendWindow.Settled) {
-        totals.count(settled.answer)
-        let event = settled.event
-        switch settled.answer {
+    /// Nobody answers what is not sent.
+    private mutating func settleFaults() {
+        while case .fault(let reason)? = window.first?.content { settleNext(.unreadable(reason)) }
+    }
+
+    private mutating func settleNext(_ answer: LineAnswer) {
+        let event = window.removeFirst()
+        totals.count(answer)
+        switch answer {
         case .refused(let refusal): report(event.line, refusal.description)
         case .unreadable(let reason): report(event.line, reason)
         default: break
         }
         place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)
-    }
-
-    /// Sends the window once and takes its answers as they come.
-    private mutating func attempt() -> Attempt {
-        let body = window.begin()
-        if body.isEmpty { return .whole }
-        let request = HTTPRequest.events(
-            "/v1/events", body: body, dateOrder: plan.requestOrder,
-            suppressesAlerts: plan.suppressesAlerts)
-        do throws(HTTPFailure) {
-            let head = try client.send(request)
-            if head.status == 200 {
-                plan.validate(head)
-                return try takeAnswers()
-            }
-            let body = try client.collectBody(limit: Self.answerLineLimit)
-            let refusal = ServiceRefusal(head, body)
-            guard refusal.isTransient else { return .refused(refusal) }
-            return .interrupted(
-                refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
-        } catch {
-            return .interrupted("\(error)", retryAfterSeconds: nil)
-        }
-    }
-
-    private mutating func takeAnswers() throws(HTTPFailure) -> Attempt {
-        var bytes: [UInt8] = []
-        while try client.readBody(into: &bytes) {
-            var start = 0
-            while let feed = bytes[start...].firstIndex(of: 0x0A) {
-                guard let answer = LineAnswer(Array(bytes[start..<feed])), window.take(answer)
-                else {
-                    client.drop()
-                    return .interrupted(
-                        "the response does not match the events that were sent",
-                        retryAfterSeconds: nil)
-                }
-                start = feed + 1
-            }
-            bytes.removeSubrange(0..<start)
-            guard bytes.count <= Self.answerLineLimit else {
-                client.drop()
-                throw .tooLong(Self.answerLineLimit)
-            }
-        }
-        switch window.interruption {
-        case .fatal(let refusal)?: return .refused(refusal)
-        case .transient(let refusal)?:
-            return .interrupted(refusal.description, retryAfterSeconds: nil)
-        default: break
-        }
-        guard window.isAnswered else {
-            return .interrupted("the response ended before the last event", retryAfterSeconds: nil)
-        }
-        return .whole
     }
 
     // MARK: Telling
@@ -279,7 +234,7 @@ struct AppendRun: ~Copyable {
     }
 
     private mutating func keepCheckpoint(isLast: Bool) throws(SystemError) {
-        place.log = client.log
+        place.log = poster.client.log
         place.flags = checkpoint?.flags
         try checkpoint?.write(place, now: Clock.monotonicNanoseconds(), isLast: isLast)
     }

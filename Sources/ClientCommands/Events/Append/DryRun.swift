@@ -71,7 +71,7 @@ struct DryRun: ~Copyable {
         plan.beginRequest()
         batch.append(applied)
         batchBytes += event.byteCount
-        if batch.count == AppendWindow.eventLimit || batchBytes >= AppendWindow.byteLimit {
+        if batch.count == AppendRun.eventLimit || batchBytes >= AppendRun.byteLimit {
             try checkBatch()
         }
     }

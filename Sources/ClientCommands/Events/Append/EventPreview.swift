@@ -5,9 +5,6 @@ import Records
 
 /// Asks the gateway how it would read events. Nothing is recorded.
 struct EventPreview {
-    /// A response is about as long as its request, which is one window at most.
-    private static let responseLimit = 16 * 1_024 * 1_024
-
     /// The gateway's result for one event.
     enum Result {
         /// The response line, and the event's node in it.
@@ -50,34 +47,18 @@ struct EventPreview {
 
     /// Repeats a request that changes nothing until it gets the status 200, or is `Refused`.
     func exchange(_ request: HTTPRequest) throws -> (head: HTTPResponseHead, body: [UInt8]) {
-        let now = Clock.monotonicNanoseconds()
-        var patience = Patience(seconds: waitSeconds, now: now)
-        var progress = ProgressLine(total: nil, isShown: StandardStream.error.isTerminal, now: now)
+        var progress = ProgressLine(
+            total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
         defer { progress.clear() }
-        while true {
-            var (reason, seconds): (String, UInt64?) = ("", nil)
-            do {
-                let head = try client.send(request)
-                let body = try client.collectBody(limit: Self.responseLimit)
-                if head.status == 200 { return (head, body) }
-                let refusal = ServiceRefusal(head, body)
-                // Nobody finishes an upgrade while this waits.
-                guard refusal.isTransient, !refusal.message.contains("upgrade finish") else {
-                    let older = CommandFailure(
-                        .refused, "the gateway is too old for --dry-run: upgrade it")
-                    throw Refused(failure: head.status == 405 ? older : refusal.failure)
-                }
-                (reason, seconds) = (refusal.description, refusal.retryAfterSeconds)
-            } catch let error as HTTPFailure {
-                reason = error.description
+        do {
+            let response = try EventPoster(client, waitSeconds: waitSeconds).exchange(request) {
+                progress.say("waiting: \(Printable.text($0))")
             }
-            reason = Printable.text(reason)
-            let now = Clock.monotonicNanoseconds()
-            guard let pause = patience.pause(now: now, retryAfterSeconds: seconds) else {
-                throw CommandFailure(.notReady, "no progress for too long (\(reason))")
-            }
-            progress.say("waiting: \(reason)")
-            client.pause(nanoseconds: pause)
+            guard let refusal = response.refusal else { return (response.head, response.body) }
+            let older = CommandFailure(.refused, "the gateway is too old for --dry-run: upgrade it")
+            throw Refused(failure: refusal.code == 405 ? older : refusal.failure)
+        } catch let timeout as EventPoster.Timeout {
+            throw timeout.failure
         }
     }
 }

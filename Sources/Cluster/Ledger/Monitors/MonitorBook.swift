@@ -24,7 +24,7 @@ package struct MonitorRow: Equatable, Identifiable, Sendable {
 
 /// Monitors, their incidents, and the problems that people have dismissed.
 package struct MonitorBook: Equatable, Sendable {
-    struct DismissalKey: Hashable {
+    package struct DismissalKey: Hashable, Sendable {
         let script: UInt64
         let problem: ScriptProblem
     }
@@ -32,7 +32,7 @@ package struct MonitorBook: Equatable, Sendable {
     /// In ascending order of names.
     package internal(set) var monitors: [MonitorRow] = []
     package internal(set) var incidents: IncidentTable = .init()
-    var dismissals: [DismissalKey: Dismissal] = [:]
+    package internal(set) var dismissals: [DismissalKey: Dismissal] = [:]
     /// Counts the commands and reports that were applied.
     package internal(set) var revision: UInt64 = 0
     /// Events before it have caused all their transitions; nil until a report says so.

@@ -198,19 +198,21 @@ extension ReplicatedLog {
             command.append(to: &payload)
         case .addHold(let id, let reason):
             let named = NamedID(mark: ledger.mark(of: id.uniqueID), uniqueID: id.uniqueID)
-            body = Self.record(request.record, about: named.mark)
+            body = Self.record(request.record, about: ledger.subject(of: named.mark))
             DirectoryCommand(
                 request: command.request, author: command.author,
                 change: .addHold(named, reason: reason)
             ).append(to: &payload)
         case .removeHold(let id):
             let named = NamedID(mark: ledger.mark(of: id.uniqueID), uniqueID: id.uniqueID)
-            body = Self.record(request.record, about: named.mark)
+            body = Self.record(request.record, about: ledger.subject(of: named.mark))
             DirectoryCommand(
                 request: command.request, author: command.author, change: .removeHold(named)
             ).append(to: &payload)
         case .look(let id):
-            if !id.isEmpty { body = Self.record(request.record, about: ledger.mark(of: id)) }
+            if !id.isEmpty {
+                body = Self.record(request.record, about: ledger.subject(of: ledger.mark(of: id)))
+            }
             DirectoryCommand(
                 request: command.request, author: command.author, change: .look(at: [])
             ).append(to: &payload)
@@ -223,7 +225,8 @@ extension ReplicatedLog {
         case .erase(let id, let reason):
             kind = .erase
             let mark = ledger.mark(of: id)
-            body = Self.record(request.record, about: mark, naming: events(of: id, &turn))
+            body = Self.record(
+                request.record, about: ledger.subject(of: mark), naming: events(of: id, &turn))
             var erasure = Erasure(
                 request: command.request, author: command.author, closedMark: mark, uniqueID: id,
                 reason: reason)
@@ -284,7 +287,7 @@ extension ReplicatedLog {
         return sequences.reversed()
     }
 
-    /// The administrative record with the mark of a unique_id as its subject: the record itself
+    /// The administrative record with `Ledger.subject` of a unique_id: the record itself
     /// stays when the unique_id is erased.
     private static func record(
         _ record: [UInt8], about mark: Digest, naming events: [Sequence] = []

@@ -21,7 +21,10 @@ struct RecordErasureEntry {
 
     /// Leaves out the records that are erased already, or are about a held unique_id.
     init(_ order: RecordErasure, _ request: CommandRequest, _ ledger: Ledger) {
-        let held: Set<String> = Set(ledger.retention.holds.map(\.mark.description))
+        let held: Set<String> = Set(
+            ledger.retention.holds.flatMap {
+                [$0.mark.description, ledger.subject(of: $0.mark).description]
+            })
         let targets: [RecordErasure.Target] = order.targets.filter {
             !held.contains($0.subject) && !ledger.retention.isHidden($0.sequence)
         }

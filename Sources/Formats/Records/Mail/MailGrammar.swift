@@ -210,7 +210,8 @@ private struct RuleScanner {
         if text.isEmpty { text = try word("s, min, h or d") }
         let units = ["s": 1, "min": 60, "h": 3_600, "d": 86_400]
         guard let unit = units[text] else {
-            throw defect("s, min, h or d, not \(text)", at: wordColumn)
+            let hint = text == "m" ? "; write \(count)min" : ""
+            throw defect("s, min, h or d, not \(text)\(hint)", at: wordColumn)
         }
         guard (1...366 * 86_400).contains(count * unit) else {
             throw defect("1 s to 366 d", at: start)

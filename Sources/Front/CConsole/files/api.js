@@ -18,6 +18,8 @@ export class Refusal extends Error {
   queryError;
   /** The server's zone database lacks the request's `time_zone`. */
   isZoneUnknown = false;
+  /** The member `reason`, which tells refusals with the same code apart. */
+  reason = "";
 
   /**
    * @param {number} status
@@ -34,8 +36,7 @@ export class Refusal extends Error {
     this.patience = patience;
   }
 
-  /** The code is the same as without a majority, so only the message tells. */
-  get isFromOlderRelease() { return this.status === 503 && this.message.includes("older release"); }
+  get isFromOlderRelease() { return this.reason === "older-release"; }
 }
 
 /**
@@ -107,7 +108,7 @@ export async function send(path, options = {}) {
         if (!query || path.startsWith("/v1/erasures/") || response.headers.has("Daybook-Query-Time")) return response;
         // Behind a load balancer, an older gateway may respond and ignore the query.
         await response.body?.cancel();
-        throw new Refusal(503, "not-ready", "This gateway runs an older release, which does not know queries.");
+        throw Object.assign(new Refusal(503, "not-ready", "This gateway runs an older release, which does not know queries."), { reason: "older-release" });
       }
       const refusal = await readRefusal(response, query);
       if (refusal.code === "other-log") return stopAtOtherLog();
@@ -168,6 +169,9 @@ async function request(path, options, token) {
   }
 }
 
+/** Gateways before 0.4.0 send no `reason`. */
+const OLD_WORDINGS = [["upgrade finish", "upgrade-unfinished"], ["older release", "older-release"]];
+
 /** @param {Response} response @param {string} query that was sent */
 async function readRefusal(response, query) {
   const patience = Number(response.headers.get("Retry-After")) || 0;
@@ -177,6 +181,7 @@ async function readRefusal(response, query) {
   const message = faults.join("; ") || body.detail || body.message || `HTTP ${response.status}`;
   const refusal = new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
     message, body.request_id, patience);
+  refusal.reason = body.reason ?? (response.status === 503 && OLD_WORDINGS.find(([words]) => message.includes(words))?.[1] || "");
   const error = body.errors?.find((/** @type {Row} */ fault) => fault.attr === "q");
   if (error) refusal.queryError = { ...error, query };
   refusal.isZoneUnknown = Boolean(body.errors?.some((/** @type {Row} */ fault) => fault.attr === "time_zone"));

@@ -2,12 +2,17 @@
 
 import { ask, session, settings } from "./api.js";
 import { find, make, plural } from "./dom.js";
+import { withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { may } from "./session.js";
 import { spaceSection } from "./space.js";
-import { moment, whole } from "./time.js";
+import { whole } from "./time.js";
 
-/** @typedef {import("./api.js").Row} Row @typedef {{ state: string, text: string, command?: string, otherwise?: string[], href?: string, runbook?: string }} Task */
+/** @typedef {import("./api.js").Row} Row */
+
+/** The pages with details of the findings whose names begin so. */
+const PAGES = [{ prefix: "sink-", permission: "sinks/index", href: "#/sinks" },
+  ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
 
 /**
  * Says in the header how the cluster is, and over the page when it takes no events.
@@ -48,9 +53,7 @@ function draw(cluster, publicID, space) {
     make("p", { class: "lead" }, outlook(cluster)),
     make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster))),
     make("section", null, make("h2", null, "What to do"), found.length
-      ? make("ul", { class: "tasks" }, found.map((task) => make("li", null, make("i", { class: `dot ${task.state}` }),
-        make("span", null, task.text, task.command && [" Run ", make("code", null, task.command), "."], task.otherwise && [` ${task.otherwise[0]} `, make("code", null, task.otherwise[1]), "."], task.href && [" ", make("a", { href: task.href }, "Show details")],
-          task.runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${task.runbook}`)))))
+      ? make("ul", { class: "tasks" }, found.map(taskItem))
       : make("p", { class: "soft" }, "Nothing.")),
     cluster.retention ? make("section", null, make("h2", null, "Retention"), make("p", null, retention(cluster.retention))) : "",
     space.element,
@@ -174,40 +177,20 @@ function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
   return [hears.length && nodeList(hears), missed.length && `not ${nodeList(missed, "or")}`, unknown.length && `${nodeList(unknown)}: unknown`].filter(Boolean).join("; ");
 }
 
-/** @param {Row} cluster @returns {Task[]} */
-function tasks(cluster) {
-  /** @type {Task[]} */
-  const found = [];
-  for (const node of cluster.nodes) {
-    if (isUnreached(node, cluster)) found.push({ state: "bad", text: `This gateway does not reach node ${node.id}. Check the network between them; the node needs no restart.`, runbook: "a-link-is-down" });
-    else if (!node.reachable) found.push({ state: "bad", text: `Start node ${node.id} on its machine${node.address ? ` (${node.address})` : ""}. It catches up by itself.`, command: "systemctl start daybook-node",
-      otherwise: ["If it stops again, see why with", "journalctl -u daybook-node"], runbook: "a-node-is-down" });
-    if (isCutOff(node)) found.push({ state: "bad", text: `Node ${node.id} does not answer the leader, and stores no new events. Check the network between the nodes.`, command: "daybook doctor", runbook: "a-link-is-down" });
-    else if (node.reachable && node.stalled) found.push({ state: "bad", text: `Node ${node.id} lags, and has made no progress for ${Math.round(node.no_progress_ms / 1000)} s.`, command: "daybook doctor", runbook: "a-node-lags" });
-    else if (node.takeover) found.push({ state: "warn", text: `Node ${node.id} copies the archive of another. Stop no other node until it is done.`, runbook: "a-node-lags" });
-    const missed = cutPeers(node, cluster);
-    if (missed.length) found.push({ state: "warn", text: `Node ${node.id} does not hear ${nodeList(missed, "or")}. Check the network between them.`, runbook: "a-link-is-down" });
-    if (node.alteration) found.push({ state: "bad", text: `Node ${node.id} has altered files that are not repaired: ${node.alteration}.`, command: "daybook doctor", runbook: "altered-files" });
-    if (hasDiffered(node)) found.push({ state: "warn", command: "daybook doctor", runbook: "a-node-had-other-events",
-      text: `Node ${node.id} had other events than the majority from entry ${node.differed_from.toLocaleString("en")} on, and has replaced its log. What only this node had is gone. Its files were changed, or restored from another backup.` });
-    if (node.disk_went_back) found.push({ state: "bad", text: `The disk of node ${node.id} was set back to an earlier state, so the node does not count towards the majority.`, command: "daybook doctor", runbook: "a-disk-was-set-back" });
-    if (node.disk_low) found.push({ state: "bad", text: `The disk of node ${node.id} is full: it takes no events.`, command: "daybook compact --dry-run", runbook: "a-full-disk" });
-    if (node.damaged_entries && cluster.nodes.length === 1) found.push({ state: "bad", text: `Node ${node.id} has damaged entries, and no other node has a copy. Reading these events fails.`, command: "daybook doctor", runbook: "damaged-files" });
-    else if (node.damaged_entries) found.push({ state: "warn", text: `Node ${node.id} repairs damaged entries from its peers.`, runbook: "damaged-files" });
-    if (Math.abs(node.clock_ahead_ms ?? 0) >= 1000) found.push({ state: "warn", text: `The clock of node ${node.id} is wrong by ${Math.round(Math.abs(node.clock_ahead_ms) / 1000)} s.`, runbook: "a-wrong-clock" });
-  }
-  for (const sink of cluster.sinks ?? []) {
-    if (sink.skipped) found.push({ state: "warn", text: `The sink ${sink.name} has skipped events.`, command: `daybook sink skipped ${sink.name}` });
-    if (sink.state !== "delivering") found.push({ state: "warn", text: sink.state === "waiting" ? `No gateway delivers to the sink ${sink.name}.` : `The sink ${sink.name} is ${sink.state}${sink.reason ? `: ${sink.reason}` : ""}.`, href: may("sinks/index") ? "#/sinks" : undefined, runbook: "a-sink-gets-no-events" });
-  }
-  if (cluster.retention?.suspended_by === "restore") found.push({ state: "warn", text: "Retention is suspended since the restore. Preview it, then confirm it.", command: "daybook retention set" });
-  if (cluster.retention?.held_back) found.push({ state: "warn", text: "Retention is delayed. This happens after a clock jump or a long downtime.", command: "daybook status" });
-  const mail = (may("notifications/index") && cluster.mail) || {};
-  if (mail.owed) found.push({ state: "warn", text: `${plural(mail.owed, "message")} waiting to be sent, the oldest since ${moment(mail.oldest_owed_at)}.`, href: "#/notifications", runbook: "mail-waits" });
-  if (mail.unread_notifications) found.push({ state: "warn", text: `${plural(mail.unread_notifications, "unread notification")}.`, href: "#/notifications" });
-  for (const doubt of cluster.doubted_settings ?? []) found.push({ state: "warn", text: `${doubt.message}.`, command: doubt.command });
-  if (cluster.serves && cluster.upgrade?.rules < cluster.upgrade?.newest_rules && !cluster.upgrade.waits_for.length) {
-    found.push({ state: "warn", text: "All servers run the new release, but the upgrade is not finished.", command: "daybook upgrade finish" });
-  }
-  return found;
+/**
+ * The gateway's findings and warnings. An older gateway sends none, which must not pass for health.
+ * @param {Row} cluster @returns {Row[]}
+ */
+function tasks({ findings, warnings = [] }) {
+  if (!findings) return [{ problem: "This gateway runs an older release, which reports no findings.", command: "daybook doctor" }];
+  return [...findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];
+}
+
+/** @param {Row} task */
+function taskItem({ finding = "", severity, problem, meaning, host, command, runbook }) {
+  const page = PAGES.find(({ prefix, permission }) => finding.startsWith(prefix) && may(permission));
+  return make("li", { "data-finding": finding }, make("i", { class: `dot ${severity === "critical" ? "bad" : "warn"}` }),
+    make("span", null, make("b", null, problem), meaning && [" ", withCode(meaning)],
+      command && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."], page && [" ", make("a", { href: page.href }, "Show details")],
+      runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${runbook}`)));
 }

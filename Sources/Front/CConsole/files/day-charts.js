@@ -2,7 +2,6 @@
 
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
-import { durationText } from "./script-data.js";
 import { dayAddress } from "./script-links.js";
 import { duration } from "./time.js";
 
@@ -85,7 +84,7 @@ export function durationChart(script, days) {
       [segment("p95", p95, axis.top), segment("median", median, axis.top), isCut(day) && make("b", { class: "cut" }, "▲")]);
   });
   const latest = measured[measured.length - 1];
-  return chart("duration-chart", "Duration by day", `median ${durationText(latest.median_seconds ?? 0)} on ${dateLabel(latest.date)}`,
+  return chart("duration-chart", "Duration by day", `median ${duration(latest.median_seconds ?? 0)} on ${dateLabel(latest.date)}`,
     [legend("median", "median"), legend("p95", "p95"), measured.some(isCut) && make("span", null, "▲ above the axis")], axis, days, bars);
 }
 

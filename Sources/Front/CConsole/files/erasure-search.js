@@ -1,7 +1,7 @@
 // Finds what an erasure would remove, with requests that put neither the query nor the ids into the log.
 // A listing that is broken off or malformed fails the whole search.
 
-import { ask, lines, send } from "./api.js";
+import { list, send } from "./api.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -27,25 +27,9 @@ export function parseIDs(text) {
   return ids;
 }
 
-/**
- * @param {string} path @param {Record<string, string>} parameters @param {(id: string) => boolean} isWanted @param {AbortSignal} [signal]
- * @returns {Promise<Events>}
- */
-async function listRevisions(path, parameters, isWanted, signal) {
-  /** @type {Events} */
-  const events = new Map();
-  await lines(`${path}?${new URLSearchParams(parameters)}`, (row) => {
-    if (row.erased || row.expired) return;
-    if (typeof row.unique_id !== "string" || typeof row.sequence !== "number") throw new Error("The gateway sent a malformed row.");
-    if (isWanted(row.unique_id)) events.set(row.unique_id, (events.get(row.unique_id) ?? new Set()).add(row.sequence));
-    limit(events);
-  }, signal);
-  return events;
-}
-
-/** @param {Events} events */
-function limit(events) {
-  if (events.size > LIMITS.matched) throw new Error(`The query or its first term matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
+/** @param {Row} row @param {unknown} sequence */
+function requireEvent(row, sequence) {
+  if (typeof row.unique_id !== "string" || typeof sequence !== "number") throw new Error("The gateway sent a malformed row.");
 }
 
 /**
@@ -57,48 +41,25 @@ export async function findByIDs(ids, progress, signal) {
   const events = new Map();
   for (let start = 0; start < ids.length; start += PARALLEL_LOOKUPS) {
     progress(start);
-    const found = await Promise.all(ids.slice(start, start + PARALLEL_LOOKUPS).map((id) => listRevisions("/v1/events",
-      { unique_id: id, purpose: "erasure", include_removed: "true" }, (other) => other === id, signal)));
-    for (const one of found) merge(events, one);
+    const batch = ids.slice(start, start + PARALLEL_LOOKUPS);
+    const listings = await Promise.all(batch.map((id) => list(`/v1/events?${new URLSearchParams({ unique_id: id, purpose: "erasure", include_removed: "true" })}`, signal)));
+    for (const row of listings.flat().filter((other) => !other.erased && !other.expired)) {
+      requireEvent(row, row.sequence);
+      if (batch.includes(row.unique_id)) events.set(row.unique_id, (events.get(row.unique_id) ?? new Set()).add(row.sequence));
+    }
   }
   return events;
 }
 
-/** @param {Events} events @param {Events} more */
-function merge(events, more) {
-  for (const [id, sequences] of more) events.set(id, new Set([...events.get(id) ?? [], ...sequences]));
-  limit(events);
-}
-
 /**
- * The events of `daybook erase --query`: each part of the gateway's plan is listed up to the same sequence.
+ * The events of `daybook erase --query`.
  * @param {string} query @param {AbortSignal} signal @returns {Promise<{ events: Events, texts: string[] }>}
  */
 export async function findByQuery(query, signal) {
   if (!query.trim()) throw new Error("A blank query would match every event.");
-  const { plan, texts, query_time: time } = await ask("/v1/erasures/plan", { body: { q: query }, signal });
-  const beyond = await send(`/v1/events?from=${2 ** 52}`, { signal });
-  await beyond.text();
-  const end = beyond.headers.get("Daybook-End");
-  if (end === null) throw new Error("The gateway did not say where the log ends. It may run an older release.");
-  /** @param {Row} step @param {Events} [candidates] only these are kept @returns {Promise<Events>} */
-  const evaluate = async (step, candidates) => {
-    if (typeof step?.part === "number") {
-      return listRevisions("/v1/erasures/matches", { q: query, query_time: time, part: String(step.part), until: end }, (id) => candidates?.has(id) ?? true, signal);
-    }
-    const [first, ...others] = step?.any ?? step?.all ?? [];
-    if (!first) throw new Error("The gateway sent a malformed plan.");
-    let found = await evaluate(first, candidates);
-    for (const other of others) {
-      if (step.any) {
-        merge(found, await evaluate(other, candidates));
-      } else if (found.size) {
-        const both = await evaluate(other, found);
-        merge(both, new Map([...found].filter(([id]) => both.has(id))));
-        found = both;
-      }
-    }
-    return found;
-  };
-  return { events: await evaluate(plan), texts };
+  const response = await send("/v1/erasures/preview", { body: { q: query }, signal });
+  const [head, ...rows] = (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
+  if (rows.length > LIMITS.matched) throw new Error(`The query matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
+  for (const row of rows) requireEvent(row, row.sequences?.[0] ?? 0);
+  return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), texts: head.texts };
 }

@@ -138,11 +138,17 @@ export const copyBlock = (text, what, id) => make("div", { class: "copyable" }, 
 export const sectionHead = (title, ...buttons) => make("div", { class: "title admin" }, make("h2", null, title), make("span", { class: "actions" }, buttons));
 
 /**
- * Sentences as a list. Text between backticks is set as code.
+ * Sets text between backticks as code.
+ * @param {string} text
+ */
+export function withCode(text) { return text.split("`").map((part, index) => (index % 2 ? make("code", null, part) : part)); }
+
+/**
+ * Sentences as a list.
  * @param {(string | false | null | undefined)[]} lines @param {string} [style]
  */
 export function notes(lines, style = "") {
-  const items = lines.filter(Boolean).map((line) => make("li", null, String(line).split("`").map((part, index) => (index % 2 ? make("code", null, part) : part))));
+  const items = lines.filter(Boolean).map((line) => make("li", null, withCode(String(line))));
   return items.length > 0 && make("ul", { class: `remarks ${style}` }, items);
 }
 

@@ -5,9 +5,10 @@ import { make, plural, say } from "./dom.js";
 import { formDialog, pause } from "./forms.js";
 import { PROBLEMS, problemBadge, timeElement, timeText } from "./problems.js";
 import { eventAddress } from "./rows.js";
-import { durationText, linkedRow, nameOf, placeOf, readReport } from "./script-data.js";
+import { linkedRow, nameOf, placeOf, readReport } from "./script-data.js";
 import { identity, scriptAddress } from "./script-links.js";
 import { may } from "./session.js";
+import { duration } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -71,12 +72,12 @@ function incidentRow(incident, page) {
  * @param {Row} incident
  */
 function causeText({ problem, count, due_at: due, usual_seconds: usual, limit_seconds: limit, recent_seconds: recent }) {
-  const usually = usual ? ` It usually takes ${durationText(usual).replaceAll(" ", "\u00a0")}.` : "";
-  const tooLong = limit ? `longer than its limit of ${durationText(limit)}` : "much longer than usual";
+  const usually = usual ? ` It usually takes ${duration(usual).replaceAll(" ", "\u00a0")}.` : "";
+  const tooLong = limit ? `longer than its limit of ${duration(limit)}` : "much longer than usual";
   switch (problem) {
     case "failing": return count > 1 ? `${plural(count, "run")} in a row failed.` : "A run failed.";
     case "overdue": return count > 1 ? `${plural(count, "run")} in a row did not start${due ? `, the first due ${timeText(due)}` : ""}.` : `A run${due ? ` due ${timeText(due)}` : ""} did not start in time.`;
     case "hung": return `A run was open for ${tooLong}.${usually}`;
-    default: return recent ? `The median rose${usual ? ` from ${durationText(usual)}` : ""} to ${durationText(recent)}.` : `A run took ${tooLong}.${usually}`;
+    default: return recent ? `The median rose${usual ? ` from ${duration(usual)}` : ""} to ${duration(recent)}.` : `A run took ${tooLong}.${usually}`;
   }
 }

@@ -1,7 +1,6 @@
 // The page of retention, holds and erasure. `?erase=ID`, `?query=Q` and `?hold=ID` open a dialog, which changes nothing by itself.
 
 import { ask } from "./api.js";
-import { LOG_AHEAD, isLogAhead } from "./compaction-preview.js";
 import { changeSetting, clearSetting, compactOnce, scheduleText } from "./compaction.js";
 import { make, plural, say } from "./dom.js";
 import { erase } from "./erasure.js";
@@ -56,15 +55,15 @@ async function render(activity, signal) {
 
 /** @param {Row} schedule @param {Row} cluster */
 function describeSchedule(schedule, cluster) {
-  const { source, policy, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount } = schedule;
-  const isPaused = policy && policy !== "latest" && isLogAhead(cluster);
+  const { source, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount } = schedule;
+  const isPaused = cluster.retention_paused;
   const oldest = cluster.retention?.oldest_event;
   const differing = source === "setting" ? [] : /** @type {Row[]} */ (cluster.nodes).filter((node) => node.retention && scheduleText(node.retention) !== scheduleText(schedule));
   return [make("p", null, scheduleText(schedule), periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
     make("p", { class: "soft" }, source === "flags" && "This comes from the leader's flags. ", next && `The next run is on ${whole(next)}. `, oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
     notes([suspendedBy === "restore" && "Retention is suspended since the restore. Add the holds that the backup lacks, then set the retention again to resume it.",
       suspendedBy === "upgrade" && "Retention is suspended: expiry needs `daybook upgrade finish`.",
-      isPaused && `Retention is paused. ${LOG_AHEAD}`,
+      isPaused && "Retention is paused. The log's time is more than 5 minutes ahead of the clock, so no compaction by age completes until the clock has reached it.",
       schedule.held_back && `Retention is held back at ${whole(schedule.time_bound)}, as after a clock jump or a downtime.`,
       schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "set the retention again" : "compact once with this policy"}.`,
       ...differing.map((node) => `Node ${node.id} has other flags, which apply when it leads. ${scheduleText(node.retention)}`)], "warn")];

@@ -2,7 +2,7 @@
 
 import { Refusal, ask } from "./api.js";
 import { find, make } from "./dom.js";
-import { currentZone, duration, whole } from "./time.js";
+import { currentZone, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -21,7 +21,7 @@ export function readReport(path, parameters, signal) {
  */
 export function explainOlderRelease(error, title) {
   if (!(error instanceof Refusal)) throw error;
-  const isUnfinished = error.status === 503 && error.message.includes("upgrade finish");
+  const isUnfinished = error.reason === "upgrade-unfinished";
   if (!isUnfinished && !error.isFromOlderRelease && error.status !== 404) throw error;
   find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, `${title} cannot be shown yet`),
     make("p", null, isUnfinished ? ["This page works once the upgrade is finished with ", make("code", null, "daybook upgrade finish"), "."]
@@ -48,16 +48,6 @@ export function gapNotices(report) {
  * @param {string | undefined} name
  */
 export function nameOf(name) { return name?.trim() ? make("bdi", null, name) : make("i", null, name ? "(blank)" : "(none)"); }
-
-/**
- * A duration with its seconds up to ten minutes, as in the server's sentences about problems.
- * @param {number | undefined} seconds
- */
-export function durationText(seconds) {
-  if (seconds === undefined) return "–";
-  const rounded = Math.round(seconds);
-  return rounded < 60 || rounded >= 600 ? duration(seconds) : `${Math.floor(rounded / 60)} min${rounded % 60 ? ` ${rounded % 60} s` : ""}`;
-}
 
 /** The period of a script's median and p95. */
 export const USUAL_PERIOD = { short: "35+ days", long: "Median and p95 are of the last 35 days, or of the last 40 runs if those days have fewer." };

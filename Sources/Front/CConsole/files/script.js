@@ -8,9 +8,10 @@ import { createMonitor, monitorOfScript } from "./monitor-form.js";
 import { ProblemList, findings, timeElement } from "./problems.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
-import { USUAL_PERIOD, durationText, explainOlderRelease, gapNotices, linkedRow, nameOf, readReport, scheduleSource, scheduleText } from "./script-data.js";
+import { USUAL_PERIOD, explainOlderRelease, gapNotices, linkedRow, nameOf, readReport, scheduleSource, scheduleText } from "./script-data.js";
 import { runsAddress } from "./script-links.js";
 import { may } from "./session.js";
+import { duration } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -62,7 +63,7 @@ function figures({ script, as_of: now }) {
   const figure = (/** @type {string} */ name, /** @type {Child[]} */ ...value) => make("div", null, make("dt", null, name), make("dd", null, value));
   return make("dl", { class: "key-figures" },
     last && figure("Last run", runLink(last), " ", outcomeText(last)),
-    figure(`Median of ${USUAL_PERIOD.short}`, durationText(script.median_seconds)), figure(`p95 of ${USUAL_PERIOD.short}`, durationText(script.p95_seconds)),
+    figure(`Median of ${USUAL_PERIOD.short}`, duration(script.median_seconds)), figure(`p95 of ${USUAL_PERIOD.short}`, duration(script.p95_seconds)),
     figure("Schedule", scheduleText(schedule), " ", scheduleSource(script)),
     schedule?.next_due && figure(Date.parse(schedule.next_due) < Date.parse(now) ? "Was due" : "Next due", timeElement(schedule.next_due),
       script.host_count > 1 && make("small", { class: "soft" }, " on ", nameOf(schedule.host_name))));
@@ -91,7 +92,7 @@ function failureList({ script, days, failures, failures_read: read, failures_tot
 function hostList({ script, hosts, days }) {
   const rows = hosts.map((/** @type {Row} */ host) => [
     make("a", { href: runsAddress(script, `host_name:${host.host_name}`, `since:${days[0].start}`) }, nameOf(host.host_name)),
-    host.runs.toLocaleString("en"), make("span", { class: host.failures ? "bad" : "soft" }, host.failures.toLocaleString("en")), durationText(host.median_seconds),
+    host.runs.toLocaleString("en"), make("span", { class: host.failures ? "bad" : "soft" }, host.failures.toLocaleString("en")), duration(host.median_seconds),
     host.last_run && make("span", null, runLink(host.last_run), " ", outcomeText(host.last_run)), scheduleText(host.schedule),
   ]);
   return section("hosts", "Hosts", hosts.length < script.host_count && make("span", { class: "soft" }, `${hosts.length.toLocaleString("en")} of ${script.host_count.toLocaleString("en")}`),
@@ -101,7 +102,7 @@ function hostList({ script, hosts, days }) {
 /** @param {Row} report */
 function recentRuns({ script, recent_runs: runs }) {
   const row = (/** @type {Row} */ run) => linkedRow(`run ${run.sequence}`, run.unique_id ? eventAddress(run.unique_id) : runsAddress(script),
-    make("td", { class: "time" }, runLink(run)), make("td", null, nameOf(run.host_name)), make("td", null, durationText(run.duration_seconds)), make("td", null, outcomeText(run)));
+    make("td", { class: "time" }, runLink(run)), make("td", null, nameOf(run.host_name)), make("td", null, duration(run.duration_seconds)), make("td", null, outcomeText(run)));
   return section("recent", "Recent runs", make("a", { href: runsAddress(script) }, "Show all"),
     make("table", { class: "dense" }, make("thead", null, make("tr", null, ["Started", "Host", "Took", "Outcome"].map((title) => make("th", null, title)))), make("tbody", null, runs.map(row))));
 }

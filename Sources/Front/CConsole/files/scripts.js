@@ -8,11 +8,11 @@ import { PROBLEMS, ProblemList, findings, problemBadge, timeElement } from "./pr
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
 import {
-  USUAL_PERIOD, durationText, explainOlderRelease, gapNotices, hasSeveralApplications, linkedRow, nameOf, notice, placeOf, readReport, scheduleSource, scheduleText,
+  USUAL_PERIOD, explainOlderRelease, gapNotices, hasSeveralApplications, linkedRow, nameOf, notice, placeOf, readReport, scheduleSource, scheduleText,
 } from "./script-data.js";
 import { scriptAddress, scriptKey } from "./script-links.js";
 import { may, who } from "./session.js";
-import { clock } from "./time.js";
+import { clock, duration } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -165,12 +165,12 @@ function scriptRow(script, days, namesApplication) {
     make("td", { class: "who" }, make("div", null, make("a", { href: scriptAddress(script), title: script.script_name }, nameOf(script.script_name)), script.problems.map(problemBadge)),
       make("small", { title: hosts.join(", ") }, where)),
     make("td", { class: "last" }, last?.unique_id ? make("a", { href: eventAddress(last.unique_id), tabindex: -1 }, timeElement(last.start_time)) : last && timeElement(last.start_time),
-      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, last.outcome === "running" ? "no stop yet" : last.outcome, last.duration_seconds !== undefined && `, ${durationText(last.duration_seconds)}`)),
+      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, last.outcome === "running" ? "no stop yet" : last.outcome, last.duration_seconds !== undefined && `, ${duration(last.duration_seconds)}`)),
     make("td", { class: "days" }, guarded(() => smallBars(script, days))),
     make("td", { class: "number total", "data-title": script.runs === 1 ? "run" : "runs" }, script.runs.toLocaleString("en")),
     make("td", { class: `number failed ${script.failures ? "bad" : "soft"}`, "data-title": "failed" }, script.failures.toLocaleString("en")),
-    make("td", { class: "number median", "data-title": `median (${USUAL_PERIOD.short})` }, durationText(script.median_seconds)),
-    make("td", { class: "number p95", "data-title": "p95" }, durationText(script.p95_seconds)),
+    make("td", { class: "number median", "data-title": `median (${USUAL_PERIOD.short})` }, duration(script.median_seconds)),
+    make("td", { class: "number p95", "data-title": "p95" }, duration(script.p95_seconds)),
     make("td", { class: "schedule" }, scheduleText(script.schedule), scheduleSource(script)));
 }
 

@@ -105,20 +105,24 @@ export function moment(time) {
 /** @param {string | Date} time */
 export function whole(time) { return `${day(time)}, ${clock(time)}${zoneSuffix(time)}`; }
 
+/** @type {[number, string][]} */
+const UNITS = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
+
 /**
- * How long something took, with as many digits as people read.
- * @param {number} seconds @returns {string}
+ * How long something took, in the words of the server's `DurationText`: "250 ms", "4.5 s", "3 min 20 s".
+ * @param {number | undefined} seconds @returns {string}
  */
 export function duration(seconds) {
+  if (seconds === undefined) return "–";
   if (seconds < 0) return `−${duration(-seconds)}`;
-  if (seconds < 0.95) return `${Math.round(seconds * 1000)} ms`;
-  if (seconds < 10) return `${seconds.toFixed(1)} s`;
-  if (seconds < 120) return `${Math.round(seconds)} s`;
-  const minutes = Math.round(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 48) return `${hours} h${minutes % 60 ? ` ${minutes % 60} min` : ""}`;
-  return `${Math.round(hours / 24)} days`;
+  const microseconds = Math.round(seconds * 1e6);
+  if (!microseconds) return "0 s";
+  if (microseconds < 1e6) return microseconds < 1000 ? "under 1 ms" : `${Math.floor(microseconds / 1000)} ms`;
+  if (microseconds < 1e7) return `${Math.floor(microseconds / 1e5) / 10} s`;
+  const total = Math.floor(microseconds / 1e6);
+  const first = UNITS.findIndex(([length]) => length <= total);
+  return UNITS.slice(first, first + 2).map(([length, name], index) => [Math.floor((index ? total % UNITS[first][0] : total) / length), name])
+    .filter(([count]) => count).map((part) => part.join(" ")).join(" ");
 }
 
 /**

@@ -12,8 +12,6 @@ package import Records
 package struct NoticeReader: Sendable {
     /// After it a message goes out without the names that are not there yet.
     static let timeoutNanoseconds: UInt64 = 8_000_000_000
-    /// The low half of its `ExchangeID`s, where that of a request has its slot.
-    private static let exchangeMark: UInt32 = .max - 17
 
     package enum Attempt: Sendable {
         case mail(MailScheduler.Attempt)
@@ -80,7 +78,7 @@ package struct NoticeReader: Sendable {
     }
 
     private mutating func finish(_ exchange: ExchangeID, _ update: (inout Read) -> Void) -> Bool {
-        guard UInt32(truncatingIfNeeded: exchange.value) == Self.exchangeMark else { return false }
+        guard exchange.owner == .notice else { return false }
         if let offset = reads.firstIndex(where: { $0.exchange == exchange }) {
             reads[offset].exchange = nil
             update(&reads[offset])
@@ -106,8 +104,7 @@ package struct NoticeReader: Sendable {
             }
             if read.exchange == nil {
                 queryCount &+= 1
-                let exchange = ExchangeID(
-                    UInt64(queryCount) << 32 | UInt64(Self.exchangeMark))
+                let exchange = ExchangeID(UInt64(queryCount), of: .notice)
                 read.exchange = exchange
                 actions.append(.query(exchange, read.lookup.question(reach: .all)))
             }

@@ -17,8 +17,6 @@ package struct MonitorScheduler: Sendable {
         package let slice: SliceRequest
     }
 
-    /// Stands in an `ExchangeID` where that of a request has its slot.
-    private static let exchangeMark: UInt32 = .max - 16
     /// It counts as current for so long after it has had every event.
     private static let currentMicroseconds: Int = 30_000_000
 
@@ -81,8 +79,7 @@ package struct MonitorScheduler: Sendable {
     private mutating func takeOutput(maySend: Bool) {
         for question in engine?.questions ?? [] {
             lastNumber &+= 1
-            let exchange = ExchangeID(
-                UInt64(lastNumber) << 32 | UInt64(Self.exchangeMark))
+            let exchange = ExchangeID(UInt64(lastNumber), of: .monitors)
             exchanges[question.channel] = exchange
             questions.append(
                 Question(
@@ -97,11 +94,6 @@ package struct MonitorScheduler: Sendable {
     }
 
     package mutating func receive(_ grant: LeaseGrant) { lease?.receive(grant) }
-
-    /// Whether a result of the cluster is for a scheduler.
-    package static func owns(_ exchange: ExchangeID) -> Bool {
-        UInt32(truncatingIfNeeded: exchange.value) == exchangeMark
-    }
 
     /// nil if no node answered.
     package mutating func take(_ slice: Slice?, of exchange: ExchangeID) {

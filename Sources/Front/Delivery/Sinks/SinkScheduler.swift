@@ -216,8 +216,7 @@ package struct SinkScheduler: Sendable {
     private mutating func beginRead(_ state: inout SinkState, _ row: SubscriptionRow, _ sink: Sink)
     {
         lastNumber += 1
-        // The low half of others' names is the place of a connection.
-        let exchange = ExchangeID(lastNumber << 32 | UInt64(UInt32.max))
+        let exchange = ExchangeID(lastNumber, of: .sink)
         state.cursor.beginRead(exchange, erasedThrough: erasedThrough)
         let cursor: SinkCursor = state.cursor
         let isResend: Bool = cursor.resend != nil
@@ -240,11 +239,6 @@ package struct SinkScheduler: Sendable {
         guard case .subscription(let id) = grant.subject, states[id] != nil else { return }
         isDue = true
         states[id]?.lease.receive(grant)
-    }
-
-    /// Whether a delivery of the cluster is for a sink.
-    package static func isOfSink(_ exchange: ExchangeID) -> Bool {
-        UInt32(truncatingIfNeeded: exchange.value) == .max
     }
 
     /// Rows to be delivered; nil: nobody answered.

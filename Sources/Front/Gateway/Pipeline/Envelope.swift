@@ -1,7 +1,7 @@
 import Bytes
 import JSON
 package import PeerWire
-import Records
+package import Records
 
 /// The answers of the compatible surface: one JSON object, its members always in this order.
 package enum Envelope {
@@ -26,6 +26,10 @@ package enum Envelope {
         _ refusal: Refusal, requestID: String?, to output: inout [UInt8]
     ) {
         begin(refusal.status, refusal.message, to: &output)
+        if let reason = refusal.reason {
+            JSONWriter.appendRaw(",\"reason\":", to: &output)
+            JSONWriter.append(reason.rawValue, to: &output)
+        }
         if refusal.status == .notReady {
             JSONWriter.appendRaw(",\"data\":{\"outcome\":", to: &output)
             JSONWriter.append(refusal.isOutcomeUnknown ? "unknown" : "none", to: &output)
@@ -119,13 +123,14 @@ package enum Problem {
 
     package static func append(
         status: Int, slug: String, title: String, detail: String, faults: [ParameterFault] = [],
-        requestID: String, to output: inout [UInt8]
+        reason: RefusalReason? = nil, requestID: String, to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
         object.member("type", "urn:daybook:problem:\(slug)", to: &output)
         object.member("title", title, to: &output)
         object.member("status", Int64(status), to: &output)
         object.member("detail", detail, to: &output)
+        if let reason { object.member("reason", reason.rawValue, to: &output) }
         if !faults.isEmpty {
             object.name("errors", to: &output)
             Envelope.appendFaults(faults, to: &output)
@@ -158,7 +163,7 @@ extension Envelope {
         let outcome: Schema = .object([.required("outcome", .words(["none", "unknown"]))])
         let members: [Schema.Member] = [
             .required("code", .code(code)), .required("status", .words(slugs)),
-            .required("message", .text()),
+            .required("message", .text()), .optional("reason", .text()),
             .optional("data", code == 503 ? outcome : .object([], isOpen: true)),
             .optional("errors", .array(ParameterFault.schema)),
         ]
@@ -172,7 +177,7 @@ extension Problem {
         .object([
             .required("type", .text()), .required("title", .text()),
             .required("status", .integer(400...599)), .required("detail", .text()),
-            .optional("request_id", .text()),
+            .optional("reason", .text()), .optional("request_id", .text()),
             .optional("errors", .array(ParameterFault.schema)),
         ]))
 }

@@ -16,6 +16,8 @@ package struct GatewayState {
     /// Reused for every digest on this loop.
     let hash: SHA256 = .init()
 
+    /// What others may know the cluster by.
+    package var clusterName: Identifier = .init(high: 0, low: 0)
     /// nil until a node has sent it.
     package var directory: Directory? {
         didSet {

@@ -74,6 +74,7 @@ extension Refusal {
             let slug: String = "\(status.slug)"
             Problem.append(
                 status: status.code, slug: slug, title: slug, detail: message, faults: faults,
+                reason: reason,
                 requestID: requestID, to: &body)
             return Response(
                 status: status.code, contentType: Problem.contentType, body: body, headers: headers)

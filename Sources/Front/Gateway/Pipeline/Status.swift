@@ -1,4 +1,5 @@
 package import ClusterClient
+package import Records
 
 /// What a request came to, in the words of docs/reference/errors.md. The order is the contract's.
 package enum Status: CaseIterable, Sendable {
@@ -152,6 +153,8 @@ package struct Refusal: Error, Equatable, Sendable {
     package let status: Status
     package let message: String
     package let faults: [ParameterFault]
+    /// For programs, where the status has several causes.
+    package let reason: RefusalReason?
     /// For `not-ready`: whether something may have been appended.
     package let isOutcomeUnknown: Bool
     /// Where the user goes next.
@@ -165,12 +168,24 @@ package struct Refusal: Error, Equatable, Sendable {
 
     package init(
         _ status: Status, _ message: String? = nil, faults: [ParameterFault] = [],
-        isOutcomeUnknown: Bool = false
+        reason: RefusalReason? = nil, isOutcomeUnknown: Bool = false
     ) {
+        self.reason = reason
         self.status = status
         self.message = message ?? status.message
         self.faults = faults
         self.isOutcomeUnknown = isOutcomeUnknown
+    }
+
+    /// A read has met damage. `location` is the node's reply. Released clients look for these words.
+    init(damage location: [UInt8]) {
+        let text = String(decoding: location, as: UTF8.self)
+        self.init(.applicationCrash, "What is stored there is damaged: \(text)", reason: .damaged)
+    }
+
+    /// Released clients look for `upgrade finish` in the message.
+    init(unfinishedUpgrade message: String) {
+        self.init(.notReady, message, reason: .upgradeUnfinished)
     }
 
     /// A refusal for so many nanoseconds.
@@ -188,10 +203,11 @@ package struct Refusal: Error, Equatable, Sendable {
             self.init(
                 .notReady,
                 "The disks of the cluster are nearly full, so no events are taken. Reads go on; "
-                    + "send it again when there is room.")
+                    + "send it again when there is room.", reason: .disksFull)
         case .overloaded:
             self.init(
-                .notReady, "More events are under way than the cluster takes. Send it again.")
+                .notReady, "More events are under way than the cluster takes. Send it again.",
+                reason: .overloaded)
         }
     }
 

@@ -1,13 +1,17 @@
 package import PeerWire
 package import Records
 
-/// What the server is to do for a request that takes several steps, such as a `Replay`.
+/// What the server is to do for a request that takes several steps, such as a `LogReader`.
 ///
 /// `respond`, `refuse`, `end` and `abort` finish the request. A later reply of the cluster is dropped.
 package enum ExchangeAction: Sendable {
     /// `anywhere`: a follower may answer.
     case query(Query.Consistency, SliceRequest, anywhere: Bool)
+    /// Send a read that no `TailReader` shares.
+    case ask(Query.Consistency, Query.Subject)
     case fetch(FetchItem)
+    /// Call the reader's `compute` on a worker thread, and then hand it `computed`.
+    case compute
     /// Drop the replies to everything that was asked so far.
     case cancelReads
     case respond(Response)
@@ -21,8 +25,12 @@ package enum ExchangeAction: Sendable {
     case abort
     /// Fetch this, and respond with whatever the cluster says.
     case forward(FetchItem)
-    /// Continue to prepare an export.
-    indirect case resumeExport(PeriodPlan)
+    /// Continue the request with another plan.
+    indirect case carryOut(RequestPlan)
+    /// Plan the request again from its start.
+    case planAgain
+    /// If the client prefers to wait, carry out `then` once this event is signed. Otherwise respond.
+    indirect case awaitSignature(of: Sequence, then: RequestPlan, otherwise: Response)
     /// Stop waiting for cosignatures of this request's proof.
     case releaseHeldProof
     /// Hand a proof to the request that fetched it, with the cosignatures that are there.

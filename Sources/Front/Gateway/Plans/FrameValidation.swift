@@ -27,19 +27,15 @@ extension RequestPlan {
             let payload = Self.payload(ClusterCommand(id: 0, author: author, action: action).append)
             return (try? ClusterCommand(0..<payload.count, payload.span)) != nil
         case .fetch(let item, _): return Self.isAccepted(item)
-        case .period(let period):
-            return Self.isAccepted(.tree(period.question))
-                && Self.isAccepted(.slice(period.replay.slice))
         case .read(let read): return Self.isAccepted(read.subject)
-        case .checkPosition: return Self.isAccepted(.slice(PositionCheck.question))
-        case .searchQuotes(let search): return Self.isAccepted(.slice(search.question))
-        case .replay(let replay): return Self.isAccepted(.slice(replay.slice))
-        case .index(let search): return search.isOver || Self.isAccepted(search.question)
+        case .readLog(let reader):
+            return reader.firstQuestion.map(Self.isAccepted) ?? true
+                && reader.firstFetch.map(Self.isAccepted) ?? true
         case .append, .bulk:
             // The limits of an event's parameters are stricter than those of a submit.
             return true
         case .respond, .dryRun, .hash, .awaitUse, .settings, .trySink, .subscription,
-            .clusterStatus, .targets,
+            .clusterStatus, .withStatus, .targets,
             .live, .ready, .metrics:
             return true
         }

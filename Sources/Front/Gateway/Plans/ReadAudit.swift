@@ -4,6 +4,16 @@ import Ledger
 import PeerWire
 package import Records
 
+/// What the record of a read says.
+package struct AuditedRead: Sendable {
+    /// Its action; nil for the route's permission.
+    var permission: Route.Permission?
+    /// Of the one event that is asked for, or empty.
+    var uniqueID: [UInt8] = []
+    /// nil for the request's parameters.
+    var details: [UInt8]?
+}
+
 /// Records who read events and what they asked for. The administrative event is in the log before the
 /// response begins.
 package struct ReadAudit {
@@ -24,41 +34,28 @@ package struct ReadAudit {
 
     /// `plan`, preceded by a record if it is a search, a read, a replay or a backup.
     func recording(_ plan: RequestPlan, of request: Request, _ bytes: Span<UInt8>) -> RequestPlan {
-        var permission: Route.Permission? = request.route.permission
-        var uniqueID: [UInt8] = []
-        var details: [UInt8]?
+        var read = AuditedRead()
         switch plan {
-        case .read(let read): uniqueID = read.uniqueID
-        case .index(let search):
-            uniqueID = search.filter.uniqueID ?? []
-            // Routes of other resources search events too, such as a monitor's preview.
-            guard search.access.use == .index else { break }
-            permission = ("audit_events_fmp", "index")
-            if request.route.surface == .native, request.route.body == .parameters {
-                details = Self.parameters(request.parameters.set, of: request.route, bytes)
-            }
-        case .replay(let replay):
-            // The creation of a subscription is on record.
-            if case .subscription = replay.access.use { return plan }
-            uniqueID = replay.slice.filter.uniqueID ?? []
-            if replay.form.isErasureListing { details = ErasureListing.details }
-        case .searchQuotes:
-            permission = ("administration", "replay")
-            details = ErasureListing.details
+        case .read(let one): read.uniqueID = one.uniqueID
+        case .readLog(let reader):
+            guard let audited = reader.auditedRead else { return plan }
+            read = audited
         case .cluster(.seal, _): break
         case .fetch(.chunk, _), .fetch(.stateTable, _):
             if recordedBackups.covers(request.credential.id, now: request.time.now) { return plan }
         default: return plan
         }
-        guard uniqueID.count <= Limits.shortStringBytes, let permission else { return plan }
-        let asked: [UInt8] =
-            request.route.surface == .native
+        guard read.uniqueID.count <= Limits.shortStringBytes,
+            let permission = read.permission ?? request.route.permission
+        else { return plan }
+        let asked =
+            request.route.surface == .native && request.route.body != .parameters
             ? request.query.json(without: "unique_id")
             : Self.parameters(request.parameters.set, of: request.route, bytes)
         return .command(
             Self.command(
-                "\(permission.resource)/\(permission.action)", uniqueID: uniqueID,
-                details: details ?? asked, by: request.credential,
+                "\(permission.resource)/\(permission.action)", uniqueID: read.uniqueID,
+                details: read.details ?? asked, by: request.credential,
                 id: Entropy(request.randomBytes()).request, on: request.route.surface, then: plan))
     }
 

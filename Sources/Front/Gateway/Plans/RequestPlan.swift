@@ -1,3 +1,4 @@
+package import JSON
 package import Ledger
 package import PeerWire
 package import Records
@@ -13,19 +14,13 @@ package enum RequestPlan: Sendable {
     /// Read the events of a bulk body, and send none.
     case dryRun(Credential, BulkOptions)
     case read(ReadPlan)
-    case replay(ReplayPlan)
-    /// An export that proves its period.
-    indirect case period(PeriodPlan)
+    /// Read the log in steps.
+    case readLog(any LogReader)
     indirect case command(CommandPlan)
-    case index(SearchRun)
     /// Hash a password on another thread, then continue.
     indirect case hash(PasswordWork)
     /// Wait until the log has this use of the session, then plan the request again.
     case awaitUse(TokenID)
-    /// Ask the leader where the log ends, then refuse the request or plan it again.
-    case checkPosition(PositionCheck)
-    /// Search the administrative records for a text.
-    indirect case searchQuotes(QuoteSearch)
     /// Respond with the cluster's settings as they are by then.
     case settings
     /// Send a test event to the sink, and respond with the outcome.
@@ -38,6 +33,8 @@ package enum RequestPlan: Sendable {
     case fetch(FetchItem, NodeID?)
     /// `tellsAccess`: the response says who reaches what.
     case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning])
+    /// Respond with what this makes of the cluster's status.
+    case withStatus(@Sendable (JSONAnswer) -> Response)
     /// Respond with where this gateway can send messages.
     case targets
     case live

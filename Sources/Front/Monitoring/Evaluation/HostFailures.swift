@@ -9,15 +9,20 @@ import Records
 /// The failures of a script whose monitor has a schedule. A host with a schedule is judged on its own.
 /// The others share one incident, which a success on any host ends.
 struct HostFailures: Sendable {
-    /// Offsets among the monitor's jobs: of the script's, and of those of its hosts.
+    /// The offset of the script's job among the monitor's.
     private let script: Int
+    /// The same for the hosts that had failures or an incident when it was last judged, or runs since.
     private var hosts: [Int] = []
     /// False until it is first judged.
     private(set) var isSettled: Bool = false
 
     init(script: Int) { self.script = script }
 
-    mutating func add(host: Int) { hosts.append(host) }
+    /// The host's runs have changed.
+    mutating func add(host: Int) {
+        let index = hosts.firstIndex(whereRising: { $0 >= host })
+        if index == hosts.count || hosts[index] != host { hosts.insert(host, at: index) }
+    }
 
     func wakeAt(among jobs: [MonitoredJob]) -> Timestamp {
         hosts.reduce(Timestamp(microseconds: .max)) { min($0, jobs[$1].wakeAt) }
@@ -32,6 +37,7 @@ struct HostFailures: Sendable {
         let failing: [Int] = hosts.filter {
             !jobs[$0].runs.failures.isEmpty || journal[jobs[$0].key(.failing, moment)] != nil
         }
+        hosts = failing
         for host in failing { work += jobs[host].refreshBaseline(moment, journal) }
         let pooled: Set<UInt64> = Set(
             failing.filter { !jobs[$0].hasSchedule(moment.plan) }.map { jobs[$0].subject })

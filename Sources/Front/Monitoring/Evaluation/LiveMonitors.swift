@@ -55,12 +55,22 @@ struct LiveMonitors: Sendable {
         return hasRenamedRun
     }
 
-    /// Before `measure`, which finds its open runs.
     mutating func insert(_ state: MonitorState) {
         remove(state.id)
         index.insert(state.plan.filter, id: Int(truncatingIfNeeded: state.id))
         states[state.id] = state
-        unmeasuredCount = Self.runsPerMeasurement
+        watch(state)
+        unmeasuredCount += state.heldBytes / MemoryLayout<CountedRun>.stride
+    }
+
+    private mutating func watch(_ state: MonitorState) {
+        guard state.plan.watchesOpenRuns else { return }
+        for job in state.jobs where job.duties.contains(.results) {
+            for run in job.runs.open where run.id != 0 {
+                watches[run.id]?.removeAll { $0.monitor == state.id }
+                watches[run.id, default: []].append(Watch(monitor: state.id, subject: job.subject))
+            }
+        }
     }
 
     mutating func remove(_ id: UInt64) {
@@ -69,9 +79,10 @@ struct LiveMonitors: Sendable {
 
     /// Notes that all have had the events before `cursor`, which is about to go back.
     mutating func hold(at cursor: Sequence) {
-        for id in Array(states.keys) {
-            let next: Sequence = max(cursor, states[id]?.next ?? cursor)
-            states[id]?.next = next
+        var index = states.startIndex
+        while index != states.endIndex {
+            if states.values[index].next < cursor { states.values[index].next = cursor }
+            states.formIndex(after: &index)
         }
     }
 
@@ -89,14 +100,7 @@ struct LiveMonitors: Sendable {
             removed.append(largest.id)
         }
         watches = [:]
-        for (_, id) in sizes {
-            guard let state = states[id], state.plan.watchesOpenRuns else { continue }
-            for job in state.jobs where job.duties.contains(.results) {
-                for run in job.runs.open where run.id != 0 {
-                    watches[run.id, default: []].append(Watch(monitor: id, subject: job.subject))
-                }
-            }
-        }
+        for (_, id) in sizes { if let state = states[id] { watch(state) } }
         return removed
     }
 

@@ -39,6 +39,7 @@ package struct MonitorEngine: Sendable {
     private var reloads: ReloadSchedule
     /// A command may have changed what is dismissed.
     private var mustJudgeAll: Bool = false
+    private var dismissals: [MonitorBook.DismissalKey: Dismissal]
     /// From the beginning of a round of the clock until loaded monitors have joined after it.
     private var isInRound: Bool = false
     private var admittedAt: Instant
@@ -68,6 +69,7 @@ package struct MonitorEngine: Sendable {
         journal = IncidentJournal(book)
         reloads = ReloadSchedule(reflected: logEnd)
         admittedAt = now
+        dismissals = book.dismissals
     }
 
     /// Monitors that are not evaluated, because of their rule or their history.
@@ -132,9 +134,12 @@ package struct MonitorEngine: Sendable {
 
     private mutating func observe(_ book: MonitorBook) {
         guard book.revision != journal.revision, !isOutdated else { return }
+        let hadChanges = !journal.queue.isEmpty
         switch journal.observe(book) {
         case .ownReport: break
-        case .commands: (mustJudgeAll, hasRules) = (true, false)
+        case .commands:
+            mustJudgeAll = mustJudgeAll || hadChanges || dismissals != book.dismissals
+            (dismissals, hasRules) = (book.dismissals, false)
         case .foreignReport: isOutdated = true
         }
     }
@@ -143,8 +148,14 @@ package struct MonitorEngine: Sendable {
     private mutating func updateRules(_ book: MonitorBook) {
         if changedAt.isEmpty, journal.queue.isEmpty { safePosition = follower.cursor }
         hasRules = true
-        let stale: Set<UInt64> = Set(
-            changedAt.filter { book.monitor($0.key)?.changedAt != $0.value }.keys)
+        let fresh = book.monitors.indices.filter {
+            changedAt[book.monitors[$0].id] != book.monitors[$0].changedAt
+        }
+        var stale: Set<UInt64> = []
+        // Most commands change no rule, or add one.
+        if book.monitors.count - fresh.count < changedAt.count {
+            stale = Set(changedAt.filter { book.monitor($0.key)?.changedAt != $0.value }.keys)
+        }
         if !stale.isEmpty {
             loads.remove(stale)
             journal.noteChange(of: stale)
@@ -154,7 +165,7 @@ package struct MonitorEngine: Sendable {
             faults.remove(id)
             changedAt[id] = nil
         }
-        for row in book.monitors where changedAt[row.id] == nil {
+        for row in fresh.map({ book.monitors[$0] }) {
             changedAt[row.id] = row.changedAt
             request(row, from: follower.cursor)
         }
@@ -269,7 +280,6 @@ package struct MonitorEngine: Sendable {
             faults.remove(state.id)
             live.insert(state)
         }
-        // Their open runs have to be watched before the next event.
         loads.failures += live.measure().map { ($0, LiveMonitors.memoryFault) }
     }
 

@@ -64,11 +64,10 @@ struct MonitorState: Sendable {
             offset(of: main, isSplit ? .results : [.results, .schedule], zone: zone)
         ]
         if isSplit, plan.rule.schedule != .none {
-            let isKnown: Bool = offsets[host].map { !jobs[$0].duties.isEmpty } ?? false
             let duties: MonitoredJob.Duties =
                 plan.judgesHostFailures ? [.schedule, .host] : .schedule
             found.append(offset(of: host, duties, zone: zone))
-            if plan.judgesHostFailures, !isKnown {
+            if plan.judgesHostFailures {
                 hostFailures[script, default: HostFailures(script: found[0])].add(host: found[1])
             }
         }
@@ -143,6 +142,7 @@ struct MonitorState: Sendable {
         var work: Int = selected.isFirstRevision ? 0 : lookForFormerJob(of: run, besides: found)
         if !isQuiet, hostFailures[run.script]?.isSettled == false {
             work += judgeHosts(of: run.script, moment, after: nil, &journal)
+            hostFailures[run.script]?.add(host: found[1])
         }
         for offset in found {
             if isQuiet {

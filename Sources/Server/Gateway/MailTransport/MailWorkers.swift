@@ -7,7 +7,7 @@ import PeerWire
 import Records
 
 /// A gateway's mail: what it decides, and who carries that out.
-struct MailWorkers {
+final class MailWorkers: BackgroundWork {
     var desk: MailScheduler
     var metrics = MailMetrics()
     private let threads: MailThreads?
@@ -28,10 +28,19 @@ struct MailWorkers {
         desk = MailScheduler(gateway: gateway, delivers: delivery != nil)
     }
 
-    func stop() { threads?.stop() }
+    var isDelivering: Bool { desk.isTrying }
+
+    func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { desk.deadline }
+    func close() { desk.close() }
+
+    func stop(_ loop: GatewayServer, now: Instant) {
+        loop.cluster.report(desk.leave(at: now))
+        loop.cluster.report(desk.leaseRequests)
+        threads?.stop()
+    }
 
     /// Hands an attempt to a thread.
-    mutating func perform(
+    func perform(
         _ attempt: MailScheduler.Attempt, _ context: NoticeContext, _ state: GatewayState
     ) {
         guard let threads, let directory = state.directory else { return desk.withdraw(attempt) }
@@ -48,50 +57,44 @@ struct MailWorkers {
         threads.perform(job)
     }
 
-    mutating func finished(_ result: MailThreads.Result) {
-        idle.append(result.thread)
-        if result.failure == nil { metrics.delivered += 1 } else { metrics.failed += 1 }
-        desk.finished(result.attempt, failure: result.failure)
-    }
-}
-
-extension GatewayServer {
     /// Does what is due about mail, and gives the answers that waited for it.
-    func advanceMail(now: Instant) {
-        guard let book = core.state.directory?.mail else { return }
-        mail.desk.rules = core.state.logRules
-        for grant in cluster.leaseGrants { mail.desk.receive(grant) }
-        mail.desk.advance(book, now: now, wall: Self.wall)
-        let attempts: [MailScheduler.Attempt] = mail.desk.attempts
-        mail.desk.attempts.removeAll()
-        for attempt in attempts { start(.mail(attempt), now: now) }
-        cluster.report(mail.desk.reports)
-        mail.desk.reports.removeAll()
-        cluster.report(mail.desk.leaseRequests)
-        mail.desk.leaseRequests.removeAll()
-        let settled = mail.desk.settled
-        mail.desk.settled.removeAll()
+    func advance(_ loop: GatewayServer, now: Instant) {
+        guard let book = loop.core.state.directory?.mail else { return }
+        desk.rules = loop.core.state.logRules
+        for grant in loop.cluster.leaseGrants { desk.receive(grant) }
+        desk.advance(book, now: now, wall: GatewayServer.wall)
+        let attempts: [MailScheduler.Attempt] = desk.attempts
+        desk.attempts.removeAll()
+        for attempt in attempts { loop.features.notices.start(.mail(attempt), loop, now: now) }
+        loop.cluster.report(desk.reports)
+        desk.reports.removeAll()
+        loop.cluster.report(desk.leaseRequests)
+        desk.leaseRequests.removeAll()
+        let settled = desk.settled
+        desk.settled.removeAll()
         for (wait, isLate) in settled {
-            if isLate { mail.metrics.late += 1 }
-            guard let connection = connection(wait.exchange) else { continue }
+            if isLate { metrics.late += 1 }
+            guard let connection = loop.connection(wait.exchange) else { continue }
             switch wait.answer {
             case .receipt(let receipt):
-                deliver(
+                loop.deliver(
                     receipt, item: wait.item, connection, isMailLate: isLate, now: now)
             case .command(let outcome):
                 guard case .command(var command) = connection.exchange else { continue }
                 command.isMailLate = isLate
-                respond(
+                loop.respond(
                     CommandOutcomeResponse.response(
-                        outcome, to: command, requestID: connection.requestID, core.state),
+                        outcome, to: command, requestID: connection.requestID, loop.core.state),
                     on: connection, now: now)
             }
         }
     }
 
     /// An attempt is over.
-    func note(_ result: MailThreads.Result) {
-        mail.finished(result)
+    func note(_ result: MailThreads.Result, _ log: ServerLog) {
+        idle.append(result.thread)
+        if result.failure == nil { metrics.delivered += 1 } else { metrics.failed += 1 }
+        desk.finished(result.attempt, failure: result.failure)
         guard let failure = result.failure else { return }
         log.write(
             .warning, "mail was not taken",
@@ -101,27 +104,28 @@ extension GatewayServer {
             ])
     }
 
-    /// Whether the receipt waits, for the event owes mail.
-    func awaitsMail(
-        _ receipt: Receipt, item: Int, _ connection: ClientConnection, now: Instant
+    /// Whether the receipt waits, for the event owes
+    func holds(
+        _ receipt: Receipt, item: Int, for connection: ClientConnection, _ state: GatewayState,
+        now: Instant
     ) -> Bool {
         guard receipt.verdict == .appended else { return false }
-        let owed = MailScheduler.owed(for: receipt.sequence, in: core.state.directory?.mail)
+        let owed = MailScheduler.owed(for: receipt.sequence, in: state.directory?.mail)
         guard !owed.isEmpty else { return false }
-        mail.desk.wait(
+        desk.wait(
             for: owed, .receipt(receipt), exchange: connection.exchangeID, item: item, now: now)
         return true
     }
 
-    /// Whether the answer to a command waits, for it owes mail.
-    func awaitsMail(
+    /// Whether the answer to a command waits, for it owes
+    func holds(
         _ outcome: CommandReply.Outcome, _ command: CommandPlan,
-        _ connection: ClientConnection, now: Instant
+        for connection: ClientConnection, _ state: GatewayState, now: Instant
     ) -> Bool {
         guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
-        let owed = MailScheduler.owed(for: user, in: core.state.directory?.mail)
+        let owed = MailScheduler.owed(for: user, in: state.directory?.mail)
         guard !owed.isEmpty else { return false }
-        mail.desk.wait(
+        desk.wait(
             for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
         return true
     }

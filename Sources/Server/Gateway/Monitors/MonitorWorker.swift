@@ -7,86 +7,80 @@ import PeerWire
 import Records
 
 /// Connects the evaluation of monitors to the cluster. Only a gateway's first loop evaluates.
-struct MonitorWorker {
+final class MonitorWorker: BackgroundWork {
     /// Between two looks at the directory while nothing happens.
-    fileprivate static let lookNanoseconds: UInt64 = 100_000_000
+    private static let lookNanoseconds: UInt64 = 100_000_000
 
-    fileprivate var scheduler: MonitorScheduler
-    fileprivate var nextLook: Instant = .zero
+    private var scheduler: MonitorScheduler
+    private var nextLook: Instant = .zero
     /// Of the directory at the last look.
-    fileprivate var version: UInt64?
+    private var version: UInt64?
     /// Whether this gateway holds the lease and has caught up with the log.
-    fileprivate(set) var isCurrent: Bool = false
-    fileprivate(set) var metrics: MonitorMetrics = .init()
+    private(set) var isCurrent: Bool = false
+    private(set) var metrics: MonitorMetrics = .init()
 
     init(gateway: Identifier) { scheduler = MonitorScheduler(gateway: gateway) }
 
-    var deadline: Instant? { scheduler.deadline }
-}
+    var owner: ExchangeID.Owner? { .monitors }
 
-extension GatewayServer {
-    /// False if the result is not for the monitors.
-    func deliverToMonitors(_ delivery: ClusterResult, now: Instant) -> Bool {
-        switch delivery {
-        case .slice(let exchange, let slice) where MonitorScheduler.owns(exchange):
-            monitors.scheduler.take(slice, of: exchange)
-        case .noRows(let exchange) where MonitorScheduler.owns(exchange):
-            monitors.scheduler.take(nil, of: exchange)
-        case .readCrashed(let exchange, let node) where MonitorScheduler.owns(exchange):
-            monitors.scheduler.refuse(exchange, "the read has crashed node \(node)")
-        case .unspoken(let exchange) where MonitorScheduler.owns(exchange):
-            monitors.scheduler.refuse(exchange, "the leader runs an older release")
-        default: return false
+    func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { scheduler.deadline }
+
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        switch result {
+        case .slice(let exchange, let slice): scheduler.take(slice, of: exchange)
+        case .readCrashed(let exchange, let node):
+            scheduler.refuse(exchange, "the read has crashed node \(node)")
+        case .unspoken(let exchange): scheduler.refuse(exchange, "the leader runs an older release")
+        default: scheduler.take(nil, of: result.exchange)
         }
-        monitors.nextLook = now
-        return true
+        nextLook = now
     }
 
-    /// Does what is due about monitors. Most turns of a busy loop return at once.
-    func advanceMonitors(now: Instant) {
-        guard place == 0 else { return }
-        for grant in cluster.leaseGrants { monitors.scheduler.receive(grant) }
-        let isDue: Bool = now >= min(monitors.nextLook, monitors.deadline ?? monitors.nextLook)
-        guard isDue || core.state.directory?.version != monitors.version else { return }
-        monitors.nextLook = now.advanced(byNanoseconds: MonitorWorker.lookNanoseconds)
-        monitors.version = core.state.directory?.version
-        let directory: Directory? = core.state.directory
-        let time: Moment = moment(now)
-        let wasEvaluating: Bool = monitors.scheduler.engine != nil
-        monitors.scheduler.advance(
+    /// Does what is due about  Most turns of a busy loop return at once.
+    func advance(_ loop: GatewayServer, now: Instant) {
+        guard loop.place == 0 else { return }
+        for grant in loop.cluster.leaseGrants { scheduler.receive(grant) }
+        let isDue: Bool = now >= min(nextLook, scheduler.deadline ?? nextLook)
+        guard isDue || loop.core.state.directory?.version != version else { return }
+        nextLook = now.advanced(byNanoseconds: MonitorWorker.lookNanoseconds)
+        version = loop.core.state.directory?.version
+        let directory: Directory? = loop.core.state.directory
+        let time: Moment = loop.moment(now)
+        let wasEvaluating: Bool = scheduler.engine != nil
+        scheduler.advance(
             directory?.monitors ?? MonitorBook(),
             MonitorEnvironment(
-                applications: directory?.applications ?? [], zones: core.state.zones),
-            logEnd: core.state.logEnd, hasLeader: cluster.leader != nil, at: time)
-        if wasEvaluating != (monitors.scheduler.engine != nil) {
-            log.write(
+                applications: directory?.applications ?? [], zones: loop.core.state.zones),
+            logEnd: loop.core.state.logEnd, hasLeader: loop.cluster.leader != nil, at: time)
+        if wasEvaluating != (scheduler.engine != nil) {
+            loop.log.write(
                 .info, wasEvaluating ? "stopped evaluating monitors" : "evaluating monitors", [])
         }
-        monitors.isCurrent = monitors.scheduler.isCurrent(at: time)
-        monitors.metrics = MonitorMetrics(monitors.scheduler, at: time)
-        performMonitorWork(now: now)
+        isCurrent = scheduler.isCurrent(at: time)
+        metrics = MonitorMetrics(scheduler, at: time)
+        perform(loop, now: now)
     }
 
-    private func performMonitorWork(now: Instant) {
-        for question in monitors.scheduler.questions {
-            cluster.query(
+    private func perform(_ loop: GatewayServer, now: Instant) {
+        for question in scheduler.questions {
+            loop.cluster.query(
                 question.consistency, .slice(question.slice), exchange: question.exchange, now: now)
         }
-        cluster.report(monitors.scheduler.reports.map(MailReport.monitors))
-        cluster.report(monitors.scheduler.leaseRequests)
-        for warning in monitors.scheduler.warnings {
+        loop.cluster.report(scheduler.reports.map(MailReport.monitors))
+        loop.cluster.report(scheduler.leaseRequests)
+        for warning in scheduler.warnings {
             if let name = warning.monitor {
-                log.write(
+                loop.log.write(
                     .warning, warning.kind.rawValue, [("monitor", name), ("why", warning.reason)])
             } else {
-                log.write(.warning, warning.kind.rawValue, [("why", warning.reason)])
+                loop.log.write(.warning, warning.kind.rawValue, [("why", warning.reason)])
             }
         }
-        monitors.scheduler.questions = []
-        monitors.scheduler.reports = []
-        monitors.scheduler.leaseRequests = []
-        monitors.scheduler.warnings = []
+        scheduler.questions = []
+        scheduler.reports = []
+        scheduler.leaseRequests = []
+        scheduler.warnings = []
     }
 
-    func leaveMonitors() { cluster.report(monitors.scheduler.leave()) }
+    func stop(_ loop: GatewayServer, now: Instant) { loop.cluster.report(scheduler.leave()) }
 }

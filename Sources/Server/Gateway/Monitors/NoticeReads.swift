@@ -5,70 +5,77 @@ import Ledger
 import PeerWire
 import Records
 
-// Connects the loop's `NoticeReader` to the cluster, and to the threads of mail and chat.
+/// Connects a `NoticeReader` to the cluster, and to the threads of mail and chat.
+final class NoticeReads: BackgroundWork {
+    private var notices: NoticeReader = .init()
 
-extension GatewayServer {
+    var owner: ExchangeID.Owner? { .notice }
+
     /// Starts an attempt: at once, or when the runs that its notices name have been read.
-    func start(_ attempt: NoticeReader.Attempt, now: Instant) {
+    func start(_ attempt: NoticeReader.Attempt, _ loop: GatewayServer, now: Instant) {
         guard attempt.mails.contains(where: { $0.notice != nil }) else {
-            return dispatch(attempt, NoticeContext())
+            return dispatch(attempt, NoticeContext(), loop)
         }
-        notices.begin(attempt, erasedThrough: cluster.erasedThrough, now: now)
-        advanceNotices(now: now)
+        notices.begin(attempt, erasedThrough: loop.cluster.erasedThrough, now: now)
+        advance(loop, now: now)
     }
 
-    /// False if the result is not for a notice.
-    func deliverToNotices(_ delivery: ClusterResult, now: Instant) -> Bool {
-        notices.take(delivery)
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        _ = notices.take(result)
     }
 
-    func advanceNotices(now: Instant) {
+    func advance(_ loop: GatewayServer, now: Instant) {
         guard !notices.isIdle else { return }
-        guard !isStopping else {
-            for attempt in notices.cancel() { withdraw(attempt, now: now) }
+        guard !loop.isStopping else {
+            for attempt in notices.cancel() { withdraw(attempt, loop, now: now) }
             return
         }
-        for action in notices.advance(erasedThrough: cluster.erasedThrough, now: now) {
+        for action in notices.advance(erasedThrough: loop.cluster.erasedThrough, now: now) {
             switch action {
             case .query(let exchange, let request):
-                cluster.query(.linearizable, .slice(request), exchange: exchange, now: now)
-            case .abandon(let exchange): cluster.abandon(exchange)
-            case .send(let attempt, let context): send(attempt, context, now: now)
+                loop.cluster.query(.linearizable, .slice(request), exchange: exchange, now: now)
+            case .abandon(let exchange): loop.cluster.abandon(exchange)
+            case .send(let attempt, let context): send(attempt, context, loop, now: now)
             }
         }
     }
 
-    private func send(_ attempt: NoticeReader.Attempt, _ read: NoticeContext, now: Instant) {
+    private func send(
+        _ attempt: NoticeReader.Attempt, _ read: NoticeContext, _ loop: GatewayServer, now: Instant
+    ) {
         // The lease may have run out during the read.
         let mayStart: Bool =
             switch attempt {
-            case .mail: mail.desk.mayStart(at: now)
-            case .chat(let request): chat.scheduler.mayStart(request, at: now)
+            case .mail: loop.features.mail.desk.mayStart(at: now)
+            case .chat(let request): loop.features.chat.scheduler.mayStart(request, at: now)
             }
-        guard mayStart, let directory = core.state.directory else {
-            return withdraw(attempt, now: now)
+        guard mayStart, let directory = loop.core.state.directory else {
+            return withdraw(attempt, loop, now: now)
         }
         if !read.isComplete {
             let numbers: String = attempt.mails.map { "\($0.id)" }.joined(separator: ",")
-            log.write(.warning, "cannot read the runs for a message", [("mail", numbers)])
+            loop.log.write(.warning, "cannot read the runs for a message", [("mail", numbers)])
         }
         var context: NoticeContext = read
-        context.add(from: directory, zones: core.state.zones, for: attempt.mails)
-        dispatch(attempt, context)
+        context.add(from: directory, zones: loop.core.state.zones, for: attempt.mails)
+        dispatch(attempt, context, loop)
     }
 
-    private func dispatch(_ attempt: NoticeReader.Attempt, _ context: NoticeContext) {
+    private func dispatch(
+        _ attempt: NoticeReader.Attempt, _ context: NoticeContext, _ loop: GatewayServer
+    ) {
         switch attempt {
-        case .mail(let letter): mail.perform(letter, context, core.state)
-        case .chat(let request): sendChat(request, context)
+        case .mail(let letter): loop.features.mail.perform(letter, context, loop.core.state)
+        case .chat(let request): loop.features.chat.send(request, context, loop)
         }
     }
 
     /// Nothing was sent, and the mail stays due.
-    private func withdraw(_ attempt: NoticeReader.Attempt, now: Instant) {
+    private func withdraw(_ attempt: NoticeReader.Attempt, _ loop: GatewayServer, now: Instant) {
         switch attempt {
-        case .mail(let letter): mail.desk.withdraw(letter)
-        case .chat(let request): chat.scheduler.finished(request, nil, at: moment(now))
+        case .mail(let letter): loop.features.mail.desk.withdraw(letter)
+        case .chat(let request):
+            loop.features.chat.scheduler.finished(request, nil, at: loop.moment(now))
         }
     }
 }

@@ -6,7 +6,7 @@ import Linux
 import Records
 
 /// Sends the alerts that `ChatScheduler` has decided on, each request on a thread of its own.
-struct ChatWorkers {
+final class ChatWorkers: BackgroundWork {
     /// How often the secrets directory is listed while alerts wait.
     private static let secretsNanoseconds: UInt64 = 2_000_000_000
 
@@ -22,17 +22,17 @@ struct ChatWorkers {
     private let outdated: Locked<Set<String>> = Locked([])
     private var published: Set<String> = []
     /// By target: the newest erasure that was known when the runs of its attempt had been read.
-    fileprivate var readAfter: [String: LogIndex] = [:]
+    private var readAfter: [String: LogIndex] = [:]
 
     init(gateway: Identifier) { scheduler = ChatScheduler(gateway: gateway) }
 
-    fileprivate mutating func listSecrets(of delivery: SinkDelivery?, now: Instant) {
+    private func listSecrets(of delivery: SinkDelivery?, now: Instant) {
         guard let delivery, scheduler.deadline != nil, now >= nextListingAt else { return }
         nextListingAt = now.advanced(byNanoseconds: Self.secretsNanoseconds)
         scheduler.names = Set((try? SmallFile.names(in: delivery.secrets)) ?? [])
     }
 
-    fileprivate mutating func publishOutdated(erasedThrough: LogIndex) {
+    private func publishOutdated(erasedThrough: LogIndex) {
         var current: Set<String> = scheduler.outdated
         for (name, index) in readAfter where index < erasedThrough { current.insert(name) }
         guard current != published else { return }
@@ -42,7 +42,7 @@ struct ChatWorkers {
     }
 
     /// What an attempt needs besides its alerts.
-    fileprivate struct Context: Sendable {
+    private struct Context: Sendable {
         let client: SecretURLClient
         let cluster: Identifier
         let console: String?
@@ -50,14 +50,14 @@ struct ChatWorkers {
     }
 
     /// `report` is called on the new thread, or at once if there is none.
-    fileprivate func start(
+    private func start(
         _ attempt: ChatScheduler.Attempt, _ context: Context,
         report: @escaping @Sendable (Result) -> Void
     ) {
         let outdated: Locked<Set<String>> = outdated
         do throws(SystemError) {
             let thread = try Thread.start(name: "chat") {
-                let outcome: SinkOutcome? = Self.send(attempt, context) {
+                let outcome: SinkOutcome? = ChatWorkers.send(attempt, context) {
                     outdated.withLock { !$0.contains(attempt.target.name) }
                 }
                 report(Result(attempt: attempt, outcome: outcome))
@@ -87,67 +87,62 @@ struct ChatWorkers {
         case .withdrawn: return nil
         }
     }
-}
 
-extension GatewayServer {
+    var isDelivering: Bool { scheduler.isTrying }
+
+    func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { scheduler.deadline }
+    func close() { scheduler.close() }
+
     /// Does what is due about alerts to chat targets.
-    func advanceChat(now: Instant) {
-        guard let directory = core.state.directory else { return }
-        for grant in cluster.leaseGrants { chat.scheduler.receive(grant) }
-        chat.scheduler.advance(directory.mail, version: directory.version, at: moment(now))
+    func advance(_ loop: GatewayServer, now: Instant) {
+        guard let directory = loop.core.state.directory else { return }
+        for grant in loop.cluster.leaseGrants { scheduler.receive(grant) }
+        scheduler.advance(directory.mail, version: directory.version, at: loop.moment(now))
         // A changed listing makes the scheduler look again.
-        chat.listSecrets(of: configuration.sinks, now: now)
-        chat.scheduler.advance(directory.mail, version: directory.version, at: moment(now))
-        chat.publishOutdated(erasedThrough: cluster.erasedThrough)
-        let attempts: [ChatScheduler.Attempt] = chat.scheduler.attempts
-        chat.scheduler.attempts.removeAll()
-        for attempt in attempts { start(.chat(attempt), now: now) }
-        sendChatReports()
+        listSecrets(of: loop.configuration.sinks, now: now)
+        scheduler.advance(directory.mail, version: directory.version, at: loop.moment(now))
+        publishOutdated(erasedThrough: loop.cluster.erasedThrough)
+        let attempts: [ChatScheduler.Attempt] = scheduler.attempts
+        scheduler.attempts.removeAll()
+        for attempt in attempts { loop.features.notices.start(.chat(attempt), loop, now: now) }
+        sendReports(loop)
     }
 
     /// Hands an attempt to a thread.
-    func sendChat(_ attempt: ChatScheduler.Attempt, _ notices: NoticeContext) {
-        let inbox: Mailbox<Message> = inbox
-        guard let delivery = configuration.sinks else {
-            return inbox.put(.alerted(ChatWorkers.Result(attempt: attempt, outcome: nil)))
+    func send(_ attempt: ChatScheduler.Attempt, _ notices: NoticeContext, _ loop: GatewayServer) {
+        let report: @Sendable (Result) -> Void = { [inbox = loop.inbox] result in
+            inbox.put { loop, now in loop.features.chat.note(result, loop, now: now) }
         }
-        if notices.hasRuns { chat.readAfter[attempt.target.name] = cluster.erasedThrough }
-        let context = ChatWorkers.Context(
-            client: SecretURLClient(delivery: delivery, version: configuration.version),
-            cluster: clusterName, console: core.state.settings.consoleURL, notices: notices)
-        chat.start(attempt, context) { inbox.put(.alerted($0)) }
-    }
-
-    /// The response to `GET /v1/targets`. The heartbeat's file is no target.
-    func targetsResponse(requestID: String) -> Response {
-        var files: [String]? = []
-        if let delivery = configuration.sinks { files = try? SmallFile.names(in: delivery.secrets) }
-        let heartbeatName: String? = configuration.heartbeat?.name
-        return TargetRoutes.response(
-            files: files?.filter { $0 != heartbeatName }, sendsMail: configuration.mail != nil,
-            requestID: requestID, core.state)
+        guard let delivery = loop.configuration.sinks else {
+            return report(Result(attempt: attempt, outcome: nil))
+        }
+        if notices.hasRuns { readAfter[attempt.target.name] = loop.cluster.erasedThrough }
+        let context = Context(
+            client: SecretURLClient(delivery: delivery, version: loop.configuration.version),
+            cluster: loop.core.state.clusterName, console: loop.core.state.settings.consoleURL,
+            notices: notices)
+        start(attempt, context, report: report)
     }
 
     /// An attempt is over.
-    func note(_ result: ChatWorkers.Result, now: Instant) {
-        chat.readAfter[result.attempt.target.name] = nil
-        chat.scheduler.finished(result.attempt, result.outcome, at: moment(now))
+    func note(_ result: Result, _ loop: GatewayServer, now: Instant) {
+        readAfter[result.attempt.target.name] = nil
+        scheduler.finished(result.attempt, result.outcome, at: loop.moment(now))
         guard let reason = result.outcome?.reason else { return }
-        log.write(
+        loop.log.write(
             .warning, "a chat target did not take alerts",
             [("target", result.attempt.target.name), ("why", reason)])
     }
 
-    /// The gateway ends.
-    func leaveChat() {
-        chat.scheduler.leave()
-        sendChatReports()
+    func stop(_ loop: GatewayServer, now: Instant) {
+        scheduler.leave()
+        sendReports(loop)
     }
 
-    private func sendChatReports() {
-        cluster.report(chat.scheduler.reports)
-        chat.scheduler.reports.removeAll()
-        cluster.report(chat.scheduler.leaseRequests)
-        chat.scheduler.leaseRequests.removeAll()
+    private func sendReports(_ loop: GatewayServer) {
+        loop.cluster.report(scheduler.reports)
+        scheduler.reports.removeAll()
+        loop.cluster.report(scheduler.leaseRequests)
+        scheduler.leaseRequests.removeAll()
     }
 }

@@ -18,54 +18,56 @@ package struct HeartbeatSettings: Sendable {
     }
 }
 
-extension Heartbeat {
-    /// nil if the gateway has no heartbeat, and for all loops but the first.
-    init?(_ configuration: GatewayConfiguration, gateway: Identifier, place: Int) {
-        guard place == 0, let settings = configuration.heartbeat else { return nil }
-        self.init(gateway: gateway, periodNanoseconds: settings.periodNanoseconds)
-    }
-}
+/// Sends a gateway's heartbeat, each request on a thread of its own.
+final class HeartbeatWorker: BackgroundWork {
+    private var heartbeat: Heartbeat?
 
-extension GatewayServer {
-    func advanceHeartbeat(now: Instant) {
-        guard heartbeat?.isDue(now: now) == true, !isStopping else { return }
+    init(_ settings: HeartbeatSettings?, gateway: Identifier) {
+        heartbeat = settings.map {
+            Heartbeat(gateway: gateway, periodNanoseconds: $0.periodNanoseconds)
+        }
+    }
+
+    func sweep(_ loop: GatewayServer, now: Instant) {
+        guard heartbeat?.isDue(now: now) == true, !loop.isStopping else { return }
         var health = Heartbeat.Health()
-        health.hasLeader = cluster.leader != nil
-        health.heardAt = core.state.heardAt
-        health.areDisksFull = ClusterStatus.disksAreFull(cluster.nodes)
-        health.isEvaluating = monitors.isCurrent
-        let book: MonitorBook? = core.state.directory?.monitors
+        health.hasLeader = loop.cluster.leader != nil
+        health.heardAt = loop.core.state.heardAt
+        health.areDisksFull = ClusterStatus.disksAreFull(loop.cluster.nodes)
+        health.isEvaluating = loop.features.monitors.isCurrent
+        let book: MonitorBook? = loop.core.state.directory?.monitors
         switch heartbeat?.advance(health, monitors: book, now: now) ?? .wait {
         case .wait: break
-        case .send: sendHeartbeat()
-        case .pause(let reason): log.write(.warning, "sends no heartbeat", [("why", reason)])
+        case .send: send(loop)
+        case .pause(let reason): loop.log.write(.warning, "sends no heartbeat", [("why", reason)])
         }
     }
 
-    private func sendHeartbeat() {
-        guard let name = configuration.heartbeat?.name, let delivery = configuration.sinks else {
-            return noteHeartbeat(failure: "this gateway has no --sink-secrets")
+    private func send(_ loop: GatewayServer) {
+        guard let name = loop.configuration.heartbeat?.name, let delivery = loop.configuration.sinks
+        else {
+            return note("this gateway has no --sink-secrets", loop)
         }
         let client = SecretURLClient(
-            delivery: delivery, version: configuration.version)
-        let inbox: Mailbox<Message> = inbox
+            delivery: delivery, version: loop.configuration.version)
+        let inbox = loop.inbox
         do throws(SystemError) {
             let thread = try Thread.start(name: "heartbeat") {
                 let outcome: SecretURLClient.Outcome = client.post(
                     to: name, kind: .json, makeRequest: Heartbeat.request)
-                inbox.put(.heartbeat(failure: outcome.failure))
+                inbox.put { loop, _ in loop.features.heartbeat.note(outcome.failure, loop) }
             }
             _ = consume thread
         } catch {
-            noteHeartbeat(failure: "\(error)")
+            note("\(error)", loop)
         }
     }
 
     /// A request is over.
-    func noteHeartbeat(failure: String?) {
+    func note(_ failure: String?, _ loop: GatewayServer) {
         heartbeat?.finished()
-        sinks.metrics.countHeartbeat(isDelivered: failure == nil)
-        if let failure { log.write(.warning, "the heartbeat failed", [("why", failure)]) }
+        loop.features.sinks.metrics.countHeartbeat(isDelivered: failure == nil)
+        if let failure { loop.log.write(.warning, "the heartbeat failed", [("why", failure)]) }
     }
 }
 

@@ -7,13 +7,13 @@ import PeerWire
 import Records
 
 /// A gateway's sinks: what it decides, and who carries that out.
-struct SinkWorkers {
+final class SinkWorkers: BackgroundWork {
     /// How often it looks which secrets there are.
     private static let secretsNanoseconds: UInt64 = 5_000_000_000
 
     var desk: SinkScheduler
     /// The desk's deadline, if this turn advanced it.
-    var deadline: Instant?
+    private var nextTurn: Instant?
     var metrics = SinkMetrics()
     private let delivery: SinkDelivery?
     private let cluster: Identifier
@@ -40,14 +40,14 @@ struct SinkWorkers {
     /// Whether this gateway delivers at all.
     var isOn: Bool { delivery != nil }
 
-    mutating func findSecrets(now: Instant) {
+    func findSecrets(now: Instant) {
         guard let delivery, now >= nextSecrets else { return }
         nextSecrets = now.advanced(byNanoseconds: Self.secretsNanoseconds)
         desk.names = Set((try? SmallFile.names(in: delivery.secrets)) ?? [])
     }
 
     /// Tells the desk and the threads of the newest erasure, as it was known at `time`.
-    mutating func note(erasedThrough index: LogIndex, heardAt time: Instant) {
+    func note(erasedThrough index: LogIndex, heardAt time: Instant) {
         desk.heardAt = time
         guard index > desk.erasedThrough else { return }
         desk.erasedThrough = index
@@ -55,7 +55,7 @@ struct SinkWorkers {
     }
 
     /// Begins the attempts that were decided on.
-    mutating func perform(now: Instant) {
+    func perform(now: Instant) {
         guard let delivery else { return }
         for attempt in desk.attempts {
             do throws(SystemError) {
@@ -116,7 +116,7 @@ struct SinkWorkers {
     }
 
     /// Forgets the threads of sinks that are gone.
-    mutating func keep(_ sinks: [SubscriptionID]) {
+    func keep(_ sinks: [SubscriptionID]) {
         guard threads.count > sinks.count else { return }
         for (id, box) in threads where !sinks.contains(id) {
             box.put(nil)
@@ -124,70 +124,90 @@ struct SinkWorkers {
         }
     }
 
-    func stop() { for box in threads.values { box.put(nil) } }
-}
+    var owner: ExchangeID.Owner? { .sink }
+    var isDelivering: Bool { desk.isTrying }
 
-extension GatewayServer {
-    /// Does what is due about sinks.
-    func advanceSinks(now: Instant) {
-        sinks.deadline = nil
-        guard sinks.isOn, let directory = core.state.directory else { return }
-        sinks.keep(directory.sinkIDs)
-        sinks.note(erasedThrough: cluster.erasedThrough, heardAt: core.state.heardAt)
+    func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { nextTurn }
+    func close() { desk.close() }
+
+    func stop(_ loop: GatewayServer, now: Instant) {
+        loop.cluster.report(desk.leave())
+        for box in threads.values { box.put(nil) }
+    }
+
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        switch result {
+        case .slice(let exchange, let slice): desk.take(slice, of: exchange, now: now)
+        case .noRows(let exchange): desk.take(nil, of: exchange, now: now)
+        case .readCrashed(let exchange, let node):
+            desk.refuseRead(of: exchange, Refusal(readCrashed: node).message, now: now)
+        default: break
+        }
+    }
+
+    /// Does what is due about
+    func advance(_ loop: GatewayServer, now: Instant) {
+        nextTurn = nil
+        guard isOn, let directory = loop.core.state.directory else { return }
+        keep(directory.sinkIDs)
+        note(erasedThrough: loop.cluster.erasedThrough, heardAt: loop.core.state.heardAt)
         guard !directory.sinkIDs.isEmpty else { return }
-        sinks.findSecrets(now: now)
-        sinks.desk.rules = core.state.logRules
-        for grant in cluster.leaseGrants { sinks.desk.receive(grant) }
-        sinks.desk.advance(directory, at: moment(now))
-        sinks.deadline = sinks.desk.deadline
-        sinks.perform(now: now)
-        for question in sinks.desk.questions { readEvents(for: question, now: now) }
-        sinks.desk.questions.removeAll(keepingCapacity: true)
-        cluster.report(sinks.desk.reports)
-        sinks.desk.reports.removeAll(keepingCapacity: true)
-        cluster.report(sinks.desk.leaseRequests)
-        sinks.desk.leaseRequests.removeAll(keepingCapacity: true)
+        findSecrets(now: now)
+        desk.rules = loop.core.state.logRules
+        for grant in loop.cluster.leaseGrants { desk.receive(grant) }
+        desk.advance(directory, at: loop.moment(now))
+        nextTurn = desk.deadline
+        perform(now: now)
+        for question in desk.questions { readEvents(for: question, loop, now: now) }
+        desk.questions.removeAll(keepingCapacity: true)
+        loop.cluster.report(desk.reports)
+        desk.reports.removeAll(keepingCapacity: true)
+        loop.cluster.report(desk.leaseRequests)
+        desk.leaseRequests.removeAll(keepingCapacity: true)
     }
 
     /// Pauses the sink instead if its conditions cannot be parsed.
-    private func readEvents(for question: SinkScheduler.Question, now: Instant) {
+    private func readEvents(
+        for question: SinkScheduler.Question, _ loop: GatewayServer, now: Instant
+    ) {
         do throws(SubscriptionFilter.StoredConditionError) {
-            let filter: EventFilter = try SubscriptionFilter.filter(of: question.row, core.state)
-            cluster.query(
+            let filter: EventFilter = try SubscriptionFilter.filter(
+                of: question.row, loop.core.state)
+            loop.cluster.query(
                 .after(question.known), .slice(question.slice(filter: filter)),
                 exchange: question.exchange, now: now)
         } catch {
-            log.write(
+            loop.log.write(
                 .warning, "a sink is paused", [("sink", question.row.name), ("why", error.message)])
-            sinks.desk.refuseRead(of: question.exchange, error.message, now: now)
+            desk.refuseRead(of: question.exchange, error.message, now: now)
         }
     }
 
     /// An attempt is over.
-    func note(_ attempt: SinkScheduler.Attempt, _ outcome: SinkOutcome?, now: Instant) {
-        guard let outcome else { return sinks.desk.withdraw(attempt) }
-        sinks.metrics.count(outcome, of: attempt.name)
-        sinks.desk.finished(attempt, outcome, now: now)
+    func note(
+        _ attempt: SinkScheduler.Attempt, _ outcome: SinkOutcome?, _ log: ServerLog, now: Instant
+    ) {
+        guard let outcome else { return desk.withdraw(attempt) }
+        metrics.count(outcome, of: attempt.name)
+        desk.finished(attempt, outcome, now: now)
         guard let reason = outcome.reason else { return }
         let why: String = reason + (outcome.receiverMessage.map { ": \($0)" } ?? "")
         log.write(.warning, "a sink did not take events", [("sink", attempt.name), ("why", why)])
     }
 
-    func test(_ row: SubscriptionRow, _ connection: ClientConnection) {
-        begin(.thread, connection)
-        let (exchange, inbox) = (connection.exchangeID, inbox)
-        sinks.test(row) { inbox.put(.tested(exchange, $0, row.sink?.kind)) }
-    }
-
-    /// A trial of a sink is over.
-    func answer(_ outcome: SinkOutcome, of kind: Sink.Kind?, to exchange: ExchangeID, now: Instant)
-    {
-        guard let connection = connection(exchange), case .thread = connection.exchange else {
-            return
+    /// Tests the sink, and responds to the request with the outcome.
+    func test(
+        _ row: SubscriptionRow, for exchange: ExchangeID, _ inbox: Mailbox<GatewayServer.Message>
+    ) {
+        test(row) { outcome in
+            inbox.put { loop, now in
+                guard let connection = loop.connection(exchange), case .thread = connection.exchange
+                else { return }
+                let response = SinkTestResponse.response(
+                    outcome, isAcknowledged: row.sink?.kind != .syslog,
+                    requestID: connection.requestID)
+                loop.respond(response, on: connection, now: now)
+            }
         }
-        respond(
-            SinkTestResponse.response(
-                outcome, isAcknowledged: kind != .syslog, requestID: connection.requestID),
-            on: connection, now: now)
     }
 }

@@ -22,16 +22,14 @@ package struct Witness: Sendable {
 }
 
 /// Sends checkpoints to witnesses, each request on a thread. `WitnessTracker` decides when.
-struct WitnessPost {
+final class WitnessPost: BackgroundWork {
     typealias Outcome = WitnessTracker.Outcome
 
     private static let timeouts: CurlTimeouts = .init(
         sendNanoseconds: 8_000_000_000, responseNanoseconds: 15_000_000_000)
     private static let answerBytes = 16 * 1_024
-    /// The low half of exchanges of this kind; others have the place of a connection there.
-    private static let mark = UInt32.max - 1
 
-    var trackers: [WitnessTracker]
+    private var trackers: [WitnessTracker]
     private let witnesses: [Witness]
     private let version: String
     /// Called on a thread.
@@ -47,15 +45,8 @@ struct WitnessPost {
         self.report = report
     }
 
-    /// Under which the proof for a witness is fetched.
-    static func exchange(of place: Int) -> ExchangeID {
-        ExchangeID(UInt64(place) << 32 | UInt64(mark))
-    }
-
-    /// The witness that a proof was asked for; nil when somebody else asked for it.
-    static func place(_ exchange: ExchangeID) -> Int? {
-        UInt32(truncatingIfNeeded: exchange.value) == mark ? Int(exchange.value >> 32) : nil
-    }
+    var owner: ExchangeID.Owner? { .witness }
+    var statuses: [WitnessStatus] { trackers.map(\.status) }
 
     /// Sends a consistency proof and its checkpoint to the witness. `report` gets the outcome.
     func send(_ proof: [UInt8], to place: Int) {
@@ -64,7 +55,7 @@ struct WitnessPost {
         do throws(SystemError) {
             let thread = try Thread.start(name: "witness") {
                 do {
-                    report(place, try Self.ask(witness, old, proof, version))
+                    report(place, try WitnessPost.ask(witness, old, proof, version))
                 } catch {
                     report(place, .failed("\(error)"))
                 }
@@ -115,78 +106,76 @@ struct WitnessPost {
         }
         return .failed("HTTP \(response.head.status): \(String(decoding: excerpt, as: UTF8.self))")
     }
-}
-
-extension GatewayServer {
-    var leaderStatus: NodeStatus? {
-        let leader: NodeID? = cluster.leader
-        return cluster.nodes.first { $0.id == leader }?.status
-    }
 
     /// Begins the requests to witnesses that are due, and reports conflicts and anchors to the log.
-    func advanceWitnesses(now: Instant) {
-        tickHeldProofs(now: now)
-        guard !witnesses.trackers.isEmpty, let leader = leaderStatus else { return }
-        for place in witnesses.trackers.indices {
-            if witnesses.trackers[place].begin(logSize: leader.checkpointSize, now: now) {
-                cluster.fetch(
-                    .tree(.consistency(from: witnesses.trackers[place].oldSize)), from: nil,
-                    exchange: WitnessPost.exchange(of: place), now: now)
+    func sweep(_ loop: GatewayServer, now: Instant) {
+        guard !trackers.isEmpty, let leader = loop.leaderStatus else { return }
+        for place in trackers.indices {
+            if trackers[place].begin(logSize: leader.checkpointSize, now: now) {
+                loop.cluster.fetch(
+                    .tree(.consistency(from: trackers[place].oldSize)), from: nil,
+                    exchange: ExchangeID(UInt64(place), of: .witness), now: now)
             }
-            let status: WitnessStatus = witnesses.trackers[place].status
-            if leader.rules.version >= .v4, let size = witnesses.trackers[place].beginAnchor() {
+            let status: WitnessStatus = trackers[place].status
+            if leader.rules.version >= .v4, let size = trackers[place].beginAnchor() {
                 let holder: UInt64 = TreeAnchors.holder(ofWitness: status.name)
-                cluster.fetch(
+                loop.cluster.fetch(
                     .tree(.anchor(holder: holder, size: size)), from: nil,
-                    exchange: WitnessPost.exchange(of: place), now: now)
+                    exchange: ExchangeID(UInt64(place), of: .witness), now: now)
             }
             guard let size = status.conflictSize, leader.rules.version >= .v4 else { continue }
             let report: MailReport = .witnessConflict(
                 witness: status.name.cut(toBytes: MailReport.reasonBytes), size: size)
-            if core.state.directory?.isNews(report, at: Self.wall) ?? false {
-                cluster.report([report])
+            if loop.core.state.directory?.isNews(report, at: GatewayServer.wall) ?? false {
+                loop.cluster.report([report])
             }
         }
     }
 
     /// The cluster has responded to the request for a witness's proof or anchor.
-    func take(_ proof: Fetched?, of item: FetchItem, forWitness place: Int, now: Instant) {
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        guard case .fetched(let exchange, let item, let proof) = result else { return }
+        let place = Int(exchange.value)
         if case .tree(.anchor(_, let size)) = item {
-            return witnesses.trackers[place].endAnchor(size: proof == nil ? nil : size)
+            return trackers[place].endAnchor(size: proof == nil ? nil : size)
         }
-        if proof?.isExpired ?? false { return update(witness: place) { $0.noteExpired(now: now) } }
-        if let proof, proof.outcome == .found { return witnesses.send(proof.bytes, to: place) }
-        let size: UInt64? = leaderStatus?.checkpointSize
-        update(witness: place) {
+        if proof?.isExpired ?? false {
+            return update(witness: place, loop) { $0.noteExpired(now: now) }
+        }
+        if let proof, proof.outcome == .found { return send(proof.bytes, to: place) }
+        let size: UInt64? = loop.leaderStatus?.checkpointSize
+        update(witness: place, loop) {
             $0.noteNoProof(isAbsent: proof?.outcome == .absent, logSize: size, now: now)
         }
     }
 
     /// A witness has responded.
-    func take(_ outcome: WitnessPost.Outcome, ofWitness place: Int, now: Instant) {
+    func take(_ outcome: Outcome, of place: Int, _ loop: GatewayServer, now: Instant) {
         if case .signed(let line, let body) = outcome {
-            loops.cosignatures.withLock { $0.add(line, ofWitness: place, to: body) }
+            loop.loops.cosignatures.withLock { $0.add(line, ofWitness: place, to: body) }
         }
-        update(witness: place) { $0.take(outcome, now: now) }
-        advanceWitnesses(now: now)
+        update(witness: place, loop) { $0.take(outcome, now: now) }
+        sweep(loop, now: now)
     }
 
     /// Changes a tracker, shares its status with the other loops, and logs what is new.
-    private func update(witness place: Int, _ change: (inout WitnessTracker) -> Void) {
-        let before: WitnessStatus = witnesses.trackers[place].status
-        change(&witnesses.trackers[place])
-        let status: WitnessStatus = witnesses.trackers[place].status
-        loops.cosignatures.withLock { $0.witnesses[place] = status }
+    private func update(
+        witness place: Int, _ loop: GatewayServer, _ change: (inout WitnessTracker) -> Void
+    ) {
+        let before: WitnessStatus = trackers[place].status
+        change(&trackers[place])
+        let status: WitnessStatus = trackers[place].status
+        loop.loops.cosignatures.withLock { $0.witnesses[place] = status }
         guard status.error != before.error else { return }
         guard let error = status.error else {
-            return log.write(.info, "a witness signs again", [("witness", status.name)])
+            return loop.log.write(.info, "a witness signs again", [("witness", status.name)])
         }
         if status.conflictSize != before.conflictSize {
-            log.write(
+            loop.log.write(
                 .error, "the log conflicts with a witness",
                 [("witness", status.name), ("why", error)])
         } else {
-            log.write(
+            loop.log.write(
                 .warning, "a witness did not sign", [("witness", status.name), ("why", error)])
         }
     }

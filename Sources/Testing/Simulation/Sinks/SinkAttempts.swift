@@ -60,9 +60,9 @@ extension Simulation {
     func giveToSinks(_ result: ClusterResult, at gateway: SimulatedGateway) -> Bool {
         guard let process = gateway.sinks else { return false }
         switch result {
-        case .slice(let exchange, let slice) where SinkScheduler.isOfSink(exchange):
+        case .slice(let exchange, let slice) where exchange.owner == .sink:
             process.scheduler.take(slice, of: exchange, now: process.clock(at: now))
-        case .noRows(let exchange) where SinkScheduler.isOfSink(exchange):
+        case .noRows(let exchange) where exchange.owner == .sink:
             process.scheduler.take(nil, of: exchange, now: process.clock(at: now))
         case .command(let exchange, let outcome):
             if case .command(let command) = history.operations[Int(exchange.value)].request {

@@ -13,7 +13,7 @@ package enum TargetRoutes {
         permission: ("monitors", "index"), response: .json(schema)
     ) { _, _, state, _ throws(Refusal) in
         guard state.logRules >= .v4 else {
-            throw Refusal(.notReady, "Targets need `daybook upgrade finish` first.")
+            throw Refusal(unfinishedUpgrade: "Targets need `daybook upgrade finish` first.")
         }
         return .targets
     }

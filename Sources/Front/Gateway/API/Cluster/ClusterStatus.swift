@@ -6,7 +6,8 @@ package import Records
 
 /// What `GET /v1/cluster` and `daybook status` tell.
 package enum ClusterStatus {
-    static let schema: Schema = .named("Cluster", .object(members, isOpen: true))
+    static let schema: Schema = .named(
+        "Cluster", .object(members + ClusterFindings.schemaMembers, isOpen: true))
 
     private static let members: [Schema.Member] = [
         .required("cluster_id", .text()), .required("version", .text()),
@@ -24,6 +25,7 @@ package enum ClusterStatus {
         .optional("survives_node_loss", .nullable(.flag)),
         .optional("critical_nodes", .array(.integer())),
         .optional("witnesses", .array(WitnessEncoder.schema)),
+        .optional("erasures_wait_since", .time),
     ]
 
     private static let upgradeSchema: Schema = .object([
@@ -40,6 +42,7 @@ package enum ClusterStatus {
         warnings: [ReportedWarning] = [],
         certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
         libraryProblem: String? = nil, witnesses: [WitnessStatus] = [],
+        erasuresWaitSince: Timestamp? = nil,
         at time: Timestamp = .absent, to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
@@ -63,6 +66,9 @@ package enum ClusterStatus {
         let logEnd: Sequence = newest?.nextSequence ?? .zero
         object.member("next_sequence", logEnd.value, to: &output)
         appendRetention(leader: leader, newest: newest, &object, to: &output)
+        if let since = erasuresWaitSince {
+            object.member("erasures_wait_since", RFC3339.text(since), to: &output)
+        }
         object.name("upgrade", to: &output)
         append(leader, nodes, to: &output)
         if let mail {

@@ -32,7 +32,8 @@ package struct BulkOptions: Equatable, Sendable {
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         guard suppressesAlerts else { return }
         guard state.logRules >= .v4 else {
-            throw Refusal(.notReady, "Events without alerts need `daybook upgrade finish` first.")
+            throw Refusal(
+                unfinishedUpgrade: "Events without alerts need `daybook upgrade finish` first.")
         }
         try Authorization.authorize(request.credential.authority, Authorization.suppressAlerts)
     }

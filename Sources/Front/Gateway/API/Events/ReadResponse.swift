@@ -89,9 +89,8 @@ package enum ReadResponse {
         _ head: RowsHead, rows: [UInt8], _ read: ReadPlan, requestID: String, _ state: GatewayState
     ) -> Response {
         if head.outcome == .damaged {
-            let text = String(decoding: rows, as: UTF8.self)
             return state.refuse(
-                Refusal(.applicationCrash, "What is stored there is damaged: \(text)"),
+                Refusal(damage: rows),
                 on: read.surface, requestID: requestID)
         }
         let expiry: String = head.horizon.map { "; \($0.warning)" } ?? ""

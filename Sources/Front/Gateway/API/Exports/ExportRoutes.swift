@@ -24,8 +24,8 @@ enum ExportRoutes {
             madeBy: "\(request.credential.id)", request: details)
         let plan: RequestPlan =
             export.isTar
-            ? .period(PeriodPlan(export.replay, origin, rules: state.logRules))
-            : .replay(export.replay)
+            ? .readLog(PeriodPlan(export.replay, origin, rules: state.logRules))
+            : .readLog(export.replay)
         // Older log rules have no records of exports.
         guard state.knowsOwners else { return plan }
         let id: Identifier = request.entropy().request

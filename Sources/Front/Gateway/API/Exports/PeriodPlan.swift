@@ -6,7 +6,7 @@ package import Records
 import Transparency
 
 /// An export that proves its period: what the cluster is asked before the first event is read.
-package struct PeriodPlan: Sendable {
+package struct PeriodPlan: BufferedReader {
     let replay: ReplayPlan
     private let origin: ProofArchive.Origin
     /// The first events that were recorded in the period and behind it, once they are known.
@@ -15,7 +15,7 @@ package struct PeriodPlan: Sendable {
     private var ends: RunEnds
     private var horizon: ExpiryHorizon?
     /// Whether the time that the client gave for `awaited` is spent.
-    package var hasWaited = false
+    private var hasWaited = false
     /// Of a complete export, once its run is known.
     private var removals: (run: RunProof, search: RemovalSearch)?
     /// A removal or erasure record that it needs, and that the last checkpoint did not have.
@@ -30,6 +30,50 @@ package struct PeriodPlan: Sendable {
     private var isComplete: Bool { replay.slice.form == .signedEvidence }
 
     package var heldBytes: Int { removals?.search.heldBytes ?? 0 }
+
+    package var firstQuestion: Query.Subject? { .slice(replay.slice) }
+    package var firstFetch: FetchItem? { .tree(question) }
+
+    package mutating func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) throws(Refusal) -> [ExchangeAction] {
+        var ready: ReplayPlan?
+        do throws(Refusal) {
+            switch input {
+            case .slice(let slice): ready = try take(slice)
+            case .fetched(let found?, _, _) where found.outcome == .found:
+                ready = try take(found.bytes)
+            case .fetched(let found?, _, _) where found.isExpired:
+                return [
+                    .refuse(
+                        Refusal(.notReady, "Events of this period have just expired. Try again."))
+                ]
+            case .fetched(let found, let item, let isSigning):
+                let response = ClusterResponse.response(
+                    found, to: item, requestID: context.requestID, state)
+                // A new log, or one that has just got its key, is about to sign its first checkpoint.
+                return [
+                    found?.outcome == .absent && isSigning
+                        ? wait(otherwise: response) : .respond(response)
+                ]
+            default: break
+            }
+        } catch  where error.status == .notReady {
+            return [wait(otherwise: state.refuse(error, on: .native, requestID: context.requestID))]
+        }
+        if let ready { return [.carryOut(.readLog(ready))] }
+        if let refusal = refusal(under: state.logRules) { throw refusal }
+        return [nextRead.map { .ask(.linearizable, .slice($0)) } ?? .fetch(.tree(question))]
+    }
+
+    /// Waits for a checkpoint, once, if the client prefers that.
+    private func wait(otherwise response: Response) -> ExchangeAction {
+        var resumed = self
+        resumed.hasWaited = true
+        return hasWaited
+            ? .respond(response)
+            : .awaitSignature(of: awaited, then: .readLog(resumed), otherwise: response)
+    }
 
     /// Why a log of these rules cannot give the export; nil if it can.
     package func refusal(under rules: LogRules) -> Refusal? {
@@ -135,10 +179,6 @@ package struct PeriodPlan: Sendable {
 
     /// Moves the ends of a period out of pruned runs. Ends that were given as sequences stay exact.
     private mutating func widen(by slice: Slice) throws(Refusal) {
-        guard slice.head.outcome == .found else {
-            let text = String(decoding: slice.rows, as: UTF8.self)
-            throw Refusal(.applicationCrash, "What is stored there is damaged: \(text)")
-        }
         var (first, last): (Sequence, Sequence?) = (from, until)
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
         ends.take(slice, from: &first, until: &last)

@@ -87,10 +87,6 @@ struct RemovalSearch: Sendable {
 
     /// Takes the response to `nextRead`.
     mutating func take(_ slice: Slice) throws(Failure) {
-        guard slice.head.outcome == .found else {
-            let text = String(decoding: slice.rows, as: UTF8.self)
-            throw .refused(Refusal(.applicationCrash, "What is stored there is damaged: \(text)"))
-        }
         if unread.isEmpty { try takeRecords(slice) } else { try takeRemoved(slice) }
         while unread.isEmpty, let candidate = candidates.last {
             if try consider(candidate) { candidates.removeLast() }

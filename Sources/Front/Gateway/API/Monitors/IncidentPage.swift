@@ -49,7 +49,7 @@ struct IncidentPage: SliceReport {
     mutating func stop() {}
 
     func response(
-        horizon: ExpiryHorizon?, requestID: String, _ state: GatewayState
+        horizon: ExpiryHorizon?, requestID: String
     ) throws(Refusal) -> Response {
         if let failure = runs.failure { throw Refusal(.applicationCrash, failure) }
         return .json(json)

@@ -27,12 +27,7 @@ enum IncidentRoutes {
         // A reader who may not search events gets the incidents without their runs.
         guard !page.isOver, let access = try? EventAccess(request.credential, to: .index, state)
         else { return .respond(.json(page.json)) }
-        var filter = EventFilter()
-        filter.reach = access.reach
-        return .index(
-            SearchRun(
-                .computed(page), filter, IndexRequest(), access, surface: .native, views: Views(),
-                now: request.time.now))
+        return .readLog(SearchRun(page, access, now: request.time.now))
     }
 
     private static let states: [String] = ["open", "closed", "all"]

@@ -45,7 +45,7 @@ struct MonitorPreview: SliceReport {
     mutating func stop() { rehearsal.stop() }
 
     func response(
-        horizon: ExpiryHorizon?, requestID: String, _ state: GatewayState
+        horizon: ExpiryHorizon?, requestID: String
     ) throws(Refusal) -> Response {
         if let failure = rehearsal.failure { throw Refusal(.applicationCrash, failure) }
         var body: [UInt8] = []

@@ -98,7 +98,7 @@ enum MonitorRequest {
             (fault.position, fault.suggestion) = (error.position, error.suggestion)
             members.reader.faults.append(fault)
         }
-        return text
+        return EventQuery.portable(text)
     }
 
     // MARK: When they are due

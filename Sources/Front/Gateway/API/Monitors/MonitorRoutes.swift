@@ -118,7 +118,7 @@ enum MonitorRoutes {
         filter.reach = EventReach(
             auditEvents: rule.reach, administration: rule.reach,
             of: state.directory?.application(rule.application))
-        return .index(
+        return .readLog(
             SearchRun(
                 .computed(try MonitorPreview(rule, now: request.time.wall, state)), filter,
                 .timeLimited, try EventAccess(request.credential, to: .index, state),
@@ -131,7 +131,8 @@ enum MonitorRoutes {
     static func requireMonitors(_ state: GatewayState) throws(Refusal) {
         guard state.logRules < .v4 else { return }
         throw Refusal(
-            .notReady, "Monitors, incidents and dismissals need `daybook upgrade finish` first.")
+            unfinishedUpgrade:
+                "Monitors, incidents and dismissals need `daybook upgrade finish` first.")
     }
 
     private static let name: NativeParameter = .path("name", "the monitor's name")

@@ -12,8 +12,8 @@ package struct ProofWait: Sendable {
         case proof
         /// The client posted the event, and gets this receipt with or without a proof.
         case post(Receipt, EventPlan, isMailLate: Bool)
-        /// The event is the last one of the export's period.
-        case export(PeriodPlan)
+        /// The request goes on with this plan, whether or not the event is signed in time.
+        case resume(RequestPlan)
     }
 
     package enum Input: Sendable {
@@ -82,9 +82,7 @@ package struct ProofWait: Sendable {
             } catch {
                 return .respond(state.refuse(error, on: .compatible, requestID: requestID))
             }
-        case .export(var period):
-            period.hasWaited = true
-            return .resumeExport(period)
+        case .resume(let plan): return .carryOut(plan)
         }
     }
 }

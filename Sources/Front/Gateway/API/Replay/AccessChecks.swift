@@ -22,7 +22,7 @@ struct AccessChecks {
     /// Events have arrived, which a reader with a new reach must not be moved past.
     mutating func require(_ state: GatewayState) { requiredGeneration = state.accessGeneration }
 
-    func isDue(isStale: Bool, _ context: Replay.Context, _ state: GatewayState) -> Bool {
+    func isDue(isStale: Bool, _ context: ReaderContext, _ state: GatewayState) -> Bool {
         guard !isRunning else { return false }
         if checkedGeneration < requiredGeneration { return true }
         guard context.time.now >= nextRound else { return false }
@@ -31,7 +31,7 @@ struct AccessChecks {
             || !isStale && !context.wasPaused && state.isSilent(at: context.time.now)
     }
 
-    mutating func begin(_ readers: [ExchangeID], _ context: Replay.Context, _ state: GatewayState) {
+    mutating func begin(_ readers: [ExchangeID], _ context: ReaderContext, _ state: GatewayState) {
         remaining = readers.reversed()
         (checkedGeneration, earliestExpiry) = (state.accessGeneration, nil)
         nextRound = context.time.now.advanced(byNanoseconds: Self.intervalNanoseconds)
@@ -41,7 +41,7 @@ struct AccessChecks {
 
     /// Whether the reader still has the reach of its request. Notes when its session expires.
     mutating func admits(
-        _ follower: Follower, _ context: Replay.Context, _ state: GatewayState
+        _ follower: Follower, _ context: ReaderContext, _ state: GatewayState
     ) -> Bool {
         let access: EventAccess = follower.access
         let reach: EventReach? = try? access.renewedReach(

@@ -11,7 +11,7 @@ package import Records
 // - after the action that finishes the request, no input has any effect
 
 /// A response that is read from the log slice by slice: a replay, a page of a subscription, an export.
-package struct Replay: Sendable {
+package struct Replay: LogReader {
     enum Phase: Equatable {
         /// Reading backwards, for `newest`.
         case seekingStart
@@ -19,44 +19,6 @@ package struct Replay: Sendable {
         case awaitingFirstRows
         case streaming
         case finished
-    }
-
-    package enum Input: Sendable {
-        /// The first input. For `HEAD` nothing is read.
-        case start(isHead: Bool)
-        case slice(Slice)
-        /// The same while the connection has no output waiting. The replay may request the next slice
-        /// first, so that the node reads it while these rows are converted and sent.
-        case sliceWhileDrained(Slice)
-        /// Its request has left for the node. Comes in the turn of `sliceWhileDrained`.
-        case querySent
-        /// No node answered in time.
-        case sliceFailed
-        /// The read must not be sent again.
-        case sliceRefused(Refusal)
-        /// The leader runs an older release, which does not understand the read.
-        case sliceUnsupported(Refusal)
-        /// The connection has room for another slice.
-        case outputDrained
-        /// Comes several times a second; while a `TailReader` has its request, by `nextTick`.
-        case tick
-        /// A `TailReader` has found no row for it before this sequence. Its request is still open.
-        case skipped(to: Sequence, logEnd: Sequence)
-    }
-
-    /// What the server knows at the time of an input.
-    package struct Context: Sendable {
-        let time: Moment
-        /// The process has just stood still, so a silent leader is not known to be lost.
-        let wasPaused: Bool
-        /// The end of the log by the leader's last status; nil without a leader.
-        let leaderEnd: Sequence?
-
-        package init(time: Moment, wasPaused: Bool, leaderEnd: Sequence?) {
-            self.time = time
-            self.wasPaused = wasPaused
-            self.leaderEnd = leaderEnd
-        }
     }
 
     /// For so long, slices without rows do not begin the response: the next one may meet damage.
@@ -100,14 +62,18 @@ package struct Replay: Sendable {
         holdsBackUntil = now.advanced(byNanoseconds: Self.holdBackNanoseconds)
     }
 
-    /// Whether it may wait for events for ever. A page of a subscription waits for a limited time.
-    package var isEndless: Bool { follows && !output.form.isPage }
+    package var firstQuestion: Query.Subject? { nil }
+
+    package var stream: StreamState? {
+        let (page, silence) = (output.form.pageDeadline, output.keepAliveAt)
+        return StreamState(
+            isEndless: follows && !output.form.isPage, awaitsQuerySent: unwritten != nil,
+            awaitsFirstSlice: phase != .streaming && isAsking,
+            nextTick: page.map { min($0, silence ?? $0) } ?? silence)
+    }
 
     package var heldBytes: Int { output.form.heldBytes + cursor.heldBytes }
 
-    package var awaitsQuerySent: Bool { unwritten != nil }
-
-    /// The open request, if a `TailReader` can answer it.
     package var follower: Follower? {
         // A page that has not reached the end of the log is over as soon as it does.
         guard phase == .streaming, follows, cursor.isShareable,
@@ -117,19 +83,11 @@ package struct Replay: Sendable {
             request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd)
     }
 
-    /// Whether it waits for a node, and has sent nothing yet.
-    package var awaitsFirstSlice: Bool { phase != .streaming && isAsking }
-
-    /// When a tick next has something to write; nil if never.
-    package var nextTick: Instant? {
-        [output.form.pageDeadline, output.keepAliveAt].compactMap { $0 }.min()
-    }
-
     /// Whether the first slice shows the true end of the log, and not that of a node that lags.
     private var seesEnd: Bool { !isStale && after == nil }
 
     package mutating func step(
-        _ input: Input, _ context: Context, _ state: GatewayState,
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
         into actions: inout [ExchangeAction]
     ) {
         if let slice = unwritten {
@@ -150,11 +108,11 @@ package struct Replay: Sendable {
         case .sliceWhileDrained(let slice):
             guard reauthorize(context, state, &actions) else { return }
             take(slice, isDrained: true, context, state, &actions)
-        case .querySent: break
+        case .querySent, .page, .fetched, .computed: break
         case .sliceFailed: retry(or: Refusal(.notReady), context, &actions)
         case .sliceRefused(let refusal): fail(refusal, &actions)
-        case .sliceUnsupported(let refusal):
-            if cursor.fallBack() { ask(&actions) } else { fail(refusal, &actions) }
+        case .sliceUnsupported:
+            if cursor.fallBack() { ask(&actions) } else { fail(.olderNode(context), &actions) }
         case .tick:
             if reauthorize(context, state, &actions) { keepAlive(context.time.now, &actions) }
         case .skipped(let next, let logEnd):
@@ -187,7 +145,7 @@ package struct Replay: Sendable {
 
     /// Checks the reader's access against the present directory. False if it has ended or changed.
     private mutating func reauthorize(
-        _ context: Context, _ state: GatewayState, _ actions: inout [ExchangeAction]
+        _ context: ReaderContext, _ state: GatewayState, _ actions: inout [ExchangeAction]
     ) -> Bool {
         do throws(Refusal) {
             let reach: EventReach = try access.renewedReach(
@@ -204,15 +162,14 @@ package struct Replay: Sendable {
     }
 
     private mutating func take(
-        _ slice: Slice, isDrained: Bool, _ context: Context, _ state: GatewayState,
+        _ slice: Slice, isDrained: Bool, _ context: ReaderContext, _ state: GatewayState,
         _ actions: inout [ExchangeAction]
     ) {
         isAsking = false
         guard slice.head.outcome == .found else {
             let location = String(decoding: slice.rows, as: UTF8.self)
             actions.append(.log(.damage(location: location)))
-            let detail: String = "What is stored there is damaged: \(location)"
-            return retry(or: Refusal(.applicationCrash, detail), context, &actions)
+            return retry(or: Refusal(damage: slice.rows), context, &actions)
         }
         stalledSince = nil
         if phase != .streaming, let refusal = refusalOfPosition(slice.head) {
@@ -253,7 +210,7 @@ package struct Replay: Sendable {
     /// A followed stream asks again until it has stalled for too long; other replays end at once. It
     /// does not move to a follower, which may not have applied an erasure yet.
     private mutating func retry(
-        or refusal: Refusal, _ context: Context, _ actions: inout [ExchangeAction]
+        or refusal: Refusal, _ context: ReaderContext, _ actions: inout [ExchangeAction]
     ) {
         let now: Instant = context.time.now
         // A node holds a waiting read for longer than a short request deadline. That is no stall if

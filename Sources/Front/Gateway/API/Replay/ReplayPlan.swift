@@ -16,3 +16,24 @@ package struct ReplayPlan: Sendable {
     /// Of an export without a proof.
     package var export: ExportRun?
 }
+
+extension ReplayPlan: LogReader {
+    package var firstQuestion: Query.Subject? { .slice(slice) }
+
+    package var auditedRead: AuditedRead? {
+        // The creation of a subscription is on record.
+        if case .subscription = access.use { return nil }
+        return AuditedRead(
+            uniqueID: slice.filter.uniqueID ?? [],
+            details: form.isErasureListing ? ErasureListing.details : nil)
+    }
+
+    /// The replay's clocks start when it does, which may be after its record is in the log.
+    package func step(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
+        into actions: inout [ExchangeAction]
+    ) {
+        actions.append(
+            .carryOut(.readLog(Replay(self, cluster: state.clusterName, now: context.time.now))))
+    }
+}

@@ -26,7 +26,7 @@ enum ReplayRoutes {
         ], options: [.streaming, .staleWithoutLeader],
         response: .media("application/x-ndjson") + .media("text/event-stream"), extraStatuses: [204]
     ) { request, bytes, state, _ throws(Refusal) in
-        .replay(try plan(request, bytes, state))
+        .readLog(try plan(request, bytes, state))
     }
 
     private static func plan(

@@ -26,7 +26,7 @@ package struct TailReader {
         /// Ask the cluster, for this reader itself or for one that has to read alone.
         case query(ExchangeID, Query.Consistency, SliceRequest)
         /// Give this to the reader's `Replay`.
-        case input(ExchangeID, Replay.Input)
+        case input(ExchangeID, ReadInput)
     }
 
     /// Work of one `advance`, in tests of a filter; about a millisecond. The rest waits for the next.
@@ -93,7 +93,7 @@ package struct TailReader {
 
     /// Takes over the reader's request. False if it has to be sent to a node.
     package mutating func join(
-        _ follower: Follower, as reader: ExchangeID, _ context: Replay.Context,
+        _ follower: Follower, as reader: ExchangeID, _ context: ReaderContext,
         _ gateway: GatewayState
     ) -> Bool {
         let from: Sequence = follower.request.from
@@ -122,11 +122,11 @@ package struct TailReader {
     package func has(_ reader: ExchangeID) -> Bool { readers[reader] != nil }
 
     /// How far the log was read for a waiting reader. It must have this before any other input.
-    package func progress(of reader: ExchangeID) -> Replay.Input? {
+    package func progress(of reader: ExchangeID) -> ReadInput? {
         readers[reader].flatMap(progress)
     }
 
-    private func progress(of reader: ReaderGroups.Reader) -> Replay.Input? {
+    private func progress(of reader: ReaderGroups.Reader) -> ReadInput? {
         guard reader.round < roundCount else { return nil }
         return .skipped(to: max(next, reader.follower.request.from), logEnd: logEnd)
     }
@@ -141,7 +141,7 @@ package struct TailReader {
         if batch.head.next > next { checks.require(gateway) }
     }
 
-    /// No node answered in time. `leaderEnd`: as in `Replay.Context`.
+    /// No node answered in time. `leaderEnd`: as in `ReaderContext`.
     package mutating func timeOut(leaderEnd: Sequence?) {
         guard state == .asking else { return }
         served = []
@@ -167,7 +167,7 @@ package struct TailReader {
     /// other call. `erasedThrough`: the newest erasure that is known.
     @discardableResult
     package mutating func advance(
-        _ context: Replay.Context, _ gateway: GatewayState, erasedThrough newest: LogIndex,
+        _ context: ReaderContext, _ gateway: GatewayState, erasedThrough newest: LogIndex,
         into actions: inout [Action]
     ) -> Int {
         if batch != nil, newest > erasedThrough { dropBatch() }
@@ -279,7 +279,7 @@ package struct TailReader {
 
     /// A reader whose access has ended or changed learns that from its own check.
     private mutating func check(
-        _ exchange: ExchangeID, _ context: Replay.Context, _ gateway: GatewayState,
+        _ exchange: ExchangeID, _ context: ReaderContext, _ gateway: GatewayState,
         _ actions: inout [Action]
     ) {
         guard let reader = readers[exchange], !checks.admits(reader.follower, context, gateway)

@@ -19,7 +19,7 @@ enum ReportRoutes {
             .optional(.pageSize, .integer), .optional(.pageSeconds, .integer),
         ], data: CountsResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
-        .index(try countSearch(&request, bytes, state))
+        .readLog(try countSearch(&request, bytes, state))
     }
 
     static let volume: Route = .init(
@@ -27,7 +27,7 @@ enum ReportRoutes {
         permission: ("events", "replay"), query: period + [buckets],
         response: .json(VolumeResponse.schema)
     ) { request, _, state, _ throws(Refusal) in
-        .index(try volumeSearch(request, state))
+        .readLog(try volumeSearch(request, state))
     }
 
     private static let period: [NativeParameter] =

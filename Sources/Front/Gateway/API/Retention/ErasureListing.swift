@@ -38,7 +38,7 @@ enum ErasureListing {
     private static let contentEnd: [UInt8] = Array(",\"sequence\":".utf8)
 
     /// Quotes in the unique_id are escaped, so the first `contentStart` is the member's.
-    private static func withoutContent(_ row: [UInt8]) -> [UInt8] {
+    static func withoutContent(_ row: [UInt8]) -> [UInt8] {
         let end: Int = RowSequence(row.span).digits.lowerBound - contentEnd.count
         let start: Int? = row.indices.first { row[$0...].starts(with: contentStart) }
         guard let start, start < end else { return row }

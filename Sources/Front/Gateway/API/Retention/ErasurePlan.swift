@@ -1,4 +1,5 @@
 import JSON
+import PeerWire
 import Records
 
 // Invariants:
@@ -8,13 +9,24 @@ import Records
 /// A query split into parts that are each tested on one revision, and how their events combine.
 ///
 /// An erasure has to find a text in an old revision, and each term may match a different one. A node
-/// tests one revision at a time, so the client lists the events of each part and combines them.
+/// tests one revision at a time, so the events of each part are listed and combined.
 struct ErasurePlan: Equatable {
     enum Scope { case anyRevision, newestRevision }
 
     struct Part: Equatable {
         let expression: QueryExpression
         let scope: Scope
+
+        /// `until` also decides which revisions are the newest.
+        func request(reach: EventReach, from: Sequence, until: Sequence?) -> SliceRequest {
+            var filter = EventFilter()
+            filter.require(expression)
+            filter.reach = reach
+            if scope == .newestRevision { filter.newestBefore = until ?? .greatest }
+            return SliceRequest(
+                from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
+                filter: filter)
+        }
     }
 
     enum Step: Equatable {

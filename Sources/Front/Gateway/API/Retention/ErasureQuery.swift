@@ -57,6 +57,17 @@ struct ErasureQuery {
         return .json(output)
     }
 
+    /// The search for `POST /v1/erasures/preview`, whose body was read.
+    static func preview(_ request: inout Request, _ state: GatewayState) throws(Refusal)
+        -> SearchRun
+    {
+        let access = try EventAccess(request.credential, to: .replay(.auditEvents), state)
+        let text = request.parameters.text(.query) ?? ""
+        try request.parameters.validateInDeclaredOrder()
+        let query = try ErasureQuery(text, now: request.time.wall, request, state)
+        return SearchRun(ErasurePreview(query), access, now: request.time.now)
+    }
+
     static let listingParameters: [NativeParameter] = [
         .query("q", .text, "the query of the plan"),
         .query("query_time", .time, "the query_time of the plan"),
@@ -86,15 +97,8 @@ struct ErasureQuery {
         guard index < UInt64(parts.count) else {
             throw Refusal.judging([ParameterFault("part", .notAllowed, "0 to \(parts.count - 1)")])
         }
-        let part: ErasurePlan.Part = parts[Int(index)]
-        var filter = EventFilter()
-        filter.require(part.expression)
-        filter.reach = access.reach
-        if part.scope == .newestRevision { filter.newestBefore = until ?? .greatest }
         form.isErasureListing = true
-        let slice = SliceRequest(
-            from: from, until: until, form: .rows, byteLimit: GatewayLimits.pageBytes,
-            filter: filter)
+        let slice = parts[Int(index)].request(reach: access.reach, from: from, until: until)
         return ReplayPlan(
             access: access, slice: slice, newest: nil, form: form, follow: false, stale: false,
             after: nil)

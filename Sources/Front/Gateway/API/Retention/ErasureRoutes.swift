@@ -4,7 +4,7 @@ import Records
 /// Erasure of events, and of the administrative records that quote a text.
 enum ErasureRoutes {
     static let all: [Route] = [
-        compatibleErase, erase, eraseBatch, eraseRecords, planQuery, listMatches,
+        compatibleErase, erase, eraseBatch, eraseRecords, preview, planQuery, listMatches,
     ]
 
     static let compatibleErase: Route = .init(
@@ -46,10 +46,21 @@ enum ErasureRoutes {
         ], options: .destructive, response: .json(QuotePage.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        return .searchQuotes(try QuoteSearch(&request, bytes, state))
+        return .readLog(try QuoteSearch(&request, bytes, state))
     }
 
-    /// This route and the next only read, but their handlers also require the permission to erase.
+    /// This route and the next two only read, but their handlers also require the permission to erase.
+    static let preview: Route = .init(
+        [.post], "/v1/erasures/preview",
+        summary: "List the events that the query of an erasure selects",
+        permission: ("events", "replay"), body: .parameters,
+        parameters: [.required(.query, .query)], response: .media("application/x-ndjson")
+    ) { request, bytes, state, _ throws(Refusal) in
+        try ErasureQuery.authorize(request)
+        try request.readBody(bytes)
+        return .readLog(try ErasureQuery.preview(&request, state))
+    }
+
     static let planQuery: Route = .init(
         [.post], "/v1/erasures/plan", summary: "Split the query of an erasure into parts to list",
         permission: ("events", "replay"), body: .parameters,
@@ -66,7 +77,7 @@ enum ErasureRoutes {
         permission: ("events", "replay"), query: ErasureQuery.listingParameters,
         options: .streaming, response: .media("application/x-ndjson")
     ) { request, _, state, _ throws(Refusal) in
-        .replay(try ErasureQuery.listing(request, state))
+        .readLog(try ErasureQuery.listing(request, state))
     }
 
     private static func planErasure(

@@ -7,7 +7,7 @@ import Records
 // - every record before `next` that has the text is erased, or is listed as one that stays
 
 /// One page of the search for a text in the cluster's own records, and of their erasure.
-package struct QuoteSearch: Sendable {
+package struct QuoteSearch: BufferedReader {
     private let text: QuotedText
     private let from: Sequence
     /// nil in a dry run.
@@ -67,10 +67,25 @@ package struct QuoteSearch: Sendable {
         return text
     }
 
-    package var question: SliceRequest {
-        SliceRequest(
-            from: from, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
-            filter: text.filter)
+    package var grant: EventAccess? { access }
+    package var firstQuestion: Query.Subject? { question }
+
+    package var auditedRead: AuditedRead? {
+        AuditedRead(permission: ("administration", "replay"), details: ErasureListing.details)
+    }
+
+    private var question: Query.Subject {
+        .slice(
+            SliceRequest(
+                from: from, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
+                filter: text.filter))
+    }
+
+    package func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) -> [ExchangeAction] {
+        guard case .slice(let slice) = input else { return [.ask(.linearizable, question)] }
+        return [.carryOut(plan(after: slice, state))]
     }
 
     /// The response to the search, or the command that erases what it found. The last page always

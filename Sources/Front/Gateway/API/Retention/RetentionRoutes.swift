@@ -4,7 +4,7 @@ import Records
 
 /// Compactions, and the legal holds that exempt events from them and from erasure.
 enum RetentionRoutes {
-    static let all: [Route] = [compact, listHolds, addHold, removeHold]
+    static let all: [Route] = [compact, warnings, listHolds, addHold, removeHold]
 
     static let compact: Route = .init(
         [.post], "/v1/compactions", summary: "Start a compaction, or estimate what it would remove",
@@ -24,6 +24,14 @@ enum RetentionRoutes {
             request.command(
                 .compact(asked.order), auditedAs: "compactions/create", subject: "",
                 details: AuditRecord.details(["policy": asked.policy]), bytes))
+    }
+
+    static let warnings: Route = .init(
+        [.get, .head], "/v1/compactions/warnings", summary: "List what to know before a compaction",
+        permission: nil, query: [.query("policy", .text, "the compaction's; latest by default")],
+        response: .json(CompactionWarnings.schema)
+    ) { request, _, state, _ throws(Refusal) in
+        .readLog(try CompactionWarnings(request, state))
     }
 
     static let listHolds: Route = .init(

@@ -1,5 +1,6 @@
 import Monitoring
 import Records
+import Times
 
 /// Says what is wrong with a script. Clock times are left to clients, which know the reader's zone.
 enum FindingText {

@@ -31,7 +31,7 @@ protocol ScriptView: Sendable {
 
 /// Reads the histories of scripts, judges them, and then reads the records that its view asks for.
 struct ScriptReport<View: ScriptView>: SliceReport {
-    /// Runs that are judged in one turn of the loop, some 5 ms. Then an empty read lets others have theirs.
+    /// Runs that are judged in one step, some 5 ms. Then an empty read lets others have theirs.
     private static var runsPerTurn: Int { 20_000 }
     /// What judging a host costs beside its runs, in runs.
     private static var hostWork: Int { 100 }
@@ -91,7 +91,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     }
 
     func response(
-        horizon: ExpiryHorizon?, requestID: String, _ state: GatewayState
+        horizon: ExpiryHorizon?, requestID: String
     ) throws(Refusal) -> Response {
         if let failure = reader.failure ?? lookup?.failure {
             throw Refusal(.applicationCrash, failure)

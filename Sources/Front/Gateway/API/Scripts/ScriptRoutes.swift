@@ -33,7 +33,7 @@ enum ScriptRoutes {
             .query("format", .words(["json", "prometheus"]), "json by default"),
         ], response: .json(ScriptList.schema) + .media("text/plain")
     ) { request, _, state, _ throws(Refusal) in
-        .index(try listSearch(request, state))
+        .readLog(try listSearch(request, state))
     }
 
     static let detail: Route = .init(
@@ -47,7 +47,7 @@ enum ScriptRoutes {
             .query("days", .number(ScriptDays.limit), "days to count, with today; 70 by default"),
         ], response: .json(ScriptPage.schema), extraStatuses: [404]
     ) { request, _, state, _ throws(Refusal) in
-        .index(try detailSearch(request, state))
+        .readLog(try detailSearch(request, state))
     }
 
     private static func listSearch(

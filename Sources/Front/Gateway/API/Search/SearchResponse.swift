@@ -14,40 +14,36 @@ package enum SearchResponse {
     package static func response(
         _ search: SearchRun, requestID: String, now: Instant, _ state: GatewayState
     ) -> Response {
-        var response: Response = result(of: search, requestID: requestID, now: now, state)
+        do throws(Refusal) {
+            return try report(of: search, requestID: requestID)
+                ?? dated(page(of: search, requestID: requestID, now: now, state), search)
+        } catch {
+            return dated(state.refuse(error, on: search.surface, requestID: requestID), search)
+        }
+    }
+
+    /// nil for a search. It needs no state of the gateway, so a worker can make it.
+    static func report(of search: SearchRun, requestID: String) throws(Refusal) -> Response? {
+        let response: Response
+        switch search.report {
+        case .counts(let counts):
+            response = try CountsResponse(counts).response(
+                horizon: search.horizon, views: search.views, requestID: requestID)
+        case .computed(let report):
+            response = try report.response(horizon: search.horizon, requestID: requestID)
+        case .volume(let volume):
+            response = VolumeResponse.response(volume, horizon: search.horizon)
+        case nil: return nil
+        }
+        return dated(response, search)
+    }
+
+    private static func dated(_ response: Response, _ search: SearchRun) -> Response {
+        var response = response
         if let time = search.request.queryTime {
             response.headers.append((RequestedQuery.timeHeader, RFC3339.text(time)))
         }
         return response
-    }
-
-    private static func result(
-        of search: SearchRun, requestID: String, now: Instant, _ state: GatewayState
-    ) -> Response {
-        switch search.report {
-        case .counts(let counts):
-            do throws(Refusal) {
-                return try CountsResponse(counts).response(
-                    horizon: search.horizon, views: search.views, requestID: requestID)
-            } catch {
-                return state.refuse(error, on: search.surface, requestID: requestID)
-            }
-        case .computed(let report):
-            do throws(Refusal) {
-                return try report.response(horizon: search.horizon, requestID: requestID, state)
-            } catch {
-                return state.refuse(error, on: search.surface, requestID: requestID)
-            }
-        case .volume(let volume): return VolumeResponse.response(volume, horizon: search.horizon)
-        case nil: return page(of: search, requestID: requestID, now: now, state)
-        }
-    }
-
-    /// The refusal of a cursor from another log.
-    package static func foreignCursor(requestID: String, _ state: GatewayState) -> Response {
-        let fault = ParameterFault(
-            ParameterName.pageAfter.text, .unrecognized, IndexRequest.cursorDetail)
-        return state.refuse(Refusal.judging([fault]), on: .compatible, requestID: requestID)
     }
 
     private static func page(

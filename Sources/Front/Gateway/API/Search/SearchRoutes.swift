@@ -14,7 +14,7 @@ enum SearchRoutes {
             + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters,
         data: SearchResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
-        .index(try search(&request, bytes, state))
+        .readLog(try search(&request, bytes, state))
     }
 
     private static func search(

@@ -65,6 +65,11 @@ package struct SearchRun: Sendable {
     /// nil unless events that it looked for may have expired.
     private(set) var horizon: ExpiryHorizon?
 
+    /// The slice that a worker is to take, and the circumstances of its arrival.
+    private var pending: (slice: Slice, context: ReaderContext)?
+    /// What the worker has made of the last slice, and the memory that this took.
+    private var outcome: (response: Swift.Result<Response?, Refusal>, heldBytes: Int)?
+
     /// `position`: of the request's cursor.
     init(
         _ filter: EventFilter, _ request: IndexRequest, _ access: EventAccess,
@@ -103,6 +108,15 @@ package struct SearchRun: Sendable {
         }
     }
 
+    /// A native report of the events that `access` reaches, without a deadline.
+    init(_ report: some SliceReport, _ access: EventAccess, now: Instant) {
+        var filter = EventFilter()
+        filter.reach = access.reach
+        self.init(
+            .computed(report), filter, IndexRequest(), access, surface: .native, views: Views(),
+            now: now)
+    }
+
     /// What a report has come to; nil for a search.
     var report: Report? {
         if case .volume(let search) = way { return .volume(search) }
@@ -126,7 +140,8 @@ package struct SearchRun: Sendable {
 
     /// Bytes of rows that it keeps.
     package var heldBytes: Int {
-        switch way {
+        if let outcome { return outcome.heldBytes }
+        return switch way {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
@@ -210,11 +225,66 @@ package struct SearchRun: Sendable {
     }
 }
 
+extension SearchRun: BufferedReader {
+    private static let foreignCursor: Refusal = .judging([
+        ParameterFault(ParameterName.pageAfter.text, .unrecognized, IndexRequest.cursorDetail)
+    ])
+
+    package var grant: EventAccess? { access }
+    /// A cursor at the end of its stretch leaves nothing to read.
+    package var firstQuestion: Query.Subject? { isOver ? nil : question }
+
+    package var auditedRead: AuditedRead? {
+        // Routes of other resources search events too, such as a monitor's preview.
+        AuditedRead(
+            permission: access.use == .index ? ("audit_events_fmp", "index") : nil,
+            uniqueID: filter.uniqueID ?? [], details: computed?.auditDetails)
+    }
+
+    package mutating func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) throws(Refusal) -> [ExchangeAction] {
+        switch input {
+        case .slice(let slice) where counts != nil || computed != nil:
+            pending = (slice, context)
+            return [.compute]
+        case .slice(let slice):
+            guard take(slice) else { throw Self.foreignCursor }
+            end(by: context.time.now)
+        case .page(let head, let lines): guard take(head, lines) else { throw Self.foreignCursor }
+        default: if let response = try outcome?.response.get() { return [.respond(response)] }
+        }
+        guard isOver else { return [.ask(known.map { .after($0) } ?? .linearizable, question)] }
+        return [
+            .respond(
+                SearchResponse.response(
+                    self, requestID: context.requestID, now: context.time.now, state))
+        ]
+    }
+
+    package mutating func compute() {
+        guard let (slice, context) = pending.take() else { return }
+        guard take(slice) else { return outcome = (.failure(Self.foreignCursor), 0) }
+        end(by: context.time.now)
+        guard isOver else { return }
+        let response = Swift.Result { () throws(Refusal) in
+            try SearchResponse.report(of: self, requestID: context.requestID)
+        }
+        outcome = (response, heldBytes)
+        // Freeing many small arrays takes long too.
+        (counts, computed) = (nil, nil)
+    }
+}
+
 // Goes with the last nodes that know no slices.
 extension SearchRun {
     /// What a count or report asks for that `fallBack` has no older form of.
     package var newerParameters: [String] {
         computed == nil ? counts?.request.newerParameters ?? [] : ["the run histories of scripts"]
+    }
+
+    package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
+        guard fallBack() else { throw .olderNode(context, parameters: newerParameters) }
     }
 
     /// The leader knows no slices: begins anew in its words. False when it has none for this search.

@@ -27,8 +27,7 @@ struct SinkChangeRequest {
     static func requireHistories(_ state: GatewayState) throws(Refusal) {
         guard state.logRules < .v4 else { return }
         throw Refusal(
-            .notReady,
-            "Updating or rewinding a sink, and the list of skipped events, need "
+            unfinishedUpgrade: "Updating or rewinding a sink, and the list of skipped events, need "
                 + "`daybook upgrade finish` first.")
     }
 }

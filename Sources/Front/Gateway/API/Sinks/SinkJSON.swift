@@ -41,6 +41,16 @@ enum SinkJSON {
         array.close(to: &output)
     }
 
+    static func state(of row: SubscriptionRow, _ sink: Sink, at time: Timestamp) -> String {
+        if sink.pause != nil { return "paused" }
+        return failure(of: sink) != nil
+            ? "failing" : row.readUntil > time ? "delivering" : "waiting"
+    }
+
+    private static func failure(of sink: Sink) -> String? {
+        sink.history.health.isFailing ? sink.history.health.lastError : sink.trouble
+    }
+
     static func append(
         _ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
     ) {
@@ -52,14 +62,8 @@ enum SinkJSON {
         object.member("created_at", RFC3339.text(row.createdAt), to: &output)
         object.member("next_sequence", row.position.value, to: &output)
         object.member("behind", row.behind(logEnd), to: &output)
-        let failure: String? =
-            sink.history.health.isFailing ? sink.history.health.lastError : sink.trouble
-        let state: String =
-            sink.pause != nil
-            ? "paused"
-            : failure != nil ? "failing" : row.readUntil > time ? "delivering" : "waiting"
-        object.member("state", state, to: &output)
-        if let reason = sink.pause ?? failure, !reason.isEmpty {
+        object.member("state", state(of: row, sink, at: time), to: &output)
+        if let reason = sink.pause ?? failure(of: sink), !reason.isEmpty {
             object.member("reason", reason, to: &output)
         }
         append(sink.history, in: &object, to: &output)

@@ -114,7 +114,7 @@ enum SinkRoutes {
 
     private static func requireOwners(_ state: GatewayState) throws(Refusal) {
         guard state.knowsOwners else {
-            throw Refusal(.notReady, "Sinks need `daybook upgrade finish` first.")
+            throw Refusal(unfinishedUpgrade: "Sinks need `daybook upgrade finish` first.")
         }
     }
 }

@@ -5,17 +5,28 @@ package import Records
 ///
 /// The gateway may lag, so the leader is asked. If its log reaches the position, the request is
 /// planned again. Otherwise it is refused, because the reader would skip every event up to there.
-package struct PositionCheck: Sendable {
+package struct PositionCheck: BufferedReader {
     /// The first sequence that the reader is to get.
     let position: Sequence
     /// The parameter of the request that named it.
     let parameter: String
 
     /// Reads no event. The head of its reply has the end of the log.
-    package static var question: SliceRequest {
-        SliceRequest(
-            from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
-            filter: EventFilter())
+    private static var question: Query.Subject {
+        .slice(
+            SliceRequest(
+                from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
+                filter: EventFilter()))
+    }
+
+    package var firstQuestion: Query.Subject? { Self.question }
+
+    package func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) throws(Refusal) -> [ExchangeAction] {
+        guard case .slice(let slice) = input else { return [.ask(.linearizable, Self.question)] }
+        if let refusal = refusal(logEnd: max(state.logEnd, slice.head.end)) { throw refusal }
+        return [.noteLogEnd(slice.head.end), .planAgain]
     }
 
     /// nil if a log that ends before `end` reaches the position.
@@ -30,6 +41,6 @@ package struct PositionCheck: Sendable {
         for position: Sequence?, parameter: String, _ state: GatewayState
     ) -> RequestPlan? {
         guard let position, position > state.logEnd else { return nil }
-        return .checkPosition(PositionCheck(position: position, parameter: parameter))
+        return .readLog(PositionCheck(position: position, parameter: parameter))
     }
 }

@@ -1,5 +1,6 @@
 import Bytes
 import PeerWire
+import Queries
 package import Records
 import Times
 
@@ -37,7 +38,7 @@ package struct SubscriptionFilter {
         let times: TimeReading = state.times(of: application)
         let plain: EventFilter = Self.parse(filters, term, "", times, &request.parameters)
         let hasQuery: Bool = Self.parse([], "", text, times, &request.parameters).query != nil
-        query = hasQuery ? text : ""
+        query = hasQuery ? EventQuery.portable(text) : ""
         // A gateway of release 0.2.0 would deliver as if these conditions were not there.
         guard state.logRules < .v4 else { return }
         let detail: String = "only after `daybook upgrade finish`"

@@ -37,7 +37,7 @@ enum SubscriptionReading {
         let slice = SliceRequest(
             from: row.position, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
-        return .replay(
+        return .readLog(
             ReplayPlan(
                 access: access, slice: slice, newest: nil, form: StreamForm(page), follow: true,
                 stale: false, after: nil))

@@ -101,7 +101,7 @@ enum SubscriptionRoutes {
 
     private static func requireOwners(_ state: GatewayState) throws(Refusal) {
         guard state.knowsOwners else {
-            throw Refusal(.notReady, "Subscriptions need `daybook upgrade finish` first.")
+            throw Refusal(unfinishedUpgrade: "Subscriptions need `daybook upgrade finish` first.")
         }
     }
 }

@@ -1,3 +1,5 @@
+import Times
+
 /// A pattern in words, and as a monitor's schedule where one can express it.
 struct ScheduleWording: Equatable, Sendable {
     /// Times of day, or groups of weekdays, that a summary lists.

@@ -59,7 +59,8 @@ enum TokenCreation {
         let limit: Timestamp? = state.directory?.token(request.credential.id)?.expiresAt
         guard let text = request.parameters.text(.expiresAt) else { return limit }
         guard state.logRules >= .v4 else {
-            throw Refusal(.notReady, "Tokens that expire need `daybook upgrade finish` first.")
+            throw Refusal(
+                unfinishedUpgrade: "Tokens that expire need `daybook upgrade finish` first.")
         }
         let bytes: [UInt8] = Array(text.utf8)
         let times: TimeReading = state.times(of: request.credential.application)

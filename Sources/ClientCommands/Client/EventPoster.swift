@@ -1,0 +1,146 @@
+import Bytes
+import HTTPWire
+import Linux
+import Records
+
+/// Sends the requests of a command that posts events, and repeats them through an outage.
+final class EventPoster {
+    /// A response is about as long as its request, which has a mebibyte or so.
+    private static let responseLimit: Int = 16 * 1_024 * 1_024
+
+    struct Response: Sendable {
+        let head: HTTPResponseHead
+        var body: [UInt8] = []
+        /// Why the body ends early.
+        var failure: String?
+
+        /// nil for a success.
+        var refusal: ServiceRefusal? { head.status == 200 ? nil : ServiceRefusal(head, body) }
+
+        init(
+            to request: HTTPRequest, from client: HTTPClient,
+            idleNanoseconds: UInt64 = HTTPClient.idleNanoseconds
+        ) throws(HTTPFailure) {
+            head = try client.send(request, idleNanoseconds: idleNanoseconds)
+            do throws(HTTPFailure) {
+                while try client.readBody(into: &body, idleNanoseconds: idleNanoseconds) {
+                    guard body.count <= EventPoster.responseLimit else {
+                        client.drop()
+                        throw .tooLong(EventPoster.responseLimit)
+                    }
+                }
+            } catch {
+                failure = error.description
+            }
+        }
+    }
+
+    /// The deadline has passed.
+    struct Timeout: Error {
+        /// What the last attempt met.
+        let reason: String
+
+        var failure: CommandFailure {
+            CommandFailure(.notReady, Printable.text("no progress for too long (\(reason))"))
+        }
+    }
+
+    /// Is told why there is a pause, before it. It may throw to end the wait.
+    typealias Notice = (String) throws -> Void
+
+    let client: HTTPClient
+    private let waitSeconds: UInt64
+    private let idleNanoseconds: UInt64
+    /// Set during an outage.
+    private var patience: Patience?
+    /// Responses in a row by which gateways said that they cannot serve.
+    private var refusalCount: Int = 0
+
+    /// `waitSeconds`: how long it goes on without progress. Each gateway is asked once in any case.
+    init(
+        _ client: HTTPClient, waitSeconds: UInt64,
+        idleNanoseconds: UInt64 = HTTPClient.idleNanoseconds
+    ) {
+        self.client = client
+        self.waitSeconds = waitSeconds
+        self.idleNanoseconds = idleNanoseconds
+    }
+
+    /// The first whole response that is worth no other attempt.
+    func exchange(_ request: HTTPRequest, notice: Notice) throws -> Response {
+        while true {
+            let response = try attempt(request, notice: notice)
+            guard let failure = response.failure else {
+                noteProgress()
+                return response
+            }
+            try pause(because: failure, notice: notice)
+        }
+    }
+
+    /// Posts until every line has its last answer, and hands these to `settle` after each attempt. Throws
+    /// a `ServiceRefusal` that repeating would not end. `sent`: the response, if they were just posted.
+    func post(
+        _ lines: consuming PendingLines, as request: ([UInt8]) -> HTTPRequest,
+        sent: Response? = nil,
+        notice: Notice, settle: ([PendingLines.Settled], HTTPResponseHead) throws -> Void
+    ) throws {
+        var sent = sent
+        while !lines.isEmpty {
+            let response = try sent.take() ?? attempt(request(lines.body), notice: notice)
+            if let refusal = response.refusal { throw refusal }
+            let (settled, obstacle) = lines.take(response.body)
+            if !settled.isEmpty { noteProgress() }
+            try settle(settled, response.head)
+            switch obstacle {
+            case .refusal(let refusal)? where !refusal.isTransient: throw refusal
+            case .refusal(let refusal)?: try pause(after: refusal, notice: notice)
+            case .mismatch?:
+                let reason =
+                    response.failure ?? "the response does not match the events that were sent"
+                try pause(because: reason, notice: notice)
+            case nil: break
+            }
+        }
+    }
+
+    /// Waits before another attempt. Throws `Timeout` when it is time to give up.
+    func pause(because reason: String, retryAfterSeconds: UInt64? = nil, notice: Notice) throws {
+        let now = Clock.monotonicNanoseconds()
+        patience = patience ?? Patience(seconds: waitSeconds, now: now)
+        guard let pause = patience?.pause(now: now, retryAfterSeconds: retryAfterSeconds) else {
+            noteProgress()
+            throw Timeout(reason: reason)
+        }
+        try notice(reason)
+        client.pause(nanoseconds: pause)
+    }
+
+    private func noteProgress() { (patience, refusalCount) = (nil, 0) }
+
+    private func pause(after refusal: ServiceRefusal, notice: Notice) throws {
+        refusalCount += 1
+        client.turnToNext()
+        guard refusalCount.isMultiple(of: client.endpoints.count) else { return }
+        try pause(
+            because: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds,
+            notice: notice)
+    }
+
+    private func attempt(_ request: HTTPRequest, notice: Notice) throws -> Response {
+        while true {
+            let response: Response
+            do throws(HTTPFailure) {
+                response = try Response(to: request, from: client, idleNanoseconds: idleNanoseconds)
+            } catch {
+                try pause(because: error.description, notice: notice)
+                continue
+            }
+            // Nobody finishes an upgrade while this waits.
+            guard let refusal = response.refusal, refusal.isTransient,
+                refusal.reason != .upgradeUnfinished
+            else { return response }
+            try pause(after: refusal, notice: notice)
+        }
+    }
+}

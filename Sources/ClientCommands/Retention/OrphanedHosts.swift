@@ -1,0 +1,27 @@
+import Bytes
+import HTTPWire
+import JSON
+import Linux
+
+/// Hosts that have no event left, while a notification about a wrong setting still names them.
+enum OrphanedHosts {
+    /// Names them on standard error after an erasure. Their names get into no record of a read.
+    static func warn(_ client: HTTPClient) {
+        guard let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        else { return }
+        let hosts = status.elements("doubted_settings", status.document.root).map {
+            status.text("host_name", $0)
+        }
+        for host in Set(hosts).sorted() where !host.isEmpty {
+            let target =
+                "/v1/events?purpose=erasure&newest=1&host_name=\(PercentEncoding.encode(host))"
+            guard (try? client.answer(to: HTTPRequest(target: target)))?.isEmpty == true else {
+                continue
+            }
+            let warning =
+                "warning: no event of the host \(host) is left, but its name stays in a notification and in "
+                + "the nodes' files: daybook erase --search \(ShellWord.quoted(host)) --dry-run"
+            StandardStream.error.write(Printable.text(warning) + "\n")
+        }
+    }
+}

@@ -1,0 +1,254 @@
+import Bytes
+package import JSON
+package import Records
+
+/// What `GET /v1/cluster` shows of trouble. A value without a clock or connection: `now` is a parameter.
+package struct ClusterExamination {
+    /// Entries that a follower may lack unsaid: under load it always lacks some.
+    package static let lagEntries: UInt64 = 1_000
+    /// Milliseconds that clocks may be apart unsaid.
+    static let clockMilliseconds: UInt64 = 1_000
+    /// Days at which a disk that fills up is told of.
+    static let daysLeft: UInt64 = 14
+    /// For how long mail and erasures may take unsaid.
+    static let patienceMicroseconds = 600 * 1_000_000
+
+    /// Shorter histories say nothing of the days that a disk has left.
+    static let historySeconds: UInt64 = 6 * 3_600
+    /// Days that a certificate has left when warnings begin, unless the gateway says otherwise.
+    static let certificateDays: Int64 = 30
+
+    package let answer: JSONAnswer
+    let view: ClusterView
+    /// ` --to … --token-file …` for the commands that help.
+    let flags: String
+    let now: Timestamp
+    /// The gravest first.
+    package internal(set) var findings: [Finding] = []
+
+    package init(_ answer: JSONAnswer, view: ClusterView? = nil, flags: String = "", now: Timestamp)
+    {
+        self.answer = answer
+        self.view = view ?? ClusterView(answer)
+        self.flags = flags
+        self.now = now
+        look()
+    }
+
+    /// Risks that may be intended, as sentences.
+    package var warnings: [String] {
+        SigningFindings(self).warnings
+            + CompactionObstacles(status: answer).scheduleWarnings.map(LinkText.sentence)
+            + LimitWarnings(answer).warnings
+    }
+
+    /// Each gateway has its own witnesses. These are the findings of one beside the first.
+    package func witnesses(of gateway: (url: String, host: String)) -> [Finding] {
+        SigningFindings(self).witnesses(of: gateway)
+    }
+
+    package var root: Int { answer.document.root }
+    package var nodes: [Int] { answer.elements("nodes", root) }
+    /// The log's part in compactions; the root, which has none of its members, in old answers.
+    var compaction: Int { answer.member("compaction", root) ?? root }
+
+    /// Those with a vote. Without a leader nobody says who has one, and all count.
+    private var voters: [Int] {
+        let known = nodes.filter { answer.text("member", $0) == "voter" }
+        return known.isEmpty ? nodes : known
+    }
+
+    /// What was looked at, for people.
+    package var seen: String {
+        let leader = (view.leader ?? view.unreachedLeader).map { "led by node \($0)" }
+        return "\(Counted.text(nodes.count, "node")), " + (leader ?? "with no leader known")
+            + ", with links, disks, clocks, files, compactions, mail, sinks and releases"
+            + (LinkText.tolerance(view).map { "; " + $0 } ?? "")
+            + (knowsGrowth ? "" : "; days until disks are full: not known yet")
+    }
+
+    private var knowsGrowth: Bool {
+        nodes.compactMap { answer.member("space", $0) }.contains {
+            number("growth_seconds", $0) >= Self.historySeconds
+        }
+    }
+
+    private mutating func look() {
+        lookAtService()
+        for node in nodes where !isReachable(node) { lookAtSilence(of: node) }
+        for node in nodes where isReachable(node) { lookAtLog(of: node) }
+        lookAtLinks()
+        lookAtDamage()
+        findings += SigningFindings(self).findings
+        for node in nodes where isReachable(node) {
+            lookAtRoom(of: node)
+            lookAtGrowth(of: node)
+        }
+        lookAtClocks()
+        lookAtCertificates()
+        lookAtCompaction()
+        lookAtRetention()
+        lookAtErasures()
+        lookAtDeliveries()
+        lookAtReleases()
+        lookAtSettings()
+    }
+
+    // MARK: Words
+
+    package func isReachable(_ node: Int) -> Bool { answer.isTrue("reachable", node) }
+
+    package func number(_ name: StaticString, _ node: Int) -> UInt64 {
+        UInt64(answer.text(name, node)) ?? 0
+    }
+
+    func id(_ node: Int) -> String { answer.text("id", node) }
+
+    /// `node 2 (10.0.0.2:7401)`; readers who may not know addresses get the number alone.
+    func name(_ node: Int) -> String {
+        let address = answer.text("address", node)
+        return "node \(id(node))" + (address.isEmpty || address == "-" ? "" : " (\(address))")
+    }
+
+    /// The same at the beginning of a sentence.
+    func title(_ node: Int) -> String { "N" + name(node).dropFirst() }
+
+    /// Where commands about the node run.
+    func host(_ node: Int) -> String {
+        let address = answer.text("address", node)
+        guard let colon = address.lastIndex(of: ":") else { return "the host of node \(id(node))" }
+        return String(address[..<colon])
+    }
+
+    package func daybook(_ command: String) -> String { "daybook \(command)\(flags)" }
+
+    // MARK: Leader and nodes
+
+    private var answeringVoters: Int { voters.count(where: isReachable) }
+    private var majority: Int { voters.count / 2 + 1 }
+
+    /// Whether events are taken and will be: a leader that lost its majority takes a moment to notice.
+    package var isSteady: Bool { answer.isTrue("serves", root) && answeringVoters >= majority }
+
+    var lacksRoom: Bool { view.disksAreFull }
+
+    package var takesEvents: Bool { answer.isTrue("serves", root) && !lacksRoom }
+
+    private mutating func lookAtService() {
+        guard !answer.isTrue("serves", root), view.unreachedLeader == nil else { return }
+        let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
+        guard answeringVoters >= majority else {
+            let missing = majority - answeringVoters
+            let down = voters.first { !isReachable($0) }
+            findings.append(
+                Finding(
+                    .noMajority,
+                    problem: "No events are accepted: \(count) "
+                        + (answeringVoters == 1 ? "answers" : "answer")
+                        + ", and \(majority) are needed.",
+                    meaning:
+                        "Acknowledged events are safe on the nodes' disks. Clients must post "
+                        + "refused events again. Start \(missing) more. If the nodes are "
+                        + "running, this gateway is cut off from them, and other gateways may "
+                        + "still accept events.",
+                    host: down.map(host), command: "systemctl start daybook-node"))
+            return
+        }
+        let leader = answer.text("leader", root)
+        guard leader == "-" else {
+            findings.append(
+                Finding(
+                    .leaderNotServing, node: leader,
+                    problem: "No events are accepted: node \(leader) is the leader, but is not "
+                        + "ready yet.",
+                    meaning:
+                        "After starting, it must apply its log first: APPLIED shows the progress. "
+                        + "Nothing is lost.",
+                    command: daybook("status")))
+            return
+        }
+        findings.append(
+            Finding(
+                .noLeader,
+                problem: "No events are accepted: \(count) answer the gateway, but there is no "
+                    + "leader.",
+                meaning:
+                    "An election takes about a second. If this persists, the nodes cannot reach "
+                    + "each other, and their logs say why. Acknowledged events are safe.",
+                host: voters.first(where: isReachable).map(host),
+                command: "journalctl -u daybook-node -g 'does not reach a node'"))
+    }
+
+    private mutating func lookAtSilence(of node: Int) {
+        if let finding = unreached(node) { return findings.append(finding) }
+        let working = view.voters.count { $0.answersLeader ?? $0.isReachable }
+        let spare = working - majority
+        let meaning =
+            if answer.text("member", node) == "learner" {
+                "It has no vote, so the cluster is as safe as before."
+            } else if lacksRoom {
+                "The other nodes are low on disk space, so the cluster may need it to accept "
+                    + "events."
+            } else if spare < 0, answer.isTrue("serves", root) {
+                "Events are accepted, so other nodes reach it, but this gateway does not. Check "
+                    + "the gateway's network."
+            } else if spare < 0 {
+                "The cluster needs it, or another node, to accept events."
+            } else if !answer.isTrue("serves", root) {
+                "The cluster has one voter less."
+            } else if spare == 0 || view.survivesNodeLoss == false {
+                "Events are accepted and safe on \(working) nodes. If one more node fails, writes "
+                    + "stop."
+            } else {
+                "Events are accepted. The cluster can tolerate the loss of "
+                    + "\(Counted.text(spare, "more node"))."
+            }
+        findings.append(
+            Finding(
+                .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
+                meaning: meaning, host: host(node), command: "systemctl restart daybook-node"))
+    }
+
+    /// Whether it has the log that it should have.
+    private mutating func lookAtLog(of node: Int) {
+        let state = view.node(number("id", node))
+        if answer.isTrue("disk_went_back", node) {
+            findings.append(
+                Finding(
+                    .diskWentBack, node: id(node),
+                    problem:
+                        "\(title(node)) has lost entries that it had acknowledged: its disk was "
+                        + "replaced or rolled back.",
+                    meaning: "Its vote does not count. Remove it, add it again and promote it, as "
+                        + "docs/guides/members.md shows.",
+                    command: daybook("member remove \(id(node))")))
+        } else if let state, state.isCutOff {
+            findings.append(cutOff(state, node))
+        } else if let state, state.isStalled == true {
+            findings.append(stalled(state, node))
+        } else if let takeover = answer.member("takeover", node) {
+            let (fetched, total) = (
+                number("fetched_bytes", takeover), number("total_bytes", takeover)
+            )
+            findings.append(
+                Finding(
+                    .nodeTakingOver, node: id(node),
+                    problem: "\(title(node)) was far behind and is copying another node's "
+                        + "archive: \(ByteText.text(Int(clamping: fetched))) of "
+                        + "\(ByteText.text(Int(clamping: total))).",
+                    meaning: "Until it is done, new events are not on its disk." + toleranceSentence
+                        + (state?.lacksRoom == true
+                            ? "" : " If the number does not rise, check its network."),
+                    command: daybook("status")))
+        } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {
+            findings.append(
+                Finding(
+                    .nodeLags, node: id(node),
+                    problem: "\(title(node)) lacks the last \(lag) entries of the log.",
+                    meaning:
+                        "Until it catches up, new events are stored only on the other nodes. If "
+                        + "the number does not fall, its disk or network is slow.",
+                    host: host(node), command: "journalctl -u daybook-node -n 50"))
+        }
+    }
+}

@@ -1,0 +1,79 @@
+// Nodes that run, and are cut off from the leader, from each other or from the gateway.
+
+extension ClusterExamination {
+    private static let linkLog = "journalctl -u daybook-node -n 50"
+
+    private func row(_ id: UInt64) -> Int? { nodes.first { number("id", $0) == id } }
+
+    /// Whether the cluster survives another loss, as a sentence after a space; empty if unknown.
+    var toleranceSentence: String {
+        guard view.survivesNodeLoss != nil, let phrase = LinkText.tolerance(view) else { return "" }
+        return " " + LinkText.sentence(phrase)
+    }
+
+    /// The finding for a node that the gateway misses while other nodes hear it; nil if none does.
+    func unreached(_ row: Int) -> Finding? {
+        let node = number("id", row)
+        let listeners = view.listeners(of: node)
+        let isLeader = node == view.unreachedLeader
+        guard isLeader || !listeners.isEmpty || view.node(node)?.answersLeader == true
+        else { return nil }
+        let advice =
+            "The node runs and needs no restart. Check the network, firewall and certificates "
+            + "between the gateway and the node."
+        return Finding(
+            isLeader ? .leaderUnreached : .nodeSilent, node: id(row),
+            problem: "\(title(row)) \(isLeader ? "leads" : "is heard by other nodes"), but "
+                + "this gateway does not reach it.",
+            meaning: (isLeader
+                ? "Clients cannot post through this gateway; gateways that reach the leader still "
+                    + "accept events. "
+                : "If it becomes the leader, clients cannot post through this gateway. ") + advice,
+            host: "the host of the gateway", command: "journalctl -u daybook-gateway -n 50")
+    }
+
+    func cutOff(_ node: ClusterView.Node, _ row: Int) -> Finding {
+        let missed = node.doesNotHear
+        let missing = view.nodes.filter { $0.doesNotHear.contains(node.id) }.map(\.id)
+        var details = missed.isEmpty ? "" : " It does not hear \(LinkText.nodes(missed))."
+        if !missing.isEmpty { details += " It is not heard by \(LinkText.nodes(missing))." }
+        return Finding(
+            .nodeCutOff, node: id(row),
+            problem: "\(title(row)) answers the gateway, but not the leader." + details,
+            meaning: "The leader gets no confirmation that it stores new events."
+                + toleranceSentence + " Check the network between the nodes.",
+            host: host(row), command: Self.linkLog)
+    }
+
+    func stalled(_ node: ClusterView.Node, _ row: Int) -> Finding {
+        Finding(
+            .nodeStalled, node: id(row), problem: "\(title(row)) \(LinkText.stall(node)).",
+            meaning: "New events are not on its disk." + toleranceSentence
+                + (node.lacksRoom
+                    ? " It waits for disk space."
+                    : " Check its disk, and whether its network passes large packets."),
+            host: host(row), command: node.lacksRoom ? Self.freeSpace : Self.linkLog)
+    }
+
+    /// Cuts that no finding about one node explains.
+    mutating func lookAtLinks() {
+        for (first, second) in view.pairs(linked: false) {
+            guard first.answersLeader != false, second.answersLeader != false,
+                let row = row(first.id)
+            else { continue }
+            let phrases = LinkText.cuts(among: [first, second])
+            let effect =
+                first.isVoter == false || second.isVoter == false
+                ? "A learner gets no events while it cannot reach the leader."
+                : "These two cannot vote for each other in an election."
+            findings.append(
+                Finding(
+                    .linkDown, node: "\(first.id)",
+                    problem: phrases.count == 1
+                        ? LinkText.sentence(phrases[0])
+                        : "Nodes \(first.id) and \(second.id) do not hear each other.",
+                    meaning: effect + toleranceSentence + " Check the network between them.",
+                    host: host(row), command: Self.linkLog))
+        }
+    }
+}

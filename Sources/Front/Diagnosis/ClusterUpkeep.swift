@@ -1,0 +1,362 @@
+import Bytes
+import JSON
+import Records
+import Times
+
+// What goes wrong slowly: disks, clocks, files, deliveries, releases.
+
+extension ClusterExamination {
+    // MARK: Disks
+
+    /// Damage that peers mend, and damage that none of them can.
+    mutating func lookAtDamage() {
+        let reachable = nodes.filter(isReachable)
+        let damage = reachable.map { EntryRanges(answer.text("damaged_entries", $0)) }
+        for (place, node) in reachable.enumerated() where !damage[place].isEmpty {
+            let isLost = view.lostEntries.overlaps(damage[place])
+            let isWhole = reachable.count == nodes.count
+            let meaning =
+                if !isLost {
+                    "It is copying them from other nodes. No event is lost."
+                } else if isWhole {
+                    "No other node has an intact copy. Reading these events fails; all others are "
+                        + "readable. Backups fail, searches and erasures that reach them wait, and expiry skips them. "
+                        + "List the damaged files, then copy them from a backup. Without one, "
+                        + "`daybook compact --policy drop-damaged --dry-run` shows how many events "
+                        + "have to be given up."
+                } else {
+                    "No reachable node has an intact copy. Start the other nodes: one of them may "
+                        + "have it."
+                }
+            findings.append(
+                Finding(
+                    isLost ? .damageUnmended : .damageUnderRepair, node: id(node),
+                    problem: "\(title(node)) has damaged entries: "
+                        + "\(answer.text("damaged_entries", node)).",
+                    meaning: meaning, host: host(node),
+                    command: "daybook segment verify --data /var/lib/daybook/node"))
+        }
+        findings += reachable.compactMap(alteration)
+        for node in reachable where answer.member("differed_from", node) != nil {
+            findings.append(
+                Finding(
+                    .eventsDiffered, node: id(node),
+                    problem: "\(title(node)) had events that differed from the majority's, "
+                        + "first at sequence \(number("differed_from", node)), and has "
+                        + "repaired its log.",
+                    meaning:
+                        "The majority's events are intact. Events from that sequence on that only "
+                        + "this node had are gone. Its checksums were valid, so its files were "
+                        + "edited, or restored from a different backup than the other nodes. "
+                        + "Keep that backup. The administrative event nodes/repair has the "
+                        + "hashes.",
+                    host: host(node), command: "journalctl -u daybook-node --grep majority"))
+        }
+        for node in reachable {
+            let repaired = number("repaired_chunks", node)
+                .saturatingAdd(number("repaired_entries", node))
+            guard repaired > 0 else { continue }
+            findings.append(
+                Finding(
+                    .diskDamages, node: id(node),
+                    problem:
+                        "\(title(node)) has repaired \(Counted.text(repaired, "damaged piece")) of "
+                        + "its files since its start.",
+                    meaning:
+                        "No event is lost, but its disk returned wrong bytes. Check the disk. "
+                        + "Restarting the node resets the count.",
+                    host: host(node), command: "journalctl -k -p warning"))
+        }
+    }
+
+    private func alteration(of node: Int) -> Finding? {
+        guard answer.member("alteration", node) != nil else { return nil }
+        // Damage has a finding of its own.
+        let damage = Alteration.message(.damaged, at: Sequence(number("altered_from", node)))
+        guard
+            answer.text("alteration", node) != damage
+                || answer.text("damaged_entries", node).isEmpty
+        else { return nil }
+        return Finding(
+            .filesAltered, node: id(node),
+            problem: "\(title(node)) has altered files: \(answer.text("alteration", node)).",
+            meaning:
+                "It repairs them once a majority of the nodes has intact ones. Until then readers "
+                + "may get the altered events. Without such a majority, copy its directory as "
+                + "evidence and restore a backup.",
+            host: host(node), command: "journalctl -u daybook-node --grep altered")
+    }
+
+    static let freeSpace: String = "df -h /var/lib/daybook"
+
+    mutating func lookAtRoom(of node: Int) {
+        let advice = RoomAdvice(status: answer)
+        let expiry = advice.expiry(now: now)
+        guard let need = advice.need(of: node) else { return }
+        let isLow = answer.isTrue("disk_low", node)
+        let free = ByteText.text(Int(clamping: number("disk_free_bytes", node)))
+        let effect =
+            if !isLow {
+                "The work goes on when there is room."
+            } else if lacksRoom {
+                "Too few nodes have disk space, so events are refused."
+            } else {
+                "Events are refused once a majority of the nodes is low on space."
+            }
+        let remedy =
+            expiry == nil
+            ? "Remove other files or enlarge the disk: no event is old enough to expire."
+            : "Remove other files, enlarge the disk, or let old events expire. The command removes "
+                + "nothing, and shows what that would free."
+        findings.append(
+            Finding(
+                isLow ? .diskFull : .roomNeeded, node: id(node),
+                problem: "\(title(node)) has \(free) free, and \(need).",
+                meaning: "\(effect) Nothing is lost, and reads still work. \(remedy)",
+                host: expiry == nil ? host(node) : nil,
+                command: expiry.map(daybook) ?? Self.freeSpace))
+    }
+
+    /// Only a node that has measured its growth for some hours can tell.
+    mutating func lookAtGrowth(of node: Int) {
+        guard !answer.isTrue("disk_low", node), number("disk_total_bytes", node) > 0,
+            let space = answer.member("space", node),
+            number("growth_seconds", space) >= Self.historySeconds,
+            case let bytesPerDay = number("bytes_per_day", space), bytesPerDay > 0
+        else { return }
+        let free = number("disk_free_bytes", node)
+        let days = (free - min(free, number("disk_watermark_bytes", node))) / bytesPerDay
+        guard days <= Self.daysLeft else { return }
+        findings.append(
+            Finding(
+                .diskFills, node: id(node),
+                problem: "The disk of \(name(node)) will be full in "
+                    + "\(Counted.text(days, "day")) at its recent rate.",
+                meaning: "The node will then accept no more events. Check how much a "
+                    + "compaction would free.",
+                command: daybook("compact --dry-run")))
+    }
+
+    mutating func lookAtCertificates() {
+        for row in answer.elements("certificates", root) {
+            let isExternal = answer.member("external_issuer", row) != nil
+            guard let days = Int64(answer.text("days_left", row)),
+                isExternal ? answer.isTrue("renewal_overdue", row) : days < Self.certificateDays
+            else { continue }
+            let (file, date) = (answer.text("file", row), answer.text("expires_at", row).prefix(10))
+            let remedy =
+                isExternal
+                ? "Get a new one from its issuer, \"\(answer.text("external_issuer", row))\", and reload "
+                    + "the gateway. The command is for certbot; docs/guides/tls.md has the others."
+                : "Renew it on the machine that has the CA key."
+            findings.append(
+                Finding(
+                    .certificateRunsOut,
+                    problem: "The certificate of \(answer.text("holder", row))"
+                        + (file == "-" ? "" : " in \(file)")
+                        + (days < 0 ? " has run out, on \(date)." : " runs out on \(date)."),
+                    meaning: "Once it has expired, new connections fail. No event is lost. "
+                        + remedy,
+                    host: isExternal ? "the host of the gateway" : nil,
+                    command: isExternal ? "certbot renew" : "daybook tls renew --dir setup"))
+        }
+    }
+
+    // MARK: Clocks
+
+    mutating func lookAtClocks() {
+        for node in nodes where isReachable(node) {
+            guard let ahead = Int64(answer.text("clock_ahead_ms", node)),
+                ahead.magnitude >= Self.clockMilliseconds
+            else { continue }
+            findings.append(
+                Finding(
+                    .clockApart, node: id(node),
+                    problem:
+                        "The clock of \(name(node)) is \(DurationText.text(milliseconds: ahead.magnitude)) "
+                        + (ahead > 0 ? "ahead of" : "behind") + " the others.",
+                    meaning:
+                        "Events that it records as the leader have wrong times. Their order is right.",
+                    host: host(node), command: "timedatectl set-ntp true"))
+        }
+        // The clock that misdated the log may still be wrong.
+        let lags = nodes.filter(isReachable).map { number("log_ahead_ms", $0) }.sorted()
+        let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]
+        let clocks = lags.first ?? 0 >= Self.clockMilliseconds ? "all" : "most"
+        guard ahead >= Self.clockMilliseconds else { return }
+        findings.append(
+            Finding(
+                .logAhead,
+                problem:
+                    "The log's time is \(DurationText.text(milliseconds: ahead)) ahead of \(clocks) clocks, because a "
+                    + "leader's clock was ahead.",
+                meaning:
+                    "New events get times in the future until the clocks have caught up. "
+                    + "Compaction by age does not run while the gap exceeds 5 minutes. No "
+                    + "event is lost; wait.",
+                command: daybook("status")))
+    }
+
+    // MARK: Compactions and erasures
+
+    mutating func lookAtCompaction() {
+        guard let run = answer.member("run", compaction) else { return }
+        let state = answer.text("state", run)
+        guard state == "no-majority" || state == "stopped" else { return }
+        let (done, all) = (answer.text("done_segments", run), answer.text("segments", run))
+        // The status does not say how many days.
+        let kind: String = answer.text("policy", run)
+        let policy: String = kind == "latest" || kind == "drop-damaged" ? kind : "\(kind):DAYS"
+        findings.append(
+            Finding(
+                .compactionFailed,
+                problem: "The last compaction ended early (\(state))"
+                    + (all == "0"
+                        ? "." : ", with \(done) of \(Counted.text(all, "segment")) done."),
+                meaning:
+                    "No event is lost, but the unfinished segments freed no disk space. Run it "
+                    + "again to see which nodes do not take part, and why.",
+                command: daybook("compact --policy \(policy) --wait")))
+    }
+
+    mutating func lookAtRetention() {
+        guard let retention = answer.member("retention", answer.document.root),
+            case let cause = answer.text("suspended_by", retention), cause != "-"
+        else { return }
+        let isRestored: Bool = cause == "restore"
+        findings.append(
+            Finding(
+                .retentionSuspended,
+                problem: isRestored
+                    ? "The retention setting is suspended since the restore."
+                    : "The policy \(answer.text("policy", retention)) waits for the end of the upgrade.",
+                meaning: "No scheduled run removes old events."
+                    + (isRestored
+                        ? " Add missing legal holds, preview the setting, and repeat with --confirm."
+                        : ""),
+                command: daybook(isRestored ? "retention set" : "upgrade finish")))
+    }
+
+    mutating func lookAtErasures() {
+        let since = answer.text("erasures_wait_since", root)
+        guard isLongAgo(since) else { return }
+        let count = answer.text("pending_erasures", compaction)
+        findings.append(
+            Finding(
+                .erasuresPending,
+                problem:
+                    "\(Counted.text(count, "erasure is", "erasures are")) not finished, and none "
+                    + "has finished since \(since).",
+                meaning:
+                    "The events are hidden, but their bytes are still in files. A majority of the "
+                    + "nodes must rewrite those files. Look for nodes that are down, low on "
+                    + "disk space or damaged.",
+                command: daybook("status")))
+    }
+
+    private func isLongAgo(_ time: String) -> Bool {
+        RFC3339.timestamp(time).map { $0.advanced(byMicroseconds: Self.patienceMicroseconds) < now }
+            ?? false
+    }
+
+    // MARK: Mail and sinks
+
+    mutating func lookAtDeliveries() {
+        lookAtMail()
+        for sink in answer.elements("sinks", root) { look(atSink: sink) }
+        findings += missingLibrary(at: nil)
+    }
+
+    /// A gateway that is set up to deliver, and has no libcurl that can.
+    package func missingLibrary(at gateway: (url: String, host: String)?) -> [Finding] {
+        guard answer.member("gateway_library_error", root) != nil else { return [] }
+        return [
+            Finding(
+                .gatewayLacksLibcurl,
+                problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot deliver: "
+                    + "\(answer.text("gateway_library_error", root)).",
+                meaning: "Its HTTP sinks, mail and witnesses wait until the library is installed.",
+                host: gateway?.host ?? "the host of the gateway",
+                command: "apt-get install libcurl4 ca-certificates")
+        ]
+    }
+
+    private mutating func lookAtMail() {
+        guard let mail = answer.member("mail", root) else { return }
+        let oldest = answer.text("oldest_owed_at", mail)
+        if case let owed = answer.text("owed", mail), owed != "0", isLongAgo(oldest) {
+            findings.append(
+                Finding(
+                    .mailStuck,
+                    problem:
+                        "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
+                    meaning:
+                        "No gateway has delivered them, and they are dropped after 24 hours. The "
+                        + "gateways' logs say why. At least one gateway needs a mail server or "
+                        + "a Mandrill key; a chat target needs its file in --sink-secrets.",
+                    host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
+            )
+        }
+        if case let unread = answer.text("unread_notifications", mail), unread != "0", unread != "-"
+        {
+            findings.append(
+                Finding(
+                    .notificationsUnread,
+                    problem:
+                        "\(Counted.text(unread, "notification has", "notifications have")) not been read.",
+                    meaning: "They report problems with mail, sinks or settings that need "
+                        + "attention.",
+                    command: daybook("notification list --unread")))
+        }
+    }
+
+    private mutating func look(atSink sink: Int) {
+        let (name, state) = (answer.text("name", sink), answer.text("state", sink))
+        let behind = answer.text("behind", sink)
+        if number("skipped", sink) > 0 {
+            findings.append(
+                Finding(
+                    .sinkSkipped,
+                    problem:
+                        "The sink \(name) has skipped \(Counted.text(answer.text("skipped", sink), "event")).",
+                    meaning:
+                        "Its receiver may lack up to that many, since every sequence in a skipped "
+                        + "range is counted. Fix the cause and run `daybook sink resend`, or "
+                        + "dismiss them with `daybook sink dismiss`.",
+                    command: daybook("sink skipped \(ShellWord.quoted(name))")))
+        }
+        guard state == "failing" || (state != "delivering" && behind != "0") else { return }
+        let reason = answer.text("reason", sink)
+        let help = help(forSink: ShellWord.quoted(name), state)
+        findings.append(
+            Finding(
+                state == "paused" ? .sinkPaused : state == "failing" ? .sinkFailing : .sinkWaiting,
+                problem: "The sink \(name) is \(state) and \(behind) events behind"
+                    + (reason == "-" ? "." : ": \(reason)."),
+                meaning: help.meaning, host: help.host, command: help.command))
+    }
+
+    private func help(
+        forSink name: String, _ state: String
+    ) -> (meaning: String, host: String?, command: String) {
+        switch state {
+        case "paused":
+            return (
+                "Nothing is delivered. Events that a compaction removes before it is resumed are "
+                    + "never delivered.",
+                nil, daybook("sink resume \(name)")
+            )
+        case "failing":
+            return (
+                "Events wait in the log, except those that a compaction removes first. The command "
+                    + "sends the sink a test event.",
+                nil, daybook("sink test \(name)")
+            )
+        default:
+            return (
+                "No gateway delivers to it. Start one with --sink-secrets; its log says more.",
+                "the host of a gateway", "journalctl -u daybook-gateway -g sink"
+            )
+        }
+    }
+}

@@ -1,0 +1,80 @@
+/// The findings that `GET /v1/cluster` can show. `cluster/monitoring/alerts.yml` covers each of them.
+package enum FindingKind: String, CaseIterable, Sendable {
+    case noMajority = "no-majority"
+    case noLeader = "no-leader"
+    case leaderNotServing = "leader-not-serving"
+    case leaderUnreached = "leader-unreached"
+    case nodeSilent = "node-silent"
+    case nodeCutOff = "node-cut-off"
+    case nodeStalled = "node-stalled"
+    case nodeTakingOver = "node-taking-over"
+    case nodeLags = "node-lags"
+    case linkDown = "link-down"
+    case diskWentBack = "disk-went-back"
+    case damageUnmended = "damage-unmended"
+    case damageUnderRepair = "damage-under-repair"
+    case diskDamages = "disk-damages"
+    case filesAltered = "files-altered"
+    case eventsDiffered = "events-differed"
+    case witnessConflict = "witness-conflict"
+    case witnessFailing = "witness-failing"
+    case logKeyMissing = "log-key-missing"
+    case logKeysDiffer = "log-keys-differ"
+    case signingStalled = "signing-stalled"
+    case diskFull = "disk-full"
+    case roomNeeded = "room-needed"
+    case diskFills = "disk-fills"
+    case clockApart = "clock-apart"
+    case logAhead = "log-ahead"
+    case certificateRunsOut = "certificate-runs-out"
+    case compactionFailed = "compaction-failed"
+    case retentionSuspended = "retention-suspended"
+    case erasuresPending = "erasures-pending"
+    case mailStuck = "mail-stuck"
+    case notificationsUnread = "notifications-unread"
+    case sinkSkipped = "sink-skipped"
+    case sinkPaused = "sink-paused"
+    case sinkFailing = "sink-failing"
+    case sinkWaiting = "sink-waiting"
+    case gatewayLacksLibcurl = "gateway-lacks-libcurl"
+    case releaseOlder = "release-older"
+    case upgradeUnfinished = "upgrade-unfinished"
+    case addressUnrecorded = "address-unrecorded"
+    case settingDoubtful = "setting-doubtful"
+
+    /// Whether events are refused, or data are at risk now.
+    var isCritical: Bool {
+        [
+            .noMajority, .noLeader, .leaderNotServing, .leaderUnreached, .diskFull, .damageUnmended,
+            .filesAltered, .eventsDiffered, .witnessConflict,
+        ].contains(self)
+    }
+
+    /// Its section of docs/guides/runbooks.md.
+    var runbook: String? {
+        switch self {
+        case .noMajority, .noLeader, .leaderNotServing: "no-events-are-taken"
+        case .nodeSilent: "a-node-is-down"
+        case .leaderUnreached, .nodeCutOff, .linkDown: "a-link-is-down"
+        case .nodeStalled, .nodeTakingOver, .nodeLags: "a-node-lags"
+        case .diskWentBack: "a-disk-was-set-back"
+        case .damageUnmended, .damageUnderRepair, .diskDamages: "damaged-files"
+        case .filesAltered: "altered-files"
+        case .eventsDiffered: "a-node-had-other-events"
+        case .witnessConflict: "the-log-conflicts-with-a-witness"
+        case .witnessFailing: "a-witness-does-not-sign"
+        case .logKeyMissing, .logKeysDiffer, .signingStalled: "checkpoints-are-not-signed"
+        case .diskFull, .roomNeeded, .diskFills: "a-full-disk"
+        case .clockApart, .logAhead: "a-wrong-clock"
+        case .certificateRunsOut: "expired-certificates"
+        case .compactionFailed: "a-compaction-does-not-complete"
+        case .erasuresPending: "an-erasure-waits"
+        case .mailStuck: "mail-waits"
+        case .notificationsUnread: "unread-notifications"
+        case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"
+        case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
+            .addressUnrecorded, .settingDoubtful:
+            nil
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import Bytes
+import Times
+
+/// A `ClusterView` in words, for `status` and `doctor`. Phrases begin in lower case and have no
+/// full stop.
+package enum LinkText {
+    /// `node 1`, `nodes 1 and 2`, `nodes 1, 2 and 3`; with `or`: `node 1 or 2`.
+    package static func nodes(_ ids: [UInt64], joinedBy word: String = "and") -> String {
+        guard let last = ids.last else { return "no node" }
+        guard ids.count > 1 else { return "node \(last)" }
+        let rest = ids.dropLast().map { "\($0)" }.joined(separator: ", ")
+        return "\(word == "and" ? "nodes" : "node") \(rest) \(word) \(last)"
+    }
+
+    package static func sentence(_ phrase: String) -> String {
+        phrase.prefix(1).uppercased() + phrase.dropFirst() + "."
+    }
+
+    /// Why the gateway takes no events, where it has no serving leader.
+    package static func noService(_ view: ClusterView) -> String {
+        if let leader = view.unreachedLeader {
+            return "node \(leader) leads, and this gateway does not reach it"
+        }
+        if let leader = view.leader { return "node \(leader) leads, and does not serve yet" }
+        let reached = view.voters.count(where: \.isReachable)
+        guard reached == view.voters.count else {
+            return "this gateway reaches \(reached) of \(Counted.text(view.voters.count, "node")), "
+                + "and knows of no leader"
+        }
+        return "no node leads with a majority behind it"
+    }
+
+    /// Whether the cluster survives the loss of one more node; nil without a leader.
+    package static func tolerance(_ view: ClusterView) -> String? {
+        guard view.leader != nil else { return nil }
+        return switch view.survivesNodeLoss {
+        case true?: "the cluster survives the loss of any one node"
+        case false?:
+            "the cluster does not survive the loss of " + nodes(view.criticalNodes, joinedBy: "or")
+        case nil: "it is unknown whether the cluster survives the loss of a node"
+        }
+    }
+
+    /// Who does not hear whom. Nodes that miss the same peers share a phrase.
+    package static func cuts(among chosen: [ClusterView.Node]) -> [String] {
+        let ids = chosen.map(\.id)
+        var groups: [(receivers: [UInt64], senders: [UInt64])] = []
+        for node in chosen {
+            let senders = node.doesNotHear.filter(ids.contains)
+            if let index = groups.firstIndex(where: { $0.senders == senders }) {
+                groups[index].receivers.append(node.id)
+            } else if !senders.isEmpty {
+                groups.append(([node.id], senders))
+            }
+        }
+        return groups.map {
+            "\(nodes($0.receivers)) \($0.receivers.count == 1 ? "does" : "do") not hear "
+                + nodes($0.senders)
+        }
+    }
+
+    /// The links of which nothing is known, and why; nil if there are none.
+    package static func unknownLinks(_ view: ClusterView) -> String? {
+        let pairs = view.pairs(linked: nil)
+        guard !pairs.isEmpty else { return nil }
+        let involved = view.nodes.filter { node in
+            pairs.contains { $0.0.id == node.id || $0.1.id == node.id }
+        }
+        let older = involved.filter { $0.uptimeMilliseconds == nil }.map(\.id)
+        let reason =
+            if !view.reportsLinks {
+                "the gateway runs an older release"
+            } else if older.isEmpty {
+                "a node has just started or joined"
+            } else {
+                "\(nodes(older)) \(older.count == 1 ? "runs" : "run") an older release"
+            }
+        let list = pairs.map { "\($0.0.id) and \($0.1.id)" }.joined(separator: ", ")
+        return "whether nodes \(list) hear each other (\(reason))"
+    }
+
+    package static func stall(_ node: ClusterView.Node) -> String {
+        (node.lag > 0 ? "lacks \(Counted.text(node.lag, "entry", "entries")), and " : "")
+            + "has made no progress for "
+            + DurationText.text(milliseconds: node.noProgressMilliseconds)
+    }
+
+    /// The lines of `daybook status` that are no findings.
+    package static func lines(_ view: ClusterView) -> [String] {
+        let isWhole = view.nodes.allSatisfy {
+            $0.hears.count == view.nodes.count - 1 && $0.answersLeader != false
+        }
+        return [
+            tolerance(view), unknownLinks(view).map { "unknown: \($0)" },
+            view.nodes.count > 1 && isWhole ? "all nodes hear each other" : nil,
+        ].compactMap(\.self)
+    }
+}

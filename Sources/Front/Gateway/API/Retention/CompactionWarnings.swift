@@ -1,0 +1,111 @@
+import Diagnosis
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// What the figures of a dry run do not show, and the sinks and subscriptions that a run does not wait for.
+struct CompactionWarnings: BufferedReader {
+    static let schema: Schema = .object([
+        .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),
+    ])
+
+    /// Subscriptions that are named. The others are counted.
+    private static let namedLimit: Int = 20
+    private static let consequence: String =
+        "will miss the unread events that this compaction removes"
+
+    private let policy: CompactionPolicy
+    /// nil if the caller may not list them.
+    private let sinks: [SubscriptionRow]?
+    private let subscriptions: [SubscriptionRow]?
+    /// The sequences that some reader has yet to read, and that may have the newest audit event.
+    private var unread: Range<Sequence>
+
+    init(_ request: Request, _ state: GatewayState) throws(Refusal) {
+        let text = request.query.word("policy") ?? "latest"
+        guard let order = CompactionOrder(byHand: text) ?? CompactionOrder(text, sealsFirst: false)
+        else {
+            throw Refusal.judging([
+                ParameterFault("policy", .unrecognized, CompactionOrder.policySyntax)
+            ])
+        }
+        policy = order.policy
+        let rows = (state.directory?.subscriptions ?? []).sorted {
+            ($0.application, $0.name) < ($1.application, $1.name)
+        }
+        func mayList(_ permission: Route.Permission) -> Bool {
+            (try? Authorization.authorize(request.credential.authority, permission)) != nil
+        }
+        sinks = mayList(("sinks", "index")) ? rows.filter { $0.sink != nil } : nil
+        subscriptions = mayList(("cluster", "subscriptions")) ? rows.filter { $0.sink == nil } : nil
+        unread =
+            ((sinks ?? []) + (subscriptions ?? [])).map(\.position).reduce(
+                state.logEnd, min)..<state.logEnd
+    }
+
+    var firstQuestion: Query.Subject? {
+        guard !unread.isEmpty else { return nil }
+        var request = SliceRequest(
+            from: unread.lowerBound, until: unread.upperBound, form: .places,
+            byteLimit: GatewayLimits.pageBytes, filter: EventFilter())
+        (request.isFalling, request.matchLimit) = (true, 1)
+        return .slice(request)
+    }
+
+    mutating func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) -> [ExchangeAction] {
+        var newest: Sequence?
+        if case .slice(let slice) = input {
+            newest = slice.places.first?.sequence
+            unread = unread.lowerBound..<max(unread.lowerBound, slice.head.next)
+        }
+        if newest == nil, let question = firstQuestion { return [.ask(.linearizable, question)] }
+        let end = newest?.advanced(by: 1) ?? .zero
+        let readers =
+            sinkLines(end: end, at: context.time.wall, state) + subscriptionLines(end: end, state)
+        let respond: @Sendable (JSONAnswer) -> Response = { [policy] status in
+            var body: [UInt8] = []
+            var object = JSONObjectWriter(to: &body)
+            object.member(
+                "warnings", CompactionObstacles(status: status).dryRunWarnings(for: policy),
+                to: &body)
+            object.member("lagging_readers", readers, to: &body)
+            object.close(to: &body)
+            return .json(body)
+        }
+        return [.carryOut(.withStatus(respond))]
+    }
+
+    /// `end`: only administrative events follow, which only an expiry removes.
+    private func sinkLines(end: Sequence, at time: Timestamp, _ state: GatewayState) -> [String] {
+        guard let sinks else {
+            return ["sinks could not be listed: any that lag \(Self.consequence)"]
+        }
+        return sinks.compactMap { row -> String? in
+            guard let sink = row.sink else { return nil }
+            let losesLogins = policy == .expire && sink.options.contains(.administration)
+            let skipped = sink.history.skippedCount
+            guard row.position < (losesLogins ? state.logEnd : end) || skipped > 0 else {
+                return nil
+            }
+            return
+                "sink \(row.name): \(SinkJSON.state(of: row, sink, at: time)), \(row.behind(state.logEnd)) behind"
+                + (skipped > 0 ? ", \(skipped) skipped" : "") + ": it \(Self.consequence)"
+        }
+    }
+
+    private func subscriptionLines(end: Sequence, _ state: GatewayState) -> [String] {
+        guard let late = subscriptions?.filter({ $0.position < end }) else {
+            return ["subscriptions could not be listed: any that lag \(Self.consequence)"]
+        }
+        let lines = late.prefix(Self.namedLimit).map { row in
+            "subscription \(row.name)\(row.application.isEmpty ? "" : " of \(row.application)"): "
+                + "\(row.behind(state.logEnd)) behind: it \(Self.consequence)"
+        }
+        let others = late.count - lines.count
+        return lines
+            + (others > 0 ? ["\(others) more are behind: see `daybook subscription list`"] : [])
+    }
+}

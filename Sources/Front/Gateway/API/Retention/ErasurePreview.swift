@@ -1,0 +1,109 @@
+import JSON
+import PeerWire
+import Records
+
+// Invariants:
+// - all parts are read up to the same sequence
+// - a row that cannot be read fails the whole preview, so that nothing is erased
+
+/// The events that the query of an erasure selects: each part of its `ErasurePlan` is read in turn.
+struct ErasurePreview: SliceReport {
+    private struct Match {
+        let part: Int
+        let sequence: UInt64
+    }
+
+    /// Of an event beside its unique_id and its matches.
+    private static let eventBytes: Int = 96
+
+    private let plan: ErasurePlan
+    private let texts: [String]
+    private var part: Int = 0
+    private var from: Sequence = .zero
+    private var end: Sequence?
+    /// Only events that the parts after `part` can still make match.
+    private var events: [[UInt8]: [Match]] = [:]
+    private var isMalformed: Bool = false
+    private(set) var heldBytes: Int = 0
+
+    init(_ query: ErasureQuery) {
+        plan = ErasurePlan(query.expression)
+        texts = query.quoted.texts
+    }
+
+    var isOver: Bool { isMalformed || part == plan.parts.count }
+    var auditDetails: [UInt8]? { ErasureListing.details }
+
+    func question(_ filter: EventFilter) -> SliceRequest {
+        plan.parts[part].request(reach: filter.reach, from: from, until: end)
+    }
+
+    mutating func take(_ slice: Slice, end: Sequence) {
+        self.end = end
+        for line in slice.rows.split(separator: 0x0A)
+        where !add(ErasureListing.withoutContent(Array(line))) {
+            isMalformed = true
+        }
+        from = max(from, slice.head.next)
+        guard from >= end else { return }
+        (part, from) = (part + 1, .zero)
+        events = events.filter { sequences(of: $0.value, in: plan.root) != nil }
+        // Later parts need not be read if no event can match any more.
+        if events.isEmpty, sequences(of: [], in: plan.root) == nil { part = plan.parts.count }
+    }
+
+    /// It has no deadline: an incomplete list must not be taken for the whole.
+    mutating func stop() {}
+
+    private mutating func add(_ line: [UInt8]) -> Bool {
+        guard let row = try? JSONAnswer(parsing: line), case let root = row.document.root else {
+            return false
+        }
+        if row.isTrue("erased", root) { return true }
+        guard row.member("unique_id", root) != nil,
+            let sequence = UInt64(row.text("sequence", root))
+        else { return false }
+        let id = Array(row.text("unique_id", root).utf8)
+        if events[id] == nil {
+            guard sequences(of: [], in: plan.root) != nil else { return true }
+            heldBytes += Self.eventBytes + id.count
+        }
+        events[id, default: []].append(Match(part: part, sequence: sequence))
+        heldBytes += MemoryLayout<Match>.stride
+        return true
+    }
+
+    /// The revisions by which an event satisfies `step`; nil if it does not. Unread parts count as matching.
+    private func sequences(of matches: [Match], in step: ErasurePlan.Step) -> [UInt64]? {
+        switch step {
+        case .part(let index):
+            let found = matches.filter { $0.part == index }.map(\.sequence)
+            return found.isEmpty && index < part ? nil : found
+        case .all(let steps):
+            let found = steps.compactMap { sequences(of: matches, in: $0) }
+            return found.count == steps.count ? Array(found.joined()) : nil
+        case .any(let steps):
+            let found = steps.compactMap { sequences(of: matches, in: $0) }
+            return found.isEmpty ? nil : Array(found.joined())
+        }
+    }
+
+    /// A line with the query's texts, then one for each event, in the order of the log.
+    func response(horizon: ExpiryHorizon?, requestID: String) throws(Refusal) -> Response {
+        guard !isMalformed else { throw Refusal(.applicationCrash, "A node sent a malformed row.") }
+        var body: [UInt8] = []
+        var head = JSONObjectWriter(to: &body)
+        head.member("texts", texts, to: &body)
+        head.close(to: &body)
+        let rows = events.map {
+            (id: $0.key, sequences: Set(sequences(of: $0.value, in: plan.root) ?? []).sorted())
+        }
+        for row in rows.sorted(by: { $0.sequences.lexicographicallyPrecedes($1.sequences) }) {
+            body += "\n{\"unique_id\":".utf8
+            JSONWriter.append(String(decoding: row.id, as: UTF8.self), to: &body)
+            body +=
+                ",\"sequences\":[\(row.sequences.map { String($0) }.joined(separator: ","))]}".utf8
+        }
+        return Response(status: 200, contentType: "application/x-ndjson", body: body + [0x0A])
+    }
+}

@@ -1,0 +1,61 @@
+import PeerWire
+import Records
+
+/// A reader that responds once, when it has read enough. Damage, silent nodes and older nodes are handled
+/// here for all of them.
+package protocol BufferedReader: LogReader {
+    /// Gets `start`, `fetched`, `computed`, and each `slice` or `page` that could be read.
+    mutating func advance(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
+    ) throws(Refusal) -> [ExchangeAction]
+    /// Prepares to `start` again in the words of an older node, or throws `Refusal.olderNode`.
+    mutating func fallBack(_ context: ReaderContext) throws(Refusal)
+}
+
+extension BufferedReader {
+    package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
+        throw .olderNode(context)
+    }
+
+    package mutating func step(
+        _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
+        into actions: inout [ExchangeAction]
+    ) {
+        do throws(Refusal) {
+            actions += try advance(try usable(input, context), context, state)
+        } catch {
+            actions.append(.respond(state.refuse(error, on: surface, requestID: context.requestID)))
+        }
+    }
+
+    private mutating func usable(_ input: ReadInput, _ context: ReaderContext) throws(Refusal)
+        -> ReadInput
+    {
+        switch input {
+        case .slice(let slice), .sliceWhileDrained(let slice):
+            guard slice.head.outcome == .found else { throw Refusal(damage: slice.rows) }
+            return .slice(slice)
+        case .page(let head, let rows) where head.outcome != .found: throw Refusal(damage: rows)
+        case .sliceFailed: throw Refusal(.notReady)
+        case .sliceRefused(let refusal): throw refusal
+        case .sliceUnsupported:
+            try fallBack(context)
+            return .start(isHead: false)
+        default: return input
+        }
+    }
+}
+
+extension Refusal {
+    /// The node that is to answer does not know `parameters`, or else the query.
+    static func olderNode(_ context: ReaderContext, parameters: [String] = []) -> Refusal {
+        let node =
+            context.leaderEnd == nil
+            ? "No node leads, and the one with the newest events" : "The node that leads"
+        let unknown =
+            parameters.isEmpty ? "this query or these filters" : parameters.joined(separator: ", ")
+        return Refusal(
+            .notReady, "\(node) runs an older release, which does not know \(unknown): upgrade it.",
+            reason: .olderRelease)
+    }
+}
