@@ -269,24 +269,15 @@ import Testing
         #expect(try after.entries()[0].bytes == segment.entries()[0].bytes)
     }
 
-    @Test func `the plan reads like a sentence`() throws {
-        var plan = CompactionPlan()
-        plan.segments.append(
-            .init(
-                firstIndex: LogIndex(1), generation: 0,
-                tally: try Self.segment.plan(CompactionRules(), superseded: [0b101])))
-        plan.segments.append(
-            .init(
-                firstIndex: LogIndex(4), generation: 2,
-                tally: try Self.segment.plan(CompactionRules())))
+    @Test func `a tally reads like a sentence`() throws {
         let size = Self.segment.bytes.count
-        let lines = plan.description.split(separator: "\n")
         #expect(
-            lines[0].hasPrefix(
-                "segment 1 of generation 0: 3 events stay, 2 are compacted away, 0 are erased, "
-                    + "0 were gone before; \(size) bytes become "))
-        #expect(lines[1] == "segment 4 of generation 2: \(size) bytes stay as they are")
-        #expect(lines[2].hasPrefix("2 segments: 8 events stay"))
+            try Self.segment.plan(CompactionRules(), superseded: [0b101]).description.hasPrefix(
+                "3 events stay, 2 are compacted away, 0 are erased, 0 were gone before; \(size) bytes become "
+            ))
+        #expect(
+            try Self.segment.plan(CompactionRules()).description == "\(size) bytes stay as they are"
+        )
     }
 }
 

@@ -40,17 +40,17 @@ import Testing
             slice.places = [EventPlace(sequence: Sequence(1), startedAt: NoticeSamples.start)]
             slice.rows = NoticeSamples.record()
         }
-        let isTaken: Bool = reader.take(.slice(exchange, slice))
-        #expect(isTaken)
+        reader.take(.slice(exchange, slice))
     }
 
     @Test mutating func `a lost read is repeated, and other reads are left alone`() {
         _ = advance()
-        let taken: [Bool] = [reader.take(.noRows(ExchangeID(5))), reader.take(.noRows(exchange))]
+        reader.take(.noRows(ExchangeID(5)))
+        reader.take(.noRows(exchange))
         _ = advance(seconds: 5)
         respond(to: exchange, hasRun: true)
         let context: NoticeContext? = advance(seconds: 6)
-        #expect(taken == [false, true] && queryCount == 2 && reader.isIdle)
+        #expect(queryCount == 2 && reader.isIdle)
         #expect(context?.isComplete == true && context?.hasRuns == true)
     }
 

@@ -41,7 +41,7 @@ extension ReplayDriver {
         var plain: ReplayDriver = driver
         for sequence in UInt64(1)...3 {
             let asked: [String] = driver.replyWhileDrained(sequence)
-            #expect(asked == ["query"] && driver.replay.awaitsQuerySent)
+            #expect(asked == ["query"] && driver.replay.stream?.awaitsQuerySent == true)
             #expect(driver.query?.slice.from == Sequence(sequence + 1))
             let written: [String] = driver.step(.querySent) + driver.step(.outputDrained)
             #expect(written == ["write"])

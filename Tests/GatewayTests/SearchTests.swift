@@ -354,15 +354,17 @@ struct SearchTests {
             let isKnown = search.fallBack()
             #expect(isKnown)
         }
+        var sliceCount = 0
         while !search.isOver {
             let isItsLog = log.answer(&search)
             #expect(isItsLog)
-            let minutes: UInt64 = search.sliceCount < way.slicesInTime ? 0 : 2
+            sliceCount += 1
+            let minutes: UInt64 = sliceCount < way.slicesInTime ? 0 : 2
             search.end(by: Instant(nanoseconds: minutes * 60_000_000_000))
         }
         let answer = try TestAnswer(
             SearchResponse.response(search, requestID: "r-1", now: gateway.now, gateway.core.state))
-        return try IndexAnswer(answer, slices: search.sliceCount)
+        return try IndexAnswer(answer, slices: sliceCount)
     }
 
     /// All pages by cursor; so many events come between two of them.

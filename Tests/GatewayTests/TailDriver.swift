@@ -210,7 +210,8 @@ struct TailDriver {
         if hasLeader { gateway.core.state.heardAt = gateway.now }
         for index in readers.indices {
             let exchange = ExchangeID(UInt64(index))
-            let isDue: Bool = readers[index].replay.nextTick.map { $0 <= gateway.now } ?? false
+            let isDue: Bool =
+                readers[index].replay.stream?.nextTick.map { $0 <= gateway.now } ?? false
             guard isDue || !tail.has(exchange) else { continue }
             if let progress = tail.progress(of: exchange) { step(index, progress) }
             step(index, .tick)

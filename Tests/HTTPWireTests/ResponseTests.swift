@@ -268,29 +268,6 @@ import Testing
         #expect(!hasAsked, "HTTP/1.0 has no interim responses")
     }
 
-    @Test func `closing when idle answers what is owed first`() {
-        var idle = HTTPConnection(now: 0)
-        idle.closeWhenIdle()
-        #expect(idle.shouldClose == true)
-        var connection = waiting(get)
-        connection.closeWhenIdle()
-        #expect(connection.shouldClose == false)
-        respond(200, "", &connection)
-        #expect(output(connection).contains("Connection: close"))
-        #expect(connection.advance(now: 0) == .closed)
-        var answered = waiting(get)
-        respond(200, "", &answered)
-        answered.closeWhenIdle()
-        #expect(answered.advance(now: 0) == .closed && !answered.shouldClose)
-        answered.didWrite(answered.pendingOutput, now: 0)
-        #expect(answered.shouldClose == true)
-        var stream = waiting(get)
-        stream.beginStream(status: 200, contentType: "text/plain", now: 0)
-        stream.closeWhenIdle()
-        stream.endStream(now: 0)
-        #expect(stream.advance(now: 0) == .closed)
-    }
-
     @Test func `later requests wait and reading stops at the limit`() {
         var connection = waiting(get)
         let request = wire(get)

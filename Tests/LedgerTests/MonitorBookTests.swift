@@ -154,7 +154,7 @@ import Testing
         #expect(book.monitors.map(\.checkedThrough) == [time])
         #expect(book.incidents.open.allSatisfy { $0.announcedAt == nil && $0.openedAt == time })
         #expect(book.incidents.open.map(\.cause.run) == [Sequence(2), nil])
-        #expect(book.position == Sequence(5) && book.dismissalCount == 1)
+        #expect(book.position == Sequence(5) && book.dismissals.count == 1)
         #expect(book.dismissal(of: 1, .hung)?.covers(run: Sequence(3), now: .absent) == false)
     }
 

@@ -26,6 +26,7 @@ BACKUPS = "docs/guides/backup.md"
 METRICS_FILES = (
     "Sources/Front/Gateway/API/Health/Metrics.swift",
     "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
+    "Sources/Front/Gateway/API/Health/ClusterFindings.swift",
     "Sources/Front/Gateway/API/Health/NodeCondition.swift",
     "Sources/Front/Gateway/API/Health/MonitorMetrics.swift",
     "Sources/Front/Gateway/API/Cluster/CertificateRows.swift",

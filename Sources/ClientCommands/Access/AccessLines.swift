@@ -14,9 +14,7 @@ enum AccessLines {
         guard let access = answer.member("access", answer.document.root) else { return "" }
         let lines = kinds.compactMap { member, words -> String? in
             guard let group = answer.member(member, access) else { return nil }
-            let names = answer.elements("first", group).compactMap {
-                answer.document.string($0, from: answer.bytes.span)
-            }
+            let names = answer.texts("first", group)
             guard !names.isEmpty else { return nil }
             let others = max(Int(answer.text("count", group)) ?? 0, 0) - names.count
             return "\(words): \(names.joined(separator: ", "))"

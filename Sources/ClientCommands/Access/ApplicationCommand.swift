@@ -22,7 +22,7 @@ package enum ApplicationCommand {
             examples: [
                 "daybook application create planoblue --name PlanoBlue --time-zone Europe/Vienna",
                 "daybook application create imports --roles application,administrator",
-            ], run: create),
+            ], run: { try change("create", $0) }),
         Command(
             words: ["application", "list"], aliases: ["index"],
             summary: "list applications with their time zones and date orders",
@@ -37,7 +37,7 @@ package enum ApplicationCommand {
             examples: [
                 "daybook application update planox2 --time-zone Europe/Vienna --date-order dmy",
                 "daybook application update planoblue --name Blue --json",
-            ], isDestructive: { _ in true }, run: update),
+            ], isDestructive: { _ in true }, run: { try change("update", $0) }),
         Command(
             words: ["application", "delete"], operands: "SLUG", operandCount: 1,
             summary: "delete an application that no token or user's role refers to",
@@ -45,7 +45,7 @@ package enum ApplicationCommand {
             examples: [
                 "daybook application delete planoblue",
                 "daybook application delete planoblue --token-file admin-token",
-            ], isDestructive: { _ in true }, run: delete),
+            ], isDestructive: { _ in true }, run: { try change("delete", $0) }),
     ]
 
     private static let name: Flag = .value("name", "NAME", "display name")
@@ -54,18 +54,6 @@ package enum ApplicationCommand {
         "zone of times that have no offset, such as Europe/Vienna (initially UTC)")
     private static let dateOrder: Flag = .value(
         "date-order", "ORDER", "order of numeric dates: mdy, dmy or ymd (initially mdy)")
-
-    static func create(_ arguments: Arguments) throws -> ExitCode {
-        try change("create", arguments)
-    }
-
-    static func update(_ arguments: Arguments) throws -> ExitCode {
-        try change("update", arguments)
-    }
-
-    static func delete(_ arguments: Arguments) throws -> ExitCode {
-        try change("delete", arguments)
-    }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
@@ -77,13 +65,7 @@ package enum ApplicationCommand {
     }
 
     private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
-        let answer = try DirectoryCall.call("applications", action, body(arguments), arguments)
-        if arguments.isSet("json") {
-            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
-        } else {
-            StandardStream.output.write("\(action)d \(arguments.positional[0])\n")
-        }
-        return .done
+        try DirectoryCall.change("applications", action, body(arguments), arguments)
     }
 
     static func body(_ arguments: Arguments) -> [UInt8] {

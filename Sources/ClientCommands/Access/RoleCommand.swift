@@ -12,7 +12,7 @@ package enum RoleCommand {
                     + "--permission audit_events_fmp/history",
                 "daybook role create planoorder/importer --name Importer "
                     + "--permission audit_events_fmp/create --reach all",
-            ], run: create),
+            ], run: { try change("create", $0) }),
         Command(
             words: ["role", "list"], aliases: ["index"],
             summary: "list roles and their permissions",
@@ -26,7 +26,7 @@ package enum RoleCommand {
             examples: [
                 "daybook role update planox2/client --permission audit_events_fmp/create",
                 "daybook role update planox2/auditor --name Auditors --reach all",
-            ], isDestructive: { _ in true }, run: update),
+            ], isDestructive: { _ in true }, run: { try change("update", $0) }),
         Command(
             words: ["role", "delete"], operands: "APP/ROLE", operandCount: 1,
             summary: "delete a role that is not assigned to any user",
@@ -34,7 +34,7 @@ package enum RoleCommand {
             examples: [
                 "daybook role delete planoauth/liaison",
                 "daybook role delete planoauth/liaison --token-file admin-token",
-            ], isDestructive: { _ in true }, run: delete),
+            ], isDestructive: { _ in true }, run: { try change("delete", $0) }),
     ]
 
     private static let roleFlags: [Flag] = [
@@ -44,18 +44,6 @@ package enum RoleCommand {
             "events it can access: own (its application's) or all (default for a new role: own)"),
         .json,
     ]
-
-    static func create(_ arguments: Arguments) throws -> ExitCode {
-        try change("create", arguments)
-    }
-
-    static func update(_ arguments: Arguments) throws -> ExitCode {
-        try change("update", arguments)
-    }
-
-    static func delete(_ arguments: Arguments) throws -> ExitCode {
-        try change("delete", arguments)
-    }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
@@ -84,12 +72,6 @@ package enum RoleCommand {
             object.member("permissions", permissions, to: &body)
         }
         object.close(to: &body)
-        let answer = try DirectoryCall.call("roles", action, body, arguments)
-        if arguments.isSet("json") {
-            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
-        } else {
-            StandardStream.output.write("\(action)d \(name)\n")
-        }
-        return .done
+        return try DirectoryCall.change("roles", action, body, arguments)
     }
 }

@@ -18,6 +18,18 @@ package enum DirectoryCall {
         return try JSONAnswer(try client.answer(to: request))
     }
 
+    /// Creates, updates or deletes what the first operand names, and says so.
+    static func change(
+        _ resource: String, _ action: String, _ body: [UInt8], _ arguments: Arguments
+    ) throws -> ExitCode {
+        let answer = try call(resource, action, body, arguments)
+        let text =
+            try arguments.isSet("json")
+            ? answer.raw(data(answer)) : "\(action)d \(arguments.positional[0])"
+        StandardStream.output.write(text + "\n")
+        return .done
+    }
+
     /// The `data` of an answer.
     package static func data(_ answer: JSONAnswer) throws(CommandFailure) -> Int {
         guard let data = answer.member("data", answer.document.root) else {
@@ -45,9 +57,7 @@ package enum DirectoryCall {
             let answer = try call(resource, "index", body, arguments)
             let data = try data(answer)
             try show(answer, answer.elements("results", data))
-            after = answer.member("next", data).flatMap {
-                answer.document.string($0, from: answer.bytes.span)
-            }
+            after = answer.optionalText("next", data)
             try watch.advance(to: after)
         } while after != nil
     }
@@ -75,9 +85,7 @@ package enum DirectoryCall {
 
     /// A member for people: arrays as their words.
     private static func cell(_ name: StaticString, _ row: Int, _ answer: JSONAnswer) -> String {
-        let words = answer.elements(name, row).compactMap {
-            answer.document.string($0, from: answer.bytes.span)
-        }
+        let words = answer.texts(name, row)
         return words.isEmpty ? answer.text(name, row) : words.joined(separator: " ")
     }
 }

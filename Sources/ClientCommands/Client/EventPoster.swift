@@ -35,16 +35,6 @@ final class EventPoster {
         }
     }
 
-    /// The deadline has passed.
-    struct Timeout: Error {
-        /// What the last attempt met.
-        let reason: String
-
-        var failure: CommandFailure {
-            CommandFailure(.notReady, Printable.text("no progress for too long (\(reason))"))
-        }
-    }
-
     /// Is told why there is a pause, before it. It may throw to end the wait.
     typealias Notice = (String) throws -> Void
 
@@ -104,13 +94,15 @@ final class EventPoster {
         }
     }
 
-    /// Waits before another attempt. Throws `Timeout` when it is time to give up.
+    /// Waits before another attempt. Throws when it is time to give up.
     func pause(because reason: String, retryAfterSeconds: UInt64? = nil, notice: Notice) throws {
         let now = Clock.monotonicNanoseconds()
         patience = patience ?? Patience(seconds: waitSeconds, now: now)
         guard let pause = patience?.pause(now: now, retryAfterSeconds: retryAfterSeconds) else {
             noteProgress()
-            throw Timeout(reason: reason)
+            throw CommandFailure(
+                .notReady,
+                Printable.text(waitSeconds > 0 ? "no progress for too long (\(reason))" : reason))
         }
         try notice(reason)
         client.pause(nanoseconds: pause)

@@ -17,40 +17,25 @@ enum LineAnswer: Equatable, Sendable {
 
     /// Reads one line of a bulk answer; nil when it is none.
     init?(_ line: [UInt8]) {
-        var document = JSONDocument()
-        guard (try? document.parse(line.span)) != nil else { return nil }
-        let root = document.root
-        func integer(_ name: StaticString, _ object: Int) -> Int64? {
-            document.member(name, of: object, in: line.span).flatMap {
-                document.integer($0, from: line.span)
-            }
-        }
-        guard let code = integer("code", root) else { return nil }
+        guard let answer = try? JSONAnswer(parsing: line), case let root = answer.document.root,
+            let code = answer.member("code", root).flatMap({ Int(answer.raw($0)) })
+        else { return nil }
         // Only the mail about the event is late.
-        let isMailLate: Bool =
-            code == 500
-            && document.member("status", of: root, in: line.span)
-                .flatMap { document.string($0, from: line.span) } == "mandrill-email-failed"
+        let isMailLate = code == 500 && answer.text("status", root) == "mandrill-email-failed"
         if code == 200 || isMailLate {
-            guard let data = document.member("data", of: root, in: line.span) else { return nil }
-            func isTrue(_ name: StaticString) -> Bool {
-                document.member(name, of: data, in: line.span).flatMap {
-                    document.boolean($0)
-                } ?? false
-            }
-            if isTrue("erased") {
+            guard let data = answer.member("data", root) else { return nil }
+            if answer.isTrue("erased", data) {
                 self = .erased
                 return
             }
-            guard let sequence = integer("sequence", data).flatMap(UInt64.init(exactly:)) else {
-                return nil
-            }
+            guard let sequence = answer.member("sequence", data).flatMap({ UInt64(answer.raw($0)) })
+            else { return nil }
             self =
-                isTrue("duplicate")
+                answer.isTrue("duplicate", data)
                 ? .duplicate(sequence: sequence) : .recorded(sequence: sequence)
             return
         }
-        let refusal = ServiceRefusal(code: Int(code), document, root, line)
+        let refusal = ServiceRefusal(code: code, answer)
         if refusal.isTransient {
             self = .transient(refusal)
         } else if refusal.slug == "invalid-token" {

@@ -26,9 +26,8 @@ struct ServiceRefusal: Error, Equatable {
 
     /// Reads the answer to a whole request, whatever its body is.
     init(_ head: HTTPResponseHead, _ body: [UInt8]) {
-        var document = JSONDocument()
-        if (try? document.parse(body.span)) != nil {
-            self.init(code: head.status, document, document.root, body)
+        if let answer = try? JSONAnswer(parsing: body) {
+            self.init(code: head.status, answer)
         } else {
             // The page of a proxy says no more than its status.
             let body = body.first == UInt8(ascii: "<") ? [] : body
@@ -39,33 +38,21 @@ struct ServiceRefusal: Error, Equatable {
         retryAfterSeconds = head.value("retry-after").flatMap { UInt64($0) }
     }
 
-    /// Reads the envelope, or the problem, at `node`.
-    init(code: Int, _ document: JSONDocument, _ node: Int, _ bytes: [UInt8]) {
-        func text(_ name: StaticString, _ object: Int) -> String? {
-            document.member(name, of: object, in: bytes.span).flatMap {
-                document.string($0, from: bytes.span)
-            }
-        }
-        var faults: [String] = []
-        var hasConflict = false
-        if let errors = document.member("errors", of: node, in: bytes.span),
-            document.kind(errors) == .array
-        {
-            var element = document.firstChild(of: errors)
-            while let current = element {
-                let attribute = text("attr", current) ?? "?"
-                let fault = text("message", current) ?? "?"
-                let detail = text("detail", current).map { " (\($0))" } ?? ""
-                faults.append("\(attribute): \(fault)\(detail)")
-                if attribute == "expected_revision", fault == "conflict" { hasConflict = true }
-                element = document.next(after: current, in: errors)
-            }
+    /// Reads an envelope or a problem.
+    init(code: Int, _ answer: JSONAnswer) {
+        let (root, text) = (answer.document.root, answer.optionalText)
+        let errors = answer.elements("errors", root)
+        let faults = errors.map { error in
+            "\(text("attr", error) ?? "?"): \(text("message", error) ?? "?")"
+                + (text("detail", error).map { " (\($0))" } ?? "")
         }
         self.init(
-            code: code, slug: text("status", node) ?? text("title", node) ?? "HTTP \(code)",
-            message: text("message", node) ?? text("detail", node) ?? "", faults: faults)
-        isConflict = hasConflict && faults.count == 1
-        reason = text("reason", node).map(RefusalReason.init(rawValue:)) ?? reasonOfOlderGateway
+            code: code, slug: text("status", root) ?? text("title", root) ?? "HTTP \(code)",
+            message: text("message", root) ?? text("detail", root) ?? "", faults: faults)
+        isConflict =
+            errors.count == 1 && text("attr", errors[0]) == "expected_revision"
+            && text("message", errors[0]) == "conflict"
+        reason = text("reason", root).map(RefusalReason.init(rawValue:)) ?? reasonOfOlderGateway
     }
 
     /// Gateways up to release 0.3.0 send no `reason`. Nothing else may depend on a message's words.

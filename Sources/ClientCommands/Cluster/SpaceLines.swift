@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Times
 
 /// What `daybook status` says of each node's files.
 enum SpaceLines {
@@ -34,9 +35,7 @@ enum SpaceLines {
         guard let seconds = UInt64(status.text("growth_seconds", space)) else {
             return "growth unknown"
         }
-        let hours: UInt64 = seconds / 3_600
-        let period: String =
-            hours < 48 ? Counted.text(hours, "hour") : Counted.text(hours / 24, "day")
+        let period = DurationText.text(seconds: seconds, unitCount: 1)
         return "adds \(bytes(status.text("bytes_per_day", space))) a day, measured over \(period)"
     }
 }

@@ -57,8 +57,9 @@ package enum StatusCommand {
         let answer = try JSONAnswer(body)
         let view = known ?? ClusterView(answer)
         let root = answer.document.root
-        let full = view.disksAreFull ? full(answer) : ""
-        let serves = answer.isTrue("serves", root) && full.isEmpty
+        let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
+            separator: ", ")
+        let serves = answer.isTrue("serves", root) && !view.disksAreFull
         var table = Table([
             ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left), ("TERM", .right),
             ("COMMIT", .right), ("APPLIED", .right), ("LAG", .right), ("FREE", .right),
@@ -78,7 +79,8 @@ package enum StatusCommand {
             serves
             ? "takes events: node \(leader) leads in term \(answer.text("term", root))"
             : "takes no events at the moment: "
-                + (full.isEmpty ? LinkText.noService(view) : full)
+                + (view.disksAreFull
+                    ? "too little room on the disk of node \(low)" : LinkText.noService(view))
         let text =
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
@@ -94,7 +96,7 @@ package enum StatusCommand {
     private static func findings(_ examination: ClusterExamination) -> String {
         let lines = examination.findings.flatMap { finding in
             [
-                "warning: \(finding.problem)",
+                "\(finding.severity): \(finding.problem)",
                 "  " + (finding.host.map { "On \($0): " } ?? "") + finding.command,
             ]
         }
@@ -126,13 +128,6 @@ package enum StatusCommand {
             parts.append(Counted.text(count, "case hold"))
         }
         return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
-    }
-
-    /// Why there is no room for events.
-    private static func full(_ answer: JSONAnswer) -> String {
-        let nodes = answer.elements("nodes", answer.document.root)
-        let full = nodes.filter { answer.isTrue("disk_low", $0) }.map { answer.text("id", $0) }
-        return "too little room on the disk of node \(full.joined(separator: ", "))"
     }
 
     /// Events that a tree may lack unsaid: some seconds' worth.

@@ -87,9 +87,7 @@ package enum UpgradeCommand {
             ])
         }
         let (rules, newest) = (answer.text("rules", upgrade), answer.text("newest_rules", upgrade))
-        let obstacles = answer.elements("waits_for", upgrade).map {
-            answer.document.string($0, from: answer.bytes.span) ?? ""
-        }
+        let obstacles = answer.texts("waits_for", upgrade)
         let next =
             if answer.text("leader", root) == "-" {
                 ["There is no leader, so the state of the upgrade is unknown."]

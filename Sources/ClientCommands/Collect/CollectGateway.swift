@@ -74,8 +74,8 @@ final class CollectGateway {
     }
 
     private func outlasting<Result>(_ work: () throws -> Result) throws -> Result {
-        do { return try work() } catch let timeout as EventPoster.Timeout {
-            throw CommandFailure(.notReady, "\(timeout.failure); run the command again to continue")
+        do { return try work() } catch let timeout as CommandFailure {
+            throw CommandFailure(.notReady, "\(timeout); run the command again to continue")
         } catch let refusal as ServiceRefusal where refusal.isOtherLog {
             throw OtherLog()
         }

@@ -19,6 +19,25 @@ enum EventTimes {
         return try? TimeReading().moment(try WrittenTime(bytes.span, 0..<bytes.count))
     }
 
+    /// The same by the clocks of `zone`, if there is one.
+    static func text(_ name: StaticString, _ row: Int, _ answer: JSONAnswer, in zone: ZoneRules?)
+        -> String
+    {
+        guard let zone, let time = moment(answer.text(name, row)) else {
+            return local(name, row, answer)
+        }
+        return RFC3339.text(time, secondsAhead: zone.secondsAhead(at: time))
+    }
+
+    /// The name may come from a server, and must not lead out of the tz database.
+    static func zone(named name: String) -> ZoneRules? {
+        guard !name.contains("."),
+            let file = try? SmallFile.read(
+                "\(ZoneDatabase.standardPath)/\(name)", limit: ZoneFile.byteLimit)
+        else { return TimeZones.utc[name] }
+        return try? ZoneFile.rules(file.span)
+    }
+
     /// When the event of a row started; as it was sent where an older node tells no more.
     static func started(_ row: Int, _ answer: JSONAnswer) -> String {
         answer.member("start_time_utc", row) == nil

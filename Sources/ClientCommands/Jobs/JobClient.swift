@@ -105,8 +105,7 @@ final class JobClient {
     func pause(nanoseconds: UInt64) { poster.client.pause(nanoseconds: nanoseconds) }
 
     private static func failure(_ error: any Error) -> CommandFailure {
-        if let refusal = error as? ServiceRefusal { return refusal.failure }
-        return CommandFailure(
-            .notReady, Printable.text((error as? EventPoster.Timeout)?.reason ?? "\(error)"))
+        (error as? ServiceRefusal)?.failure ?? error as? CommandFailure
+            ?? CommandFailure(.notReady, "\(error)")
     }
 }

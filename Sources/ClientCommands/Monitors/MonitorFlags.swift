@@ -1,4 +1,5 @@
 import JSON
+import Queries
 
 /// The flags that define a monitor, and the body that they make.
 enum MonitorFlags {
@@ -136,7 +137,9 @@ enum MonitorFlags {
         // As from an unset variable of a script. The gateway would take it for no setting.
         guard !value.allSatisfy(\.isWhitespace) else { throw UsageError("--\(flag) is blank") }
         switch setting.kind {
-        case .text: JSONWriter.append(value, to: &output)
+        case .text:
+            JSONWriter.append(
+                flag.hasSuffix("query") ? EventQuery.portable(value) : value, to: &output)
         case .toggle: JSONWriter.append(value == "true", to: &output)
         case .duration:
             JSONWriter.append(try arguments.seconds(flag) ?? 0, to: &output)

@@ -171,15 +171,3 @@ enum MonitorPreviewText {
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
 }
-
-extension JSONAnswer {
-    /// nil if the member is missing or no string.
-    func optionalText(_ name: StaticString, _ object: Int) -> String? {
-        member(name, object).flatMap { document.string($0, from: bytes.span) }
-    }
-
-    /// The strings of the array in member `name`.
-    func texts(_ name: StaticString, _ object: Int) -> [String] {
-        elements(name, object).compactMap { document.string($0, from: bytes.span) }
-    }
-}

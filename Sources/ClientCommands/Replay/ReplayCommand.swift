@@ -93,8 +93,6 @@ extension OutputFile: RowOutput {
 struct ReplayQuery: Sendable {
     /// Whether it is an export, which ends with a line that says so and shows one moment of the log.
     var isExport = false
-    /// The route of a replay.
-    var path: String = "/v1/events"
     /// Of an export.
     var format = "ndjson"
     var revisions: String?
@@ -135,7 +133,12 @@ struct ReplayQuery: Sendable {
         if let resource, !resources.contains(resource) {
             throw UsageError("--resource must be one of \(resources.joined(separator: ", "))")
         }
-        for text in arguments.filters {
+        let times = ["since", "until"].compactMap { end in
+            arguments.value("recorded-\(end)").map {
+                Arguments.resolve(filter: "recorded_\(end):\($0)")
+            }
+        }
+        for text in arguments.filters + times {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
                 throw UsageError("--filter \(filter.name) can be given only once")
@@ -145,16 +148,6 @@ struct ReplayQuery: Sendable {
         if let term = arguments.value("search") { conditions.append(("search.term", term)) }
         if let name = arguments.value("attribute") {
             conditions.append(("search.attributes", name))
-        }
-        for (flag, name) in [
-            ("recorded-since", "recorded_since"), ("recorded-until", "recorded_until"),
-        ] {
-            guard let time = arguments.value(flag) else { continue }
-            conditions.append(
-                (
-                    name,
-                    String(Arguments.resolve(filter: "\(name):\(time)").dropFirst(name.count + 1))
-                ))
         }
         isFollowing = arguments.isSet("follow")
         isStale = arguments.isSet("stale")
@@ -184,7 +177,7 @@ struct ReplayQuery: Sendable {
         }
         if isFollowing { parts.append("follow=true") }
         if isStale { parts.append("stale=true") }
-        let path = isExport ? "/v1/export" : self.path
+        let path = isExport ? "/v1/export" : "/v1/events"
         return "\(path)?\(parts.joined(separator: "&"))"
     }
 }

@@ -106,7 +106,10 @@ package enum ReportCommand {
             return
         }
         let rows: [Int] = answer.onlyElements(of: "values", data)
-        StandardStream.output.write(values(rows, kind, answer, data, zone: zone(arguments)))
+        StandardStream.output.write(
+            values(
+                rows, kind, answer, data,
+                zone: arguments.value("time-zone").flatMap(EventTimes.zone(named:))))
         let listed: Double = rows.reduce(0) { $0 + answer.amount("count", $1) }
         let others: Double = answer.amount("count", data) - listed
         guard rows.count >= limit ?? 20, others > 0, others < 1e17 else { return }
@@ -140,16 +143,6 @@ package enum ReportCommand {
             contentType: "application/json", body: body, hasQuery: !query.isEmpty)
     }
 
-    /// The rules of `--time-zone`, a name that the gateway has accepted; nil if this machine lacks them.
-    private static func zone(_ arguments: Arguments) -> ZoneRules? {
-        guard let name = arguments.value("time-zone") else { return nil }
-        let path: String = "\(ZoneDatabase.standardPath)/\(name)"
-        guard let file = try? SmallFile.read(path, limit: ZoneFile.byteLimit) else {
-            return TimeZones.utc[name]
-        }
-        return try? ZoneFile.rules(file.span)
-    }
-
     private static func values(
         _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int, zone: ZoneRules?
     ) -> String {
@@ -158,12 +151,6 @@ package enum ReportCommand {
         }
         func average(_ row: Int) -> Double {
             number("seconds", row) / max(number("count", row) - number("running", row), 1)
-        }
-        func time(_ name: StaticString, _ row: Int) -> String {
-            guard let zone, let time = EventTimes.moment(answer.text(name, row)) else {
-                return EventTimes.local(name, row, answer)
-            }
-            return RFC3339.text(time, secondsAhead: zone.secondsAhead(at: time))
         }
         let lengths = rows.map { kind.order == "average" ? average($0) : number(kind.bar, $0) }
         var table = Table([
@@ -180,7 +167,8 @@ package enum ReportCommand {
                 bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
                 answer.duration("median_seconds", row) ?? "-",
                 answer.duration("p95_seconds", row) ?? "-",
-                time("first_start_time", row), time("last_start_time", row),
+                EventTimes.text("first_start_time", row, answer, in: zone),
+                EventTimes.text("last_start_time", row, answer, in: zone),
             ])
         }
         let total = answer.text("count", data)
@@ -247,7 +235,7 @@ package enum ReportCommand {
 }
 
 extension JSONAnswer {
-    /// A count or duration, clamped so that ten times as much fits an `Int`; 0 if it is no number.
+    /// A count or duration, clamped so that it fits an `Int`; 0 if it is no number.
     fileprivate func amount(_ name: StaticString, _ object: Int) -> Double {
         guard let value = Double(text(name, object)), !value.isNaN else { return 0 }
         return min(max(value, -1e17), 1e17)

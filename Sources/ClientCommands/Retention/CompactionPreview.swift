@@ -45,10 +45,9 @@ enum CompactionPreview {
         do throws(CommandFailure) {
             let response = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
             let root = response.document.root
-            let rows =
-                (isDryRun ? response.elements("warnings", root) : [])
-                + response.elements("lagging_readers", root)
-            warnings = rows.compactMap { response.document.string($0, from: response.bytes.span) }
+            warnings =
+                (isDryRun ? response.texts("warnings", root) : [])
+                + response.texts("lagging_readers", root)
         } catch {
             // An older gateway lacks the route.
             if isDryRun, let order = CompactionOrder(policy, sealsFirst: false),

@@ -360,11 +360,9 @@ final class MatchedEvents {
         guard let answer = try? JSONAnswer(row) else { return }
         let root = answer.document.root
         // What is left of an event that was erased has no text.
-        guard
-            let id = answer.member("unique_id", root).flatMap({
-                answer.document.string($0, from: answer.bytes.span)
-            }), !answer.isTrue("erased", root)
-        else { return }
+        guard let id = answer.optionalText("unique_id", root), !answer.isTrue("erased", root) else {
+            return
+        }
         add(id, UInt64(answer.text("sequence", root)) ?? 0)
     }
 

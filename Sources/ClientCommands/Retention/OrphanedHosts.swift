@@ -19,7 +19,7 @@ enum OrphanedHosts {
                 continue
             }
             let warning =
-                "warning: no event of the host \(host) is left, but its name stays in a notification and in "
+                "warning: no event of the host \(host) is left that you may read, but its name stays in a notification and in "
                 + "the nodes' files: daybook erase --search \(ShellWord.quoted(host)) --dry-run"
             StandardStream.error.write(Printable.text(warning) + "\n")
         }

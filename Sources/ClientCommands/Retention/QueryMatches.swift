@@ -19,9 +19,7 @@ struct QueryMatches {
         self.query = query
         let lines = try Self.fetch(query, client).split(separator: 0x0A)
         let head = try JSONAnswer(Array(lines.first ?? []))
-        texts = head.elements("texts", head.document.root).compactMap {
-            head.document.string($0, from: head.bytes.span)
-        }
+        texts = head.texts("texts", head.document.root)
         for line in lines.dropFirst() {
             let row = try JSONAnswer(Array(line))
             let sequences = row.elements("sequences", row.document.root).compactMap {

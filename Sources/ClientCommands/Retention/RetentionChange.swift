@@ -55,7 +55,7 @@ struct RetentionChange {
         guard let policy = policy ?? (exists ? current.text("policy", root) : nil) else {
             throw UsageError("--policy is missing, and there is no retention setting yet")
         }
-        var texts: [String] = RetentionLines.periods(root, current)
+        var texts: [String] = current.texts("periods", root)
         for (application, days) in periods {
             let count: Int = texts.count
             texts.removeAll { $0.hasPrefix(application + ":") }

@@ -42,7 +42,8 @@ enum RetentionLines {
 
     /// The schedule in force, and where it comes from.
     static func summary(_ retention: Int, _ response: JSONAnswer) -> String {
-        var text: String = schedule(retention, response) + list(periods(retention, response))
+        var text: String =
+            schedule(retention, response) + list(response.texts("periods", retention))
         if let count = UInt64(response.text("period_count", retention)), count > 0 {
             text += ", with \(Counted.text(count, "shorter period")) (`daybook retention show`)"
         }
@@ -80,12 +81,6 @@ enum RetentionLines {
     static func schedule(_ policy: String, seconds: UInt64) -> String {
         "\(policy) every \(DurationText.text(seconds: seconds))"
             + (policy == "latest" ? " (removes earlier revisions, not old events)" : "")
-    }
-
-    static func periods(_ retention: Int, _ response: JSONAnswer) -> [String] {
-        response.elements("periods", retention).compactMap {
-            response.document.string($0, from: response.bytes.span)
-        }
     }
 
     static func list(_ periods: [String]) -> String {

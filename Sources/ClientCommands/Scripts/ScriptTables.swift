@@ -15,7 +15,7 @@ struct ScriptTables {
     init(_ response: JSONAnswer) {
         self.response = response
         root = response.document.root
-        zone = Self.zone(named: response.text("time_zone", response.document.root))
+        zone = EventTimes.zone(named: response.text("time_zone", response.document.root))
     }
 
     /// The problems, then all scripts.
@@ -34,7 +34,7 @@ struct ScriptTables {
             let file: String =
                 response.text("file_name", row)
                 + (hasApplications && !application.isEmpty ? " (\(application))" : "")
-            let names: [String] = texts("problems", row)
+            let names: [String] = response.texts("problems", row)
             let last: Int = response.member("last_run", row) ?? row
             table.append([
                 response.text("script_name", row), file,
@@ -171,30 +171,11 @@ struct ScriptTables {
             + (zone == response.text("time_zone", root) ? "" : " (\(zone))") + others
     }
 
-    private func texts(_ name: StaticString, _ object: Int) -> [String] {
-        let bytes: [UInt8] = response.bytes
-        return response.elements(name, object).compactMap {
-            response.document.string($0, from: bytes.span)
-        }
-    }
-
     private func time(_ name: StaticString, _ object: Int) -> String {
-        guard let zone, let time = EventTimes.moment(response.text(name, object)) else {
-            return EventTimes.local(name, object, response)
-        }
-        return RFC3339.text(time, secondsAhead: zone.secondsAhead(at: time))
+        EventTimes.text(name, object, response, in: zone)
     }
 
     private func duration(_ name: StaticString, _ object: Int) -> String {
         response.duration(name, object) ?? "-"
-    }
-
-    /// The name comes from a server, and must not lead out of the tz database.
-    private static func zone(named name: String) -> ZoneRules? {
-        guard !name.contains("."),
-            let file = try? SmallFile.read(
-                "\(ZoneDatabase.standardPath)/\(name)", limit: ZoneFile.byteLimit)
-        else { return TimeZones.utc[name] }
-        return try? ZoneFile.rules(file.span)
     }
 }

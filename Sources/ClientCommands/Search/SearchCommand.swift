@@ -245,9 +245,6 @@ struct SearchPage {
             return all.dividingFullWidth(min(max(events, 0), all).multipliedFullWidth(by: 100))
                 .quotient
         }
-        let next = answer.member("next", data)
-        self.next = next.flatMap { [answer] in
-            answer.document.string($0, from: answer.bytes.span)
-        }
+        next = answer.optionalText("next", data)
     }
 }

@@ -187,7 +187,7 @@ package enum SinkCommand {
     static func line(_ answer: JSONAnswer, _ sink: Int) -> String {
         let reason = answer.text("reason", sink)
         var skips: String = ""
-        if hasSkipped(answer, sink) {
+        if !["0", "-"].contains(answer.text("skipped", sink)) {
             let resending: String = answer.text("resending", sink)
             skips = ", \(answer.text("skipped", sink)) skipped"
             if resending != "0" { skips += ", \(resending) to be resent" }
@@ -196,10 +196,6 @@ package enum SinkCommand {
             "sink \(answer.text("name", sink)): \(answer.text("state", sink)), "
                 + "\(answer.text("behind", sink)) behind" + skips
                 + (reason == "-" ? "" : " (\(reason))"))
-    }
-
-    static func hasSkipped(_ answer: JSONAnswer, _ sink: Int) -> Bool {
-        !["0", "-"].contains(answer.text("skipped", sink))
     }
 
     /// A time of a response without its fraction of a second; a dash stays.

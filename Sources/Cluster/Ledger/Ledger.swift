@@ -57,6 +57,8 @@ package struct Ledger {
     package private(set) var genesis: Genesis?
     /// The cluster that the first entry of the log names: another one where a backup was restored.
     package private(set) var origin: Identifier?
+    /// The key of subjects, if it is that of a cluster from which this one was restored.
+    var inheritedKey: [UInt8]?
     package internal(set) var retention = Retention()
     var baseline: RemovalBaseline = .unknown
     /// The latest bound, the cluster's or an application's, of all expiries that were ordered.

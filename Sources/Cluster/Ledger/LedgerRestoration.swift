@@ -21,6 +21,7 @@ extension Ledger {
             directory.insert(genesis.administrator)
         }
         let known = rules
+        if known.version >= .v5 { inheritedKey = subjectKey }
         begin(genesis, origin: origin ?? genesis.clusterID)
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()

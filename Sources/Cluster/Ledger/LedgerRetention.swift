@@ -11,12 +11,12 @@ extension Ledger {
         mark(of: uniqueID.span, 0..<uniqueID.count)
     }
 
+    var subjectKey: [UInt8]? { inheritedKey ?? genesis?.administrator.secretDigest }
+
     /// What administrative events call the unique_id with this mark. Their readers know the key of marks,
     /// so from rules 5 on it is keyed again, by a digest that no response has.
     package func subject(of mark: Digest) -> Digest {
-        guard rules.version >= .v5, let key = genesis?.administrator.secretDigest else {
-            return mark
-        }
+        guard rules.version >= .v5, let key = subjectKey else { return mark }
         var bytes: [UInt8] = []
         mark.append(to: &bytes)
         return MessageCode(key: key).code(of: bytes.span, in: 0..<bytes.count)

@@ -44,6 +44,8 @@ package enum StateFormat: UInt32, Comparable, Sendable {
 }
 
 extension Ledger {
+    private static let inheritedKeyTag: UInt8 = 62
+
     /// How the state is written: as the log's rules say.
     package var stateFormat: StateFormat { StateFormat(of: rules.version) }
 
@@ -75,6 +77,9 @@ extension Ledger {
         if format >= .fourthRules { retention.appendCaseSection(to: &bytes) }
         if format >= .fourthRules { directory.monitors.appendSection(to: &bytes) }
         if format >= .fourthRules { directory.tokenTable.appendExpiries(to: &bytes) }
+        if format >= .fifthRules, let inheritedKey {
+            bytes += [Self.inheritedKeyTag] + inheritedKey
+        }
     }
 
     /// Goes on from a state that `appendState` wrote, or wrote once. `archive` has tables of all
@@ -113,6 +118,10 @@ extension Ledger {
             try retention.readCaseSection(&cursor, bytes)
             try directory.monitors.readSection(&cursor, bytes)
             try directory.tokenTable.readExpiries(&cursor, bytes)
+        }
+        if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
+        {
+            inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())
         }
     }
 }

@@ -220,12 +220,6 @@ package struct HTTPConnection: ~Copyable, Sendable {
         bodyEnd = end
     }
 
-    /// Ends the connection as soon as no answer is owed; what is queued is still written.
-    package mutating func closeWhenIdle() {
-        closesAfterResponse = true
-        if phase == .head, bytes.count == start { phase = .closed }
-    }
-
     // MARK: Progress
 
     /// Goes on until something is to be told.

@@ -23,6 +23,16 @@ package struct JSONAnswer {
         return document.string(node, from: bytes.span) ?? raw(node)
     }
 
+    /// nil if the member is missing or no string.
+    package func optionalText(_ name: StaticString, _ object: Int) -> String? {
+        member(name, object).flatMap { document.string($0, from: bytes.span) }
+    }
+
+    /// The strings of the array in member `name`.
+    package func texts(_ name: StaticString, _ object: Int) -> [String] {
+        elements(name, object).compactMap { document.string($0, from: bytes.span) }
+    }
+
     /// The value's bytes as they came.
     package func raw(_ node: Int) -> String {
         String(decoding: bytes[document[node].range], as: UTF8.self)

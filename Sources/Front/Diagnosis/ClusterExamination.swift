@@ -92,6 +92,7 @@ package struct ClusterExamination {
         lookAtDeliveries()
         lookAtReleases()
         lookAtSettings()
+        findings.sort { $0.severity == "critical" && $1.severity != "critical" }
     }
 
     // MARK: Words

@@ -25,14 +25,14 @@ extension ClusterExamination {
                         + "`daybook compact --policy drop-damaged --dry-run` shows how many events "
                         + "have to be given up."
                 } else {
-                    "No reachable node has an intact copy. Start the other nodes: one of them may "
-                        + "have it."
+                    "Start the other nodes: one of them may have a copy."
                 }
             findings.append(
                 Finding(
                     isLost ? .damageUnmended : .damageUnderRepair, node: id(node),
                     problem: "\(title(node)) has damaged entries: "
-                        + "\(answer.text("damaged_entries", node)).",
+                        + answer.text("damaged_entries", node)
+                        + (isLost ? ", and no reachable node has an intact copy." : "."),
                     meaning: meaning, host: host(node),
                     command: "daybook segment verify --data /var/lib/daybook/node"))
         }

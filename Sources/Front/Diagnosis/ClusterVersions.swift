@@ -21,9 +21,7 @@ extension ClusterExamination {
         guard older.isEmpty, let upgrade = answer.member("upgrade", root) else { return }
         let (rules, newestRules) = (number("rules", upgrade), number("newest_rules", upgrade))
         guard rules < newestRules, answer.text("leader", root) != "-" else { return }
-        let obstacles = answer.elements("waits_for", upgrade).compactMap {
-            answer.document.string($0, from: answer.bytes.span)
-        }
+        let obstacles = answer.texts("waits_for", upgrade)
         findings.append(
             Finding(
                 .upgradeUnfinished,

@@ -14,6 +14,10 @@ package struct Finding: Equatable, Sendable {
     package var host: String?
     package let command: String
 
+    package var severity: String {
+        FindingKind(rawValue: name)?.isCritical == true ? "critical" : "warning"
+    }
+
     package init(
         name: String, node: String? = nil, problem: String, meaning: String, host: String? = nil,
         command: String
@@ -52,7 +56,7 @@ extension [Finding] {
             if let host = finding.host { row.member("host", host, to: &output) }
             row.member("command", finding.command, to: &output)
             if let kind = FindingKind(rawValue: finding.name) {
-                row.member("severity", kind.isCritical ? "critical" : "warning", to: &output)
+                row.member("severity", finding.severity, to: &output)
                 if let runbook = kind.runbook { row.member("runbook", runbook, to: &output) }
             }
             row.close(to: &output)

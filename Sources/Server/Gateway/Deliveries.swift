@@ -80,18 +80,11 @@ extension GatewayServer {
                     outcome, wasSo: wasSo, requestID: connection.requestID, core.state),
                 on: connection, now: now)
         case .fetched(let exchange, let item, let found):
-            deliver(found, of: item, to: exchange, now: now)
+            guard let connection = connection(exchange),
+                !(item.endsWithNote && holdForCosignatures(found, of: item, connection, now: now))
+            else { return }
+            deliver(found, of: item, connection, now: now)
         }
-    }
-
-    private func deliver(
-        _ found: Fetched?, of item: FetchItem, to exchange: ExchangeID, now: Instant
-    ) {
-        guard let connection = connection(exchange) else { return }
-        if item.endsWithNote, holdForCosignatures(found, of: item, connection, now: now) {
-            return
-        }
-        deliver(found, of: item, connection, now: now)
     }
 
     func deliver(

@@ -111,35 +111,6 @@ extension GatewayServer {
 
     func moment(_ now: Instant) -> Moment { Moment(now: now, wall: Self.wall) }
 
-    /// Goes on with the request whose password was hashed.
-    func resume(_ result: PasswordThreads.Result, now: Instant) {
-        passwords.pendingCount -= 1
-        guard let connection = connection(result.exchange),
-            case .thread = connection.exchange
-        else { return }
-        let requestID = connection.requestID
-        let leader = cluster.leader
-        let rules = cluster.nodes.first { $0.id == leader }?.status?.rules.version
-        guard let digest = result.digest else {
-            return refuse(.cannotHash, on: .compatible, connection, now: now)
-        }
-        let plan: RequestPlan = result.work.resume(
-            digest: digest, otherDigest: result.otherDigest, rules: rules, at: moment(now),
-            requestID: requestID, core.state, &core.features.rateLimits)
-        carryOut(plan, connection, now: now)
-    }
-
-    private func hash(_ work: PasswordWork, _ connection: ClientConnection, now: Instant) {
-        guard passwords.pendingCount < PasswordThreads.limit else {
-            return refuse(
-                Refusal(.rateLimitExceeded, "Too many passwords are judged at the moment."),
-                on: .compatible, connection, now: now)
-        }
-        passwords.pendingCount += 1
-        begin(.thread, connection)
-        passwords.perform(.init(exchange: connection.exchangeID, work: work))
-    }
-
     /// Goes on with the requests that came before the directory was known, or before it showed their
     /// session's use, and gives up those that have waited too long for it.
     func resumeAwaitingDirectory(now: Instant) {

@@ -37,10 +37,12 @@ package final class GatewayServer {
     /// Of the first loop, which accepts for all.
     let listener: Listener?
     let inbox: Mailbox<Message>
-    let passwords: PasswordThreads
+    let passwords: WorkerThreads
+    /// Passwords that are hashed or wait for it.
+    var hashCount: Int = 0
     let accessLog: AccessLog?
     /// The worker of the readers that compute.
-    let computations: WorkerThreads<Computation>
+    let computations: WorkerThreads
     let features: Features
     private(set) lazy var links: NodeLinks = .init(of: self)
     /// For connections to come; nil for plain HTTP.
@@ -102,11 +104,8 @@ package final class GatewayServer {
         listener = place == 0 ? try Self.listen(configuration) : nil
         let inbox = loops.places[place].inbox
         self.inbox = inbox
-        passwords = try PasswordThreads { result in inbox.put { $0.resume(result, now: $1) } }
-        computations = try WorkerThreads(count: 1, name: "reports") { work in
-            work.reader.withLock { $0?.compute() }
-            inbox.put { $0.finish(work, now: $1) }
-        }
+        passwords = try WorkerThreads(count: 2, name: "password")
+        computations = try WorkerThreads(count: 1, name: "reports")
         features = try Features(configuration, loops, place: place)
         let name = configuration.clusterID.publicName
         var settings = configuration.settings

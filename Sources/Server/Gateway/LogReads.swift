@@ -44,15 +44,16 @@ extension GatewayServer {
 
     /// Has the worker compute, so that the loop goes on with other requests meanwhile.
     func compute(for connection: ClientConnection) {
-        let work = Computation(
-            exchange: connection.exchangeID, reader: Locked(connection.read?.reader.take()))
-        computations.perform(work, number: 0)
-    }
-
-    func finish(_ work: Computation, now: Instant) {
-        guard let connection = connection(work.exchange), let read = connection.read else { return }
-        read.reader = work.reader.withLock { $0.take() }
-        deliver(.computed, toReaderOf: connection, now: now)
+        // The box holds the reader's only reference, so that the worker changes it in place.
+        let box = Locked(connection.read?.reader.take())
+        computations.perform(number: 0) { [inbox, exchange = connection.exchangeID] in
+            box.withLock { $0?.compute() }
+            inbox.put { loop, now in
+                guard let connection = loop.connection(exchange) else { return }
+                connection.read?.reader = box.withLock { $0.take() }
+                loop.deliver(.computed, toReaderOf: connection, now: now)
+            }
+        }
     }
 
     func readerContext(now: Instant) -> ReaderContext {

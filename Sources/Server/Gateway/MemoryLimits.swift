@@ -32,7 +32,7 @@ extension GatewayServer {
     /// Keeps the searches and counts of all loops within their limit. Only one that has grown can have
     /// exceeded it, so ending that one or a larger one of this loop is enough.
     private func countQuery(_ connection: ClientConnection, now: Instant) {
-        let held = connection.read.map { $0.isStream ? 0 : $0.heldBytes } ?? 0
+        let held = connection.read.map { $0.isStream || $0.grant == nil ? 0 : $0.heldBytes } ?? 0
         let growth: Int = held - connection.queryBytes
         guard growth != 0 else { return }
         configuration.queryMemory.add(growth)
@@ -41,7 +41,7 @@ extension GatewayServer {
         guard growth > 0, configuration.queryMemory.heldBytes > limit else { return }
         guard held <= limit else {
             let message: String =
-                "This query needs more than the gateway's \(limit >> 20) MiB for queries. Add filters, "
+                "This query needs more than the gateway's \(limit >> 20) MiB for queries. Narrow it, "
                 + "ask for fewer rows, attributes or buckets, or raise --query-memory-mib."
             let refusal = Refusal(.invalidParam, message, reason: .queryMemory)
             return breakOff(
@@ -50,7 +50,9 @@ extension GatewayServer {
         }
         var largest: ClientConnection = connection
         for case let other? in slots where other.queryBytes > largest.queryBytes { largest = other }
-        shed(largest, now: now)
+        let message =
+            "The gateway's memory for queries is in use. Send it again, or raise --query-memory-mib."
+        shed(largest, Refusal(.notReady, message, reason: .queryMemory), now: now)
     }
 
     /// The connection's request is over, or becomes a bulk one: what it holds is counted anew.
@@ -81,15 +83,13 @@ extension GatewayServer {
     }
 
     /// Takes back what is kept for a client. One that searches is told to come again.
-    private func shed(_ connection: ClientConnection, now: Instant) {
+    private func shed(
+        _ connection: ClientConnection,
+        _ refusal: Refusal = Refusal(.notReady, reason: .overloaded), now: Instant
+    ) {
         metrics.shedConnections += 1
         guard let read = connection.read, !read.isStream else { return close(connection, now: now) }
-        let message =
-            "The gateway's memory for queries is used up by those that run now. Send it again, or raise "
-            + "--query-memory-mib."
-        breakOff(
-            connection, Refusal(.notReady, message, reason: .queryMemory), on: read.surface,
-            hasBegun: false, now: now)
+        breakOff(connection, refusal, on: read.surface, hasBegun: false, now: now)
     }
 
     /// Makes room for a connection: the longest idle one is closed, or, when none is idle, the one

@@ -37,7 +37,8 @@ final class OperatorWarnings: BackgroundWork {
     private var loggedZones: Set<String> = []
     /// The notification of the newest doubt about a setting.
     private var loggedDoubt: UInt64 = 0
-    private(set) var erasures: ErasureWatch = .init()
+    /// The oldest pending erasure (zero from an older leader), and since when it is that. Nodes do not say.
+    private(set) var erasure: (index: LogIndex, since: Timestamp)?
 
     func sweep(_ loop: GatewayServer, now: Instant) {
         if loop.place == 0 {
@@ -46,9 +47,8 @@ final class OperatorWarnings: BackgroundWork {
         }
         if let leader = loop.leaderStatus {
             let isPending = leader.storage.compaction.pendingErasures > 0
-            erasures.note(
-                oldest: isPending ? leader.retention?.oldestErasure ?? .zero : nil,
-                now: GatewayServer.wall)
+            let oldest = isPending ? leader.retention?.oldestErasure ?? .zero : nil
+            if oldest != erasure?.index { erasure = oldest.map { ($0, GatewayServer.wall) } }
         }
         guard loop.core.state.directory?.version != version else { return }
         version = loop.core.state.directory?.version

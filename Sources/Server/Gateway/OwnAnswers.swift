@@ -35,7 +35,7 @@ extension GatewayServer {
             certificates: certificates, sendsMail: configuration.mail != nil,
             libraryProblem: showsAddresses ? libraryProblem : nil,
             witnesses: loops.cosignatures.withLock { $0.witnesses },
-            erasuresWaitSince: features.warnings.erasures.waitsSince, at: Self.wall, to: &body)
+            erasuresWaitSince: features.warnings.erasure?.since, at: Self.wall, to: &body)
         guard let status = try? JSONAnswer(parsing: body) else {
             preconditionFailure("the status is no JSON")
         }

@@ -1,6 +1,4 @@
-import ClusterClient
 import Gateway
-import Linux
 import Records
 
 /// The `LogReader` of a request, and what the loop has to know of it while a worker has it.
@@ -16,11 +14,4 @@ final class ReadExchange {
         self.reader = reader
         (grant, surface, isStream) = (reader.grant, reader.surface, reader.stream != nil)
     }
-}
-
-/// A reader on its way to the worker and back. The box holds its only reference, so that the worker
-/// changes it in place.
-struct Computation: Sendable {
-    let exchange: ExchangeID
-    let reader: Locked<(any LogReader)?>
 }

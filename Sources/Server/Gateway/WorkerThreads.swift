@@ -2,13 +2,13 @@ import Linux
 
 /// Threads that do jobs which take long, so that the loop goes on meanwhile. Each has a box of its own,
 /// and does what is in it in order.
-final class WorkerThreads<Job: Sendable>: Sendable {
+final class WorkerThreads: Sendable {
+    typealias Job = @Sendable () -> Void
+
     private let boxes: [Mailbox<Job?>]
 
-    /// Starts `count` threads, `name`-1 and so on, which call `perform` with each job.
-    init(
-        count: Int, name: String, perform: @escaping @Sendable (Job) -> Void
-    ) throws(SystemError) {
+    /// Starts `count` threads, `name`-1 and so on.
+    init(count: Int, name: String) throws(SystemError) {
         var boxes: [Mailbox<Job?>] = []
         for number in 1...count {
             let box = try Mailbox<Job?>(isBlocking: true)
@@ -20,7 +20,7 @@ final class WorkerThreads<Job: Sendable>: Sendable {
                     box.waitAndTake(into: &jobs)
                     for job in jobs {
                         guard let job else { return }
-                        perform(job)
+                        job()
                     }
                 }
             }
@@ -30,7 +30,7 @@ final class WorkerThreads<Job: Sendable>: Sendable {
     }
 
     /// Hands the job to one of the threads: the one of the same number always has the same.
-    func perform(_ job: Job, number: Int) { boxes[number % boxes.count].put(job) }
+    func perform(number: Int, _ job: @escaping Job) { boxes[number % boxes.count].put(job) }
 
     /// Ends the threads when they are done with what they have.
     func stop() { for box in boxes { box.put(nil) } }

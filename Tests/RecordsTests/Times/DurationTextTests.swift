@@ -38,7 +38,7 @@ struct DurationTextTests {
     }
 
     @Test(arguments: [
-        "duration:>10min", "duration:1h30m..2h", "started:>=-1h30m note", "-duration:<=1.5min",
+        "duration:>10min", "duration:(>1h30m <2h)", "started:>=-1h30m note", "-duration:<=1.5min",
     ])
     func `a query means the same in the spellings of older releases`(text: String) throws {
         let portable = EventQuery.portable(text)
@@ -50,7 +50,7 @@ struct DurationTextTests {
     }
 
     @Test func `a day in a query is its date`() throws {
-        let now = try #require(RFC3339.timestamp("2026-11-24T23:30:00Z"))
+        let now = try #require(RFC3339.timestamp("2026-11-24T23:30:00.000000Z"))
         for (word, date) in [("today", "2026-11-24"), ("yesterday", "2026-11-23")] {
             let (named, dated) = try (
                 EventQuery(parsing: "recorded:\(word)", now: now, times: TimeReading()),

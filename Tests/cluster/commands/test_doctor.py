@@ -39,7 +39,9 @@ def until_found(cluster, name):
 
     def found_by_all():
         is_shown = any(row["finding"] == name for row in cluster.status()["findings"])
-        count = re.search(rf'daybook_findings{{finding="{name}"}} (\d+)', cluster.ask("GET", "/metrics").body.decode())
+        count = re.search(
+            rf'daybook_findings{{finding="{name}"}} (\d+)', cluster.ask("GET", "/metrics").body.decode()
+        )
         return is_shown and count[1] != "0" and findings(cluster).get(name)
 
     return until(found_by_all, 60, f"doctor and the gateway find {name}", 0.1)

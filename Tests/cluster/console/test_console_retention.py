@@ -261,7 +261,7 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
         press(page, "Compact once")
         press(page, "Preview")
         expect(page.locator("#preview")).to_contain_text("2 revisions would be removed now")
-        expect(page.get_by_role("dialog")).to_contain_text("The subscription warehouse")
+        expect(page.get_by_role("dialog")).to_contain_text("Subscription warehouse")
         visit.look(page, "compact")
         press(page, "Remove 2 revisions")
         expect(page.locator("input:invalid")).to_have_count(1)

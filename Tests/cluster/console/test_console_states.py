@@ -186,7 +186,12 @@ class TestClusterPage:
     def test_any_finding_of_the_gateway_is_shown_as_text(self, page, console):
         headers = {"Authorization": f"Bearer {console.cluster.token}"}
         cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
-        finding = {"finding": "new-kind", "problem": "It is <b>new</b>.", "meaning": "See `this`.", "host": "fms-1"}
+        finding = {
+            "finding": "new-kind",
+            "problem": "It is <b>new</b>.",
+            "meaning": "See `this`.",
+            "host": "fms-1",
+        }
         cluster["findings"] = [finding | {"command": "daybook x", "severity": "critical", "runbook": "new"}]
         cluster["warnings"] = ["A limit is near."]
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
@@ -212,7 +217,7 @@ class TestClusterPage:
     def test_durations_are_written_as_the_server_writes_them(self, page, console):
         rows = [line.split(" ", 1) for line in Path(ROOT, "Tests", "durations.txt").read_text().splitlines()]
         page.goto(f"{console.url}#/cluster")
-        script = "async (all) => all.map((await import('./time.js')).duration)"
+        script = "async (all) => all.map((await import(document.querySelector('link[href$=\"/time.js\"]').href)).duration)"
         assert page.evaluate(script, [int(row[0]) / 1e6 for row in rows]) == [row[1] for row in rows]
 
     def test_with_full_disks_the_page_says_that_no_events_are_taken(self, page, console):
@@ -242,21 +247,18 @@ class TestClusterPage:
             expect(page.get_by_role("heading", level=1)).to_have_text(heading)
             console.take(page, name)
 
+        cluster["findings"] = [{"finding": "link-down", "node": 2, "problem": "A link is down."}]
         cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
         first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])
         second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
         third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
-        shows(
-            "cluster-link", "Events are taken. Not all nodes hear each other."
-        )
+        shows("cluster-link", "Events are taken, but something needs attention.")
         expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are taken.")
 
         cluster.update(critical_nodes=[1, 2])
         first.update(hears=[2], does_not_hear=[3])
         third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
-        shows(
-            "cluster-cut-off", "Events are taken. Node 3 does not answer the leader."
-        )
+        shows("cluster-cut-off", "Events are taken, but something needs attention.")
 
         cluster.update(
             leader=None, serves=False, unreached_leader=1, survives_node_loss=None, critical_nodes=[]
@@ -271,13 +273,16 @@ class TestClusterPage:
 
 def test_a_lost_signing_key_is_shown_on_the_cluster_page(start_cluster, browser, pytestconfig):
     server = start_cluster(serve=True, environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
-    server.post("signed", application="planox2")
+    server.append([event("signed", application="planox2")])
     until(lambda: server.view()[1].get("signed_events"), 60, "there is a checkpoint")
     server.stop()
     for key in server.data().rglob("*tlog-key"):
         key.unlink()
     server.start_all()
-    with Console(browser, server, pytestconfig.getoption("pictures")) as pages, pages.page(server.admin_token) as page:
+    with (
+        Console(browser, server, pytestconfig.getoption("pictures")) as pages,
+        pages.page(server.admin_token) as page,
+    ):
         page.goto(f"{pages.url}#/cluster")
         expect(page.locator("[data-finding=log-key-missing]")).to_contain_text("has no usable tlog-key")
         expect(page.locator("#health")).not_to_contain_text("healthy")

@@ -36,7 +36,9 @@ def test_each_alert_fires_when_it_must_and_not_earlier():
 
 
 def test_exactly_one_alert_covers_each_kind_of_finding(server):
-    kinds = re.findall(r'^daybook_findings\{finding="(.+)"\} ', server.ask("GET", "/metrics").body.decode(), re.MULTILINE)
+    kinds = re.findall(
+        r'^daybook_findings\{finding="(.+)"\} ', server.ask("GET", "/metrics").body.decode(), re.MULTILINE
+    )
     rules = (MONITORING / "alerts.yml").read_text()
     named = " ".join(re.findall(r"- alert: \w+  # (.+)", rules)).split()
     left_to_others = "|".join(re.findall(r'finding!~"(.+?)"', rules)).split("|")

@@ -64,8 +64,8 @@ def test_a_node_that_only_gateways_reach_is_reported_though_it_lacks_one_event(c
     assert "no confirmation" in found["node-cut-off"]["meaning"]
     status_says(
         cluster,
-        "node 3 does not answer the leader",
-        "nodes 1 and 2 do not hear node 3",
+        "answers the gateway, but not the leader",
+        "It is not heard by nodes 1 and 2",
         "does not survive the loss of node 1 or 2",
     )
     has_metrics(cluster, 'daybook_member_answers_leader{node="3"} 0', "daybook_cluster_survives_node_loss 0")
@@ -75,7 +75,7 @@ def test_a_one_way_cut_between_followers_makes_the_leader_indispensable(cluster)
     reset(cluster)
     status_says(cluster, "all nodes hear each other", "survives the loss of any one node")
     cluster.cut(2, 3, one_way=True)
-    status_says(cluster, "\nnode 3 does not hear node 2\n", "does not survive the loss of node 1\n")
+    status_says(cluster, "Node 3 does not hear node 2.", "does not survive the loss of node 1\n")
     code, found = findings(cluster, "link-down")
     assert (code, found["link-down"]["problem"]) == (1, "Node 3 does not hear node 2.")
     has_metrics(
@@ -135,5 +135,5 @@ def test_a_voter_that_misses_the_leader_is_no_successor(cluster):
     cluster.cut(2, 4)
     cluster.cut(3, 5)
     until_posted(cluster, "missed")
-    status_says(cluster, "node 4 does not answer the leader", "node 1 does not answer the leader")
+    status_says(cluster, "answers the gateway, but not the leader. It does not hear node")
     until(lambda: cluster.status()["critical_nodes"] == [2], 60, "node 2 is critical")

@@ -113,7 +113,7 @@ class TestFromOneNodeToFiveAndBack:
             return takeover and 0 < takeover["fetched_bytes"] < takeover["total_bytes"]
 
         until(is_under_way, 60, "the status has the takeover")
-        assert "node 7 is far behind and takes over" in cluster.run("status", code=None).stdout
+        assert "was far behind and is copying" in cluster.run("status", code=None).stdout
         load.until_more(100)
         assert fetched == sorted(fetched)
         # On a fast machine the others append more in a second than it may fetch.

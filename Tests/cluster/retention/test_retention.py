@@ -124,7 +124,7 @@ def test_a_schedule_of_latest_seals_only_for_a_revision(cluster):
     count = segment_count(cluster)
     pass_day(cluster)
     assert segment_count(cluster) == count
-    assert "latest every 24h (removes earlier revisions, not old" in cluster.run("status").stdout
+    assert "latest every 1 d (removes earlier revisions, not old" in cluster.run("status").stdout
 
 
 @scheduled("newer-than:1")
@@ -159,7 +159,7 @@ def test_after_a_clock_jump_each_run_advances_two_intervals(cluster):
 
     cluster.clock.move(400 * DAY)
     check_held_back()
-    assert "retention is held back" in cluster.run("status").stdout
+    assert "Retention is held back" in cluster.run("status").stdout
     # The previous bound is then neither in the newest run nor in the newest segment.
     cluster.run("compact", "--wait")
     cluster.kill()
@@ -220,7 +220,7 @@ def test_no_run_is_advised_while_the_log_is_ahead(cluster):
     """While the log's time is ahead, the status advises no run, and a dry run says that it would fail."""
     jump_and_correct(cluster)
     text = cluster.run("status").stdout
-    assert "catch up" not in text and "retention is paused: the log's time" in text, text
+    assert "catch up" not in text and "Retention is paused: the log's time" in text, text
     warning = "a run would fail now and remove nothing"
     by_age = ("compact", "--policy", "newer-than:30", "--dry-run")
     assert warning in cluster.run(*by_age).stderr
@@ -260,7 +260,7 @@ def test_the_status_shows_the_policy_and_the_oldest_event(cluster):
     retention = cluster.status()["retention"]
     assert (retention["policy"], retention["every_seconds"]) == ("newer-than:365", 7 * DAY)
     text = cluster.run("status").stdout
-    assert "retention: newer-than:365 every 7d" in text, text
+    assert "retention: newer-than:365 every 7 d" in text, text
     assert f"oldest event: sequence {c['sequence']}, recorded {c['recorded_at']}\n" in text, text
 
 

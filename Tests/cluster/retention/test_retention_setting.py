@@ -91,7 +91,7 @@ def test_only_a_confirmed_setting_applies_the_periods(cluster):
     assert shown(cluster, "policy", "every_seconds", "periods") == expected
     for command in ("status", "doctor"):
         text = " ".join(cluster.run(command, code=None).stdout.split())
-        assert "expire:30 every 7d" in text and "the cluster's setting" in text, text
+        assert "expire:30 every 7 d" in text and "the cluster's setting" in text, text
     pass_days(cluster, 7)
     assert event_ids(cluster) == ["kept"]
     rows = cluster.ask("GET", "/v1/events?resource=administration").lines
@@ -227,7 +227,7 @@ def test_expiry_is_refused_under_older_rules(cluster):
     for command in ("compact", "compact --dry-run", "retention set", "retention set --confirm"):
         error = cluster.run(*command.split(), "--policy", "expire:30", code=1).stderr
         assert "daybook upgrade finish" in error, error
-    assert "suspended: expire needs `daybook upgrade finish`" in cluster.run("status").stdout
+    assert "waits for the end of the upgrade" in cluster.run("status").stdout
     count = len(event_ids(cluster))
     cluster.run("upgrade", "finish")
     assert await_run(cluster)["compaction"]["run"]["policy"] == "expire"

@@ -78,27 +78,20 @@ def cluster(start_cluster):
 
 
 class FailingProxy(BaseHTTPRequestHandler):
-    """Passes requests to the gateway, but responds to the second listing as an older gateway does."""
+    """Passes requests to the gateway, but cuts the last row of a preview short."""
 
     def forward(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
         headers = [
             (name, self.headers[name]) for name in ("Authorization", "Content-Type") if name in self.headers
         ]
-        response = ask(
-            self.server.gateway_port,
-            self.command,
-            "/v1/unknown" if "part=1" in self.path else self.path,
-            body,
-            headers,
-        )
+        response = ask(self.server.gateway_port, self.command, self.path, body, headers)
+        content = response.body[:-3] if self.path.endswith("/preview") else response.body
         self.send_response(response.status)
-        if "from=4503599627370496" in self.path:
-            self.send_header("Daybook-End", response.header("daybook-end"))
-        self.send_header("Content-Length", str(len(response.body)))
+        self.send_header("Content-Length", str(len(content)))
         self.send_header("Connection", "close")
         self.end_headers()
-        self.wfile.write(response.body)
+        self.wfile.write(content)
         self.server.paths.append(self.path)
 
     do_GET = do_POST = forward
@@ -136,7 +129,7 @@ class TestSelecting:
         assert listing.status == 403, "a listing for a reader who may not erase"
         assert len(remaining_ids(cluster)) == 5
 
-    def test_nothing_is_erased_if_one_part_cannot_be_listed(self, cluster):
+    def test_nothing_is_erased_if_the_preview_is_incomplete(self, cluster):
         with HTTPServer(("127.0.0.1", 0), FailingProxy) as proxy:
             proxy.gateway_port, proxy.paths = cluster.port, []
             threading.Thread(target=proxy.serve_forever, args=(0.05,), daemon=True).start()
@@ -145,8 +138,8 @@ class TestSelecting:
                 done = cluster.run(*words, "--to", f"http://127.0.0.1:{proxy.server_port}", code=None)
             finally:
                 proxy.shutdown()
-            assert done.returncode == 1, done.stderr
-            assert "part=1" in proxy.paths[-1], proxy.paths
+            assert done.returncode == 3, done.stderr
+            assert proxy.paths[-1].endswith("/preview"), proxy.paths
             assert len(remaining_ids(cluster)) == 5
 
     def test_the_gateway_logs_no_text_of_these_queries(self, cluster):

@@ -25,7 +25,7 @@ def expect_alarm(cluster, node, words, is_readable=True):
 
     until(is_notified, 60, f"a notification of node {node} says {words!r}", 0.3)
     until(has_alteration, 60, f"the status of node {node} says {words!r}")
-    assert re.search(f"node {node} has ALTERED FILES.*{words}", cluster.run("status").stdout)
+    assert re.search(f"critical: Node {node} .*has altered files.*{words}", cluster.run("status").stdout)
     assert f'daybook_node_altered{{node="{node}"}} 1' in ask(cluster.port, "GET", "/metrics").body.decode()
     if is_readable:
         assert node in [row["node"] for row in altered.records(cluster, "nodes/alarm")]
@@ -77,7 +77,12 @@ def test_a_node_refuses_outputs_that_its_tree_contradicts(cluster, sequences):
     cluster.start(3)
     until_said(cluster, 3, "contradict the tree: keeps its own")
     assert not holds_text(cluster.data(3), "paid 999")
-    until(lambda: "node 3 has ALTERED FILES" in cluster.run("status").stdout, 60, "status has the alarm", 0.3)
+    until(
+        lambda: re.search("Node 3 .*has altered files", cluster.run("status").stdout),
+        60,
+        "status has the alarm",
+        0.3,
+    )
 
 
 @pytest.fixture(scope="class")

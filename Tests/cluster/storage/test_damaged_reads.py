@@ -82,10 +82,10 @@ class TestDamagedSegment:
 
     def test_status_reports_the_damage_and_promises_no_repair(self, damaged):
         output = damaged.run("status").output
-        assert "node 1 has DAMAGED ENTRIES, and no reachable node has an intact copy" in output
+        assert "has damaged entries" in output and "no reachable node has an intact copy" in output
 
     def test_with_the_file_restored_reads_succeed_and_nothing_is_reported(self, damaged):
         flip_mark(damaged)
         assert MARK.decode() in damaged.run("history", "damaged", "--json").stdout
-        assert "DAMAGED" not in damaged.run("status", code=None).output
+        assert "damaged entries" not in damaged.run("status", code=None).output
         assert damaged.stop() == 0

@@ -172,4 +172,4 @@ class TestScrubber:
         recorded = [row["differences"][0]["sequence"] for row in altered.records(cluster, "nodes/repair")]
         assert sorted(told) == sorted(recorded)
         assert (recorded[:3], len(recorded)) == (sequences[1:4], 9)
-        assert "ALTERED" not in cluster.run("status").stdout
+        assert "has altered files" not in cluster.run("status").stdout

@@ -125,7 +125,7 @@ def test_growth_is_that_of_the_last_week_also_after_a_restart(cluster):
     assert node["space"]["growth_seconds"] == pytest.approx(8 * DAY, rel=0.01)
     assert node["space"]["bytes_per_day"] == pytest.approx(daily, rel=0.2)
     assert node["bytes_per_day"] == node["space"]["bytes_per_day"]
-    assert " a day, measured over 8 days\n" in cluster.run("status").stdout
+    assert " a day, measured over 8 d\n" in cluster.run("status").stdout
 
 
 @pytest.mark.parametrize(

@@ -183,8 +183,6 @@ struct AppendRun: ~Copyable {
             // A restored log may lack events that were acknowledged.
             if refusal.isOtherLog { place = AppendCheckpoint.Place() }
             throw refusal.failure
-        } catch let timeout as EventPoster.Timeout {
-            throw timeout.failure
         }
         window = []
     }

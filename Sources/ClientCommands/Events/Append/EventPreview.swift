@@ -42,7 +42,7 @@ struct EventPreview {
         if let data = response.member("data", root), response.member("unique_id", data) != nil {
             return .event(response, data)
         }
-        return .refused(ServiceRefusal(code: 400, response.document, root, line).description)
+        return .refused(ServiceRefusal(code: 400, response).description)
     }
 
     /// Repeats a request that changes nothing until it gets the status 200, or is `Refused`.
@@ -50,16 +50,12 @@ struct EventPreview {
         var progress = ProgressLine(
             total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
         defer { progress.clear() }
-        do {
-            let response = try EventPoster(client, waitSeconds: waitSeconds).exchange(request) {
-                progress.say("waiting: \(Printable.text($0))")
-            }
-            guard let refusal = response.refusal else { return (response.head, response.body) }
-            let older = CommandFailure(.refused, "the gateway is too old for --dry-run: upgrade it")
-            throw Refused(failure: refusal.code == 405 ? older : refusal.failure)
-        } catch let timeout as EventPoster.Timeout {
-            throw timeout.failure
+        let response = try EventPoster(client, waitSeconds: waitSeconds).exchange(request) {
+            progress.say("waiting: \(Printable.text($0))")
         }
+        guard let refusal = response.refusal else { return (response.head, response.body) }
+        let older = CommandFailure(.refused, "the gateway is too old for --dry-run: upgrade it")
+        throw Refused(failure: refusal.code == 405 ? older : refusal.failure)
     }
 }
 

@@ -55,8 +55,6 @@ package struct MonitorBook: Equatable, Sendable {
         dismissals[DismissalKey(script: script, problem: problem)]
     }
 
-    package var dismissalCount: Int { dismissals.count }
-
     package var leaseRecord: LeaseRecord {
         LeaseRecord(
             subject: .monitors, generation: .permanent, termNanoseconds: LeaseTerm.mailNanoseconds,

@@ -136,41 +136,32 @@ extension RunEvent {
 
 /// An object in a JSON text.
 private struct StoredObject {
-    private let bytes: [UInt8]
-    private var document: JSONDocument = .init()
+    private let json: JSONAnswer
     private var node: Int = 0
 
     init?(_ bytes: [UInt8]) {
-        self.bytes = bytes
-        guard (try? document.parse(bytes.span)) != nil else { return nil }
+        guard let json = try? JSONAnswer(parsing: bytes) else { return nil }
+        self.json = json
     }
 
-    func has(_ name: StaticString) -> Bool { member(name) != nil }
+    func has(_ name: StaticString) -> Bool { json.member(name, node) != nil }
 
-    func text(_ name: StaticString) -> String? {
-        member(name).flatMap { document.string($0, from: bytes.span) }
-    }
+    func text(_ name: StaticString) -> String? { json.optionalText(name, node) }
 
     func time(_ name: StaticString) -> Int? { text(name).flatMap(EventTime.time) }
 
     func number(_ name: StaticString) -> Int? {
-        member(name).flatMap { document.integer($0, from: bytes.span) }.map { Int($0) }
+        json.member(name, node).flatMap { json.document.integer($0, from: json.bytes.span) }.map {
+            Int($0)
+        }
     }
 
     /// The elements of an array.
     func objects(_ name: StaticString) -> [StoredObject] {
-        guard let array = member(name), document.kind(array) == .array else { return [] }
-        var found: [StoredObject] = []
-        var next: Int? = document.firstChild(of: array)
-        while let element = next {
-            found.append(self)
-            found[found.count - 1].node = element
-            next = document.next(after: element, in: array)
+        json.elements(name, node).map { element in
+            var object = self
+            object.node = element
+            return object
         }
-        return found
-    }
-
-    private func member(_ name: StaticString) -> Int? {
-        document.member(name, of: node, in: bytes.span)
     }
 }

@@ -6,7 +6,7 @@ import { withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { may } from "./session.js";
 import { spaceSection } from "./space.js";
-import { whole } from "./time.js";
+import { intervalText, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -23,7 +23,7 @@ export function showHealth(cluster) {
   const silent = cluster.nodes.filter((/** @type {Row} */ node) => !node.reachable);
   const open = tasks(cluster).length;
   const refuses = !cluster.serves || cluster.disks_full;
-  const state = refuses ? "bad" : open ? "warn" : "good";
+  const state = refuses || tasks(cluster)[0]?.severity === "critical" ? "bad" : open ? "warn" : "good";
   const text = cluster.unreached_leader && !cluster.serves ? "Cluster: leader not reached" : refuses ? "Cluster takes no events" : silent.length ? doNotAnswer(silent)
     : open ? `Cluster: ${plural(open, "warning")}` : "Cluster is healthy";
   find("health").replaceChildren(make("i", { class: `dot ${state}` }), make("span", null, text));
@@ -70,10 +70,9 @@ function draw(cluster, publicID, space) {
 function retention({ policy, every_seconds: seconds, source, period_count: periods, next_run_at: next, suspended_by: suspendedBy }) {
   if (!policy) return "There is no schedule: events are kept.";
   const [kind, days] = policy.split(":");
-  const [unit, size] = seconds % 86400 === 0 ? ["day", 86400] : seconds % 3600 === 0 ? ["hour", 3600] : ["minute", 60];
   return [suspendedBy && "Suspended:", kind === "latest" ? "Earlier revisions are removed; old events stay." : `Events ${kind === "expire" ? "expire" : "are compacted"} after ${plural(Number(days), "day")}.`,
     periods && `${plural(periods, "application")} ${periods > 1 ? "have" : "has"} a shorter period.`,
-    `Runs every ${seconds === size ? unit : plural(Math.round(seconds / size), unit)}, by ${source === "setting" ? "the cluster's setting" : "the leader's flags"}.`,
+    `Runs every ${intervalText(seconds)}, by ${source === "setting" ? "the cluster's setting" : "the leader's flags"}.`,
     next && `Next run: ${whole(next)}.`].filter(Boolean).join(" ");
 }
 
@@ -87,9 +86,6 @@ function upkeep({ compaction, upgrade }) {
     holds && `${plural(holds, "hold")} in force.`, cases && `${plural(cases, "case hold")} in force.`,
     upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
 }
-
-/** @param {Row} node */
-const hasDiffered = (node) => typeof node.differed_from === "number";
 
 /**
  * The gateway reaches the node, and the leader gets no responses from it.
@@ -105,15 +101,6 @@ const isUnreached = (node, cluster) => !node.reachable && (node.answers_leader =
 
 /** @param {number[]} ids */
 const nodeList = (ids, word = "and") => `node${ids.length > 1 && word === "and" ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, ` ${word} $1`)}`;
-
-/**
- * The peers that the node does not hear, unless one of the two is down or cut off from the leader.
- * @param {Row} node @param {Row} cluster @returns {number[]}
- */
-function cutPeers(node, cluster) {
-  const runs = (/** @type {Row | undefined} */ peer) => peer?.reachable && peer.answers_leader !== false;
-  return runs(node) ? (node.does_not_hear ?? []).filter((/** @type {number} */ id) => runs(cluster.nodes.find((/** @type {Row} */ peer) => peer.id === id))) : [];
-}
 
 /**
  * What happens next, or on the loss of another node.
@@ -133,17 +120,9 @@ function sentence(cluster, silent) {
   if (!cluster.serves && cluster.unreached_leader) return `${unreached(cluster)}.`;
   if (!cluster.serves) return `No events are taken. ${silent.length ? doNotAnswer(silent) : "No node is the leader"}.`;
   if (cluster.disks_full) return "No events are taken. The disks are full.";
-  const altered = cluster.nodes.find((/** @type {Row} */ node) => node.alteration);
-  if (altered) return `Events are taken. The files of node ${altered.id} were altered.`;
-  const other = cluster.nodes.find(hasDiffered);
-  if (other && !silent.length) return `Events are taken. Node ${other.id} had other events than the majority.`;
-  if (silent.length) return `Events are taken. ${doNotAnswer(silent)}.`;
-  const cutOff = cluster.nodes.filter((/** @type {Row} */ node) => node.answers_leader === false);
-  if (cutOff.length) return `Events are taken. ${doNotAnswer(cutOff)} the leader.`;
-  const lagging = cluster.nodes.find((/** @type {Row} */ node) => node.stalled || node.takeover);
-  if (lagging) return `Events are taken. Node ${lagging.id} ${lagging.stalled ? "makes no progress" : "is catching up"}.`;
-  if (cluster.nodes.some((/** @type {Row} */ node) => cutPeers(node, cluster).length)) return "Events are taken. Not all nodes hear each other.";
-  return "Events are taken, and all nodes are in step.";
+  const [first] = tasks(cluster);
+  if (silent.length && first?.severity !== "critical") return `Events are taken. ${doNotAnswer(silent)}.`;
+  return first ? "Events are taken, but something needs attention." : "Events are taken, and all nodes are in step.";
 }
 
 /** @param {Row} node @param {Row} cluster */
@@ -156,7 +135,8 @@ function card(node, cluster) {
   const role = node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
     : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
   const isBad = !node.reachable || isCutOff(node);
-  const state = isBad || node.alteration ? "bad" : node.stalled || node.takeover || cutPeers(node, cluster).length || node.disk_low || node.disk_went_back || hasDiffered(node) ? "warn" : "good";
+  const [gravest] = tasks(cluster).filter((task) => task.node === node.id);
+  const state = isBad || gravest?.severity === "critical" ? "bad" : gravest ? "warn" : "good";
   return make("article", { class: `card ${isBad ? "bad" : ""}` },
     make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
     !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
@@ -190,7 +170,7 @@ function tasks({ findings, warnings = [] }) {
 function taskItem({ finding = "", severity, problem, meaning, host, command, runbook }) {
   const page = PAGES.find(({ prefix, permission }) => finding.startsWith(prefix) && may(permission));
   return make("li", { "data-finding": finding }, make("i", { class: `dot ${severity === "critical" ? "bad" : "warn"}` }),
-    make("span", null, make("b", null, problem), meaning && [" ", withCode(meaning)],
+    make("span", null, make("b", null, problem), meaning && [" ", ...withCode(meaning)],
       command && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."], page && [" ", make("a", { href: page.href }, "Show details")],
       runbook && make("small", null, `Runbook: docs/guides/runbooks.md#${runbook}`)));
 }

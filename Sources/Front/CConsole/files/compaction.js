@@ -8,6 +8,7 @@ import { checkbox, field, formDialog, notes, radios, select, showFields } from "
 import { previewDialog } from "./preview.js";
 import { followCluster, uncheckedNodes } from "./settling.js";
 import { size } from "./space.js";
+import { intervalText } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
@@ -18,12 +19,6 @@ const POLICIES = [
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
-
-/** @param {number} seconds */
-function intervalText(seconds) {
-  const [unit, length] = /** @type {[string, number][]} */ ([["day", 86_400], ["hour", 3600], ["minute", 60]]).find(([, other]) => seconds % other === 0) ?? ["second", 1];
-  return seconds === length ? unit : plural(seconds / length, unit);
-}
 
 /** @param {string} policy */
 function policyText(policy) {

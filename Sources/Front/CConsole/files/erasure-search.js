@@ -60,6 +60,6 @@ export async function findByQuery(query, signal) {
   const response = await send("/v1/erasures/preview", { body: { q: query }, signal });
   const [head, ...rows] = (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
   if (rows.length > LIMITS.matched) throw new Error(`The query matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
-  for (const row of rows) requireEvent(row, row.sequences?.[0] ?? 0);
+  for (const row of rows) requireEvent(row, row.sequences?.[0]);
   return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), texts: head.texts };
 }

@@ -1,5 +1,7 @@
 // Times are shown by the clocks of one zone at a time, and the header always says which.
 
+import { plural } from "./dom.js";
+
 /**
  * Names that browsers still report, with those that replaced them. Some systems install only the new ones.
  * @type {Record<string, string>}
@@ -123,6 +125,15 @@ export function duration(seconds) {
   const first = UNITS.findIndex(([length]) => length <= total);
   return UNITS.slice(first, first + 2).map(([length, name], index) => [Math.floor((index ? total % UNITS[first][0] : total) / length), name])
     .filter(([count]) => count).map((part) => part.join(" ")).join(" ");
+}
+
+/**
+ * What follows "every": "hour", "90 minutes".
+ * @param {number} seconds
+ */
+export function intervalText(seconds) {
+  const [unit, length] = /** @type {[string, number][]} */ ([["day", 86_400], ["hour", 3600], ["minute", 60]]).find(([, other]) => seconds % other === 0) ?? ["second", 1];
+  return seconds === length ? unit : plural(seconds / length, unit);
 }
 
 /**

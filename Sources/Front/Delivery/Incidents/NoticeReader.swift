@@ -65,25 +65,21 @@ package struct NoticeReader: Sendable {
                 lookup: RunLookup(sequences), erasedThrough: erasedThrough))
     }
 
-    /// False if the result is for somebody else.
-    package mutating func take(_ result: ClusterResult) -> Bool {
+    package mutating func take(_ result: ClusterResult) {
         switch result {
         case .slice(let exchange, let slice): finish(exchange) { $0.lookup.take(slice) }
         // It is asked again.
         case .noRows(let exchange): finish(exchange) { _ in }
         case .readCrashed(let exchange, _), .unspoken(let exchange):
             finish(exchange) { $0.hasFailed = true }
-        case .receipt, .notAppended, .rows, .command, .cluster, .fetched: false
+        case .receipt, .notAppended, .rows, .command, .cluster, .fetched: break
         }
     }
 
-    private mutating func finish(_ exchange: ExchangeID, _ update: (inout Read) -> Void) -> Bool {
-        guard exchange.owner == .notice else { return false }
-        if let offset = reads.firstIndex(where: { $0.exchange == exchange }) {
-            reads[offset].exchange = nil
-            update(&reads[offset])
-        }
-        return true
+    private mutating func finish(_ exchange: ExchangeID, _ update: (inout Read) -> Void) {
+        guard let offset = reads.firstIndex(where: { $0.exchange == exchange }) else { return }
+        reads[offset].exchange = nil
+        update(&reads[offset])
     }
 
     package mutating func advance(erasedThrough: LogIndex, now: Instant) -> [Action] {

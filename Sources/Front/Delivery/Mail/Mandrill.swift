@@ -165,19 +165,13 @@ package enum Mandrill {
     }
 
     private static func failure(_ status: Int, _ body: [UInt8]) -> MailFailure? {
-        let bytes = body.span
-        var document = JSONDocument()
         // Whoever said so may have heard that the mail was taken, or else not have waited for Mandrill (RFC 9110
         // section 15.6.5).
         let foreign = MailFailure(
             (200..<300).contains(status) || status == 504 ? .unanswered : .passing,
             "HTTP \(status), and no answer of Mandrill's in it")
-        do { try document.parse(bytes) } catch { return foreign }
-        func text(_ name: StaticString, _ object: Int) -> String? {
-            document.member(name, of: object, in: bytes).flatMap {
-                document.string($0, from: bytes)
-            }
-        }
+        guard let answer = try? JSONAnswer(parsing: body) else { return foreign }
+        let (document, text) = (answer.document, answer.optionalText)
         if document.kind(document.root) == .array, status == 200,
             let first = document.firstChild(of: document.root),
             let state = text("status", first)

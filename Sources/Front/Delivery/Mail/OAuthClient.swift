@@ -50,28 +50,22 @@ package struct OAuthClient: Sendable {
 
     /// The token in a response.
     package static func token(status: Int, body: [UInt8]) throws(MailFailure) -> Token {
-        let bytes: Span<UInt8> = body.span
-        var document = JSONDocument()
-        do { try document.parse(bytes) } catch { throw failure("HTTP \(status) without JSON") }
-        guard document.kind(document.root) == .object else {
+        guard let answer = try? JSONAnswer(parsing: body) else {
+            throw failure("HTTP \(status) without JSON")
+        }
+        let root = answer.document.root
+        guard answer.document.kind(root) == .object else {
             throw failure("HTTP \(status) without a token")
         }
-        func text(_ name: StaticString) -> String? {
-            document.member(name, of: document.root, in: bytes).flatMap {
-                document.string($0, from: bytes)
-            }
-        }
+        func text(_ name: StaticString) -> String? { answer.optionalText(name, root) }
         guard status == 200, let value = text("access_token"), !value.isEmpty,
             value.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
         else {
             let error: String? = text("error").flatMap { knownErrors.contains($0) ? $0 : nil }
             throw failure("HTTP \(status) \(error ?? "without a token")")
         }
-        let number: Int64? = document.member("expires_in", of: document.root, in: bytes).flatMap {
-            document.integer($0, from: bytes)
-        }
         // Some services write the number as a string.
-        let stated: Int64? = number ?? text("expires_in").flatMap { Int64($0) }
+        let stated = Int64(answer.text("expires_in", root))
         let lifetime: Int64 = min(max(stated ?? defaultLifetimeSeconds, 0), longestLifetimeSeconds)
         return Token(value: value, reuseSeconds: UInt64(lifetime / 2))
     }

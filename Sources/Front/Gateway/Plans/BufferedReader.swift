@@ -13,6 +13,8 @@ package protocol BufferedReader: LogReader {
 }
 
 extension BufferedReader {
+    var askFirstQuestion: [ExchangeAction] { firstQuestion.map { [.ask(.linearizable, $0)] } ?? [] }
+
     package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
         throw .olderNode(context)
     }

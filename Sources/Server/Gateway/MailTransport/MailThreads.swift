@@ -23,15 +23,15 @@ final class MailThreads: Sendable {
         let thread: Int
     }
 
-    private let threads: WorkerThreads<Job>
+    private let threads: WorkerThreads
+    private let send: @Sendable (Job) -> Void
 
     /// Starts the threads; `report` is called on them.
     init(
         _ delivery: MailDelivery, report: @escaping @Sendable (Result) -> Void
     ) throws(SystemError) {
-        threads = try WorkerThreads(count: MailScheduler.attemptLimit, name: "mail") { job in
-            report(Self.run(job, delivery))
-        }
+        threads = try WorkerThreads(count: MailScheduler.attemptLimit, name: "mail")
+        send = { report(MailThreads.run($0, delivery)) }
     }
 
     private static func run(_ job: Job, _ delivery: MailDelivery) -> Result {
@@ -68,7 +68,7 @@ final class MailThreads: Sendable {
         }
     }
 
-    func perform(_ job: Job) { threads.perform(job, number: job.thread) }
+    func perform(_ job: Job) { threads.perform(number: job.thread) { [send] in send(job) } }
 
     func stop() { threads.stop() }
 }

@@ -77,8 +77,7 @@ final class MailWorkers: BackgroundWork {
             guard let connection = loop.connection(wait.exchange) else { continue }
             switch wait.answer {
             case .receipt(let receipt):
-                loop.deliver(
-                    receipt, item: wait.item, connection, isMailLate: isLate, now: now)
+                loop.deliver(receipt, item: wait.item, connection, isMailLate: isLate, now: now)
             case .command(let outcome):
                 guard case .command(var command) = connection.exchange else { continue }
                 command.isMailLate = isLate
@@ -104,7 +103,7 @@ final class MailWorkers: BackgroundWork {
             ])
     }
 
-    /// Whether the receipt waits, for the event owes
+    /// Whether the receipt waits, for the event owes mail.
     func holds(
         _ receipt: Receipt, item: Int, for connection: ClientConnection, _ state: GatewayState,
         now: Instant
@@ -117,7 +116,7 @@ final class MailWorkers: BackgroundWork {
         return true
     }
 
-    /// Whether the answer to a command waits, for it owes
+    /// Whether the answer to a command waits, for it owes mail.
     func holds(
         _ outcome: CommandReply.Outcome, _ command: CommandPlan,
         for connection: ClientConnection, _ state: GatewayState, now: Instant
@@ -125,8 +124,7 @@ final class MailWorkers: BackgroundWork {
         guard command.owesMail, case .done(.user(let user)) = outcome else { return false }
         let owed = MailScheduler.owed(for: user, in: state.directory?.mail)
         guard !owed.isEmpty else { return false }
-        desk.wait(
-            for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
+        desk.wait(for: owed, .command(outcome), exchange: connection.exchangeID, item: 0, now: now)
         return true
     }
 }

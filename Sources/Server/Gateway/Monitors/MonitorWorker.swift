@@ -36,7 +36,7 @@ final class MonitorWorker: BackgroundWork {
         nextLook = now
     }
 
-    /// Does what is due about  Most turns of a busy loop return at once.
+    /// Does what is due about monitors. Most turns of a busy loop return at once.
     func advance(_ loop: GatewayServer, now: Instant) {
         guard loop.place == 0 else { return }
         for grant in loop.cluster.leaseGrants { scheduler.receive(grant) }

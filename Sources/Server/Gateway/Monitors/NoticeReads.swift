@@ -21,7 +21,7 @@ final class NoticeReads: BackgroundWork {
     }
 
     func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
-        _ = notices.take(result)
+        notices.take(result)
     }
 
     func advance(_ loop: GatewayServer, now: Instant) {

@@ -48,8 +48,7 @@ final class HeartbeatWorker: BackgroundWork {
         else {
             return note("this gateway has no --sink-secrets", loop)
         }
-        let client = SecretURLClient(
-            delivery: delivery, version: loop.configuration.version)
+        let client = SecretURLClient(delivery: delivery, version: loop.configuration.version)
         let inbox = loop.inbox
         do throws(SystemError) {
             let thread = try Thread.start(name: "heartbeat") {

@@ -145,7 +145,7 @@ final class SinkWorkers: BackgroundWork {
         }
     }
 
-    /// Does what is due about
+    /// Does what is due about sinks.
     func advance(_ loop: GatewayServer, now: Instant) {
         nextTurn = nil
         guard isOn, let directory = loop.core.state.directory else { return }

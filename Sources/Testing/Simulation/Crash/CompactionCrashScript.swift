@@ -73,20 +73,7 @@ package struct CompactionCrashScript: CrashScript {
     }
 
     package func run(on disk: SimulatedDisk, begin: () -> Void) throws -> Run {
-        try LoneNode.found(on: disk, settings: settings)
-        var node = try LoneNode(on: disk, settings: settings)
-        var run = Run()
-        for (place, step) in (prepared + steps).enumerated() {
-            if place == prepared.count { begin() }
-            do {
-                try perform(step, UInt64(place + 1), on: &node)
-            } catch {
-                guard disk.hasCrashed else { throw error }
-                return run
-            }
-            run.doneCount = place + 1
-        }
-        return run
+        Run(doneCount: try LoneNode.run(prepared, steps, on: disk, settings, begin: begin, perform))
     }
 
     private func perform(_ step: Step, _ number: UInt64, on node: inout LoneNode) throws {

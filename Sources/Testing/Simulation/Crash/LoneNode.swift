@@ -147,6 +147,23 @@ struct LoneNode {
             }
         }
     }
+
+    /// Founds a node and performs steps until the disk crashes. Returns how many were acknowledged.
+    static func run<Step>(
+        _ prepared: [Step], _ steps: [Step], on disk: SimulatedDisk, _ settings: ReplicaSettings,
+        begin: () -> Void, _ perform: (Step, UInt64, inout LoneNode) throws -> Void
+    ) throws -> Int {
+        try found(on: disk, settings: settings)
+        var node = try LoneNode(on: disk, settings: settings)
+        for (place, step) in (prepared + steps).enumerated() {
+            if place == prepared.count { begin() }
+            do { try perform(step, UInt64(place + 1), &node) } catch {
+                guard disk.hasCrashed else { throw error }
+                return place
+            }
+        }
+        return prepared.count + steps.count
+    }
 }
 
 extension Manifest {

@@ -48,9 +48,7 @@ struct IncidentPage: SliceReport {
     /// It has no deadline: a page names at most 2,000 runs.
     mutating func stop() {}
 
-    func response(
-        horizon: ExpiryHorizon?, requestID: String
-    ) throws(Refusal) -> Response {
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         if let failure = runs.failure { throw Refusal(.applicationCrash, failure) }
         return .json(json)
     }

@@ -44,9 +44,7 @@ struct MonitorPreview: SliceReport {
     mutating func take(_ slice: Slice, end: Sequence) { rehearsal.take(slice) }
     mutating func stop() { rehearsal.stop() }
 
-    func response(
-        horizon: ExpiryHorizon?, requestID: String
-    ) throws(Refusal) -> Response {
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         if let failure = rehearsal.failure { throw Refusal(.applicationCrash, failure) }
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)

@@ -120,7 +120,7 @@ enum MonitorRoutes {
             of: state.directory?.application(rule.application))
         return .readLog(
             SearchRun(
-                .computed(try MonitorPreview(rule, now: request.time.wall, state)), filter,
+                try MonitorPreview(rule, now: request.time.wall, state), filter,
                 .timeLimited, try EventAccess(request.credential, to: .index, state),
                 surface: .native, views: Views(), now: request.time.now))
     }

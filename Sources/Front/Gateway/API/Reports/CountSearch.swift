@@ -4,7 +4,7 @@ import Records
 // Invariant: what was added up is everything in front of `next`, once.
 
 /// Sums over the newest revision of each event that matches, slice after slice of the log.
-struct CountSearch {
+struct CountSearch: SliceReport {
     let request: CountRequest
     private var next: Sequence = .zero
     private var end: Sequence?
@@ -20,6 +20,14 @@ struct CountSearch {
     init(_ request: CountRequest) {
         self.request = request
         aggregate = Aggregate(request.grouping)
+    }
+
+    var heldBytes: Int { aggregate.heldBytes }
+    var newerParameters: [String] { request.newerParameters }
+
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
+        try CountsResponse(self).response(
+            horizon: search.horizon, views: search.views, requestID: requestID)
     }
 
     func question(_ filter: EventFilter) -> SliceRequest {

@@ -25,7 +25,7 @@ enum ReportRoutes {
     static let volume: Route = .init(
         [.get, .head], "/v1/volume", summary: "Show how many events were recorded over time",
         permission: ("events", "replay"), query: period + [buckets],
-        response: .json(VolumeResponse.schema)
+        response: .json(VolumeSearch.schema)
     ) { request, _, state, _ throws(Refusal) in
         .readLog(try volumeSearch(request, state))
     }
@@ -53,7 +53,7 @@ enum ReportRoutes {
         let search = CountSearch(count)
         try BucketList.validateSize(of: search.aggregate, count)
         return SearchRun(
-            .counts(search), filter, wanted, access, surface: .compatible,
+            search, filter, wanted, access, surface: .compatible,
             views: request.views(state), now: request.time.now)
     }
 
@@ -80,8 +80,6 @@ enum ReportRoutes {
         let search = VolumeSearch(
             count: Int(count), since: filter.recordedSince,
             until: min(filter.recordedUntil ?? now, now))
-        return SearchRun(
-            .volume(search), filter, IndexRequest(), access, surface: .native, views: Views(),
-            now: request.time.now)
+        return SearchRun(search, access, now: request.time.now)
     }
 }

@@ -1,8 +1,18 @@
+import ExportFormat
+import JSON
 import PeerWire
 import Records
 
 /// Where the log was at some times. Sequences have no gaps, so their differences count what was recorded.
-struct VolumeSearch {
+struct VolumeSearch: SliceReport {
+    static let schema: Schema = .object([
+        .required(
+            "buckets",
+            .array(.object([.required("time", .time), .required("sequence", .integer())]))),
+        .required("until", .integer()), .required("recorded_until", .time),
+        .optional("expired", ExpiryHorizon.schema),
+    ])
+
     /// Parts of the time, at most.
     static let largestCount: UInt64 = 1_000
 
@@ -30,7 +40,7 @@ struct VolumeSearch {
     var isOver: Bool { !times.isEmpty && moments.count == times.count }
 
     /// What is there at the next time, whatever it is.
-    var question: SliceRequest {
+    func question(_: EventFilter) -> SliceRequest {
         var filter = EventFilter()
         filter.resources = .all
         if !times.isEmpty { filter.recordedSince = times[moments.count] }
@@ -41,7 +51,7 @@ struct VolumeSearch {
         return slice
     }
 
-    mutating func take(_ slice: Slice) {
+    mutating func take(_ slice: Slice, end _: Sequence) {
         let found = slice.places.first
         from = found?.sequence ?? max(slice.head.next, from)
         guard found != nil || from >= slice.head.end else { return }
@@ -50,5 +60,27 @@ struct VolumeSearch {
         } else {
             moments.append((times[moments.count], from))
         }
+    }
+
+    func response(to search: SearchRun, requestID _: String) -> Response {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.name("buckets", to: &body)
+        var array = JSONArrayWriter(to: &body)
+        for (time, sequence) in moments.dropLast() {
+            array.element(to: &body)
+            var bucket = JSONObjectWriter(to: &body)
+            bucket.member("time", RFC3339.text(time), to: &body)
+            bucket.member("sequence", sequence.value, to: &body)
+            bucket.close(to: &body)
+        }
+        array.close(to: &body)
+        if let last = moments.last {
+            object.member("until", last.sequence.value, to: &body)
+            object.member("recorded_until", RFC3339.text(last.time), to: &body)
+        }
+        search.horizon?.append(in: &object, to: &body)
+        object.close(to: &body)
+        return .json(body)
     }
 }

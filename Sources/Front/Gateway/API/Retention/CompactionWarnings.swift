@@ -61,7 +61,7 @@ struct CompactionWarnings: BufferedReader {
             newest = slice.places.first?.sequence
             unread = unread.lowerBound..<max(unread.lowerBound, slice.head.next)
         }
-        if newest == nil, let question = firstQuestion { return [.ask(.linearizable, question)] }
+        if newest == nil, !unread.isEmpty { return askFirstQuestion }
         let end = newest?.advanced(by: 1) ?? .zero
         let readers =
             sinkLines(end: end, at: context.time.wall, state) + subscriptionLines(end: end, state)

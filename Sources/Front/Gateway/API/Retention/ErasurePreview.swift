@@ -3,6 +3,7 @@ import PeerWire
 import Records
 
 // Invariants:
+// - it has no deadline, so an incomplete list is never taken for the whole
 // - all parts are read up to the same sequence
 // - a row that cannot be read fails the whole preview, so that nothing is erased
 
@@ -48,12 +49,12 @@ struct ErasurePreview: SliceReport {
         guard from >= end else { return }
         (part, from) = (part + 1, .zero)
         events = events.filter { sequences(of: $0.value, in: plan.root) != nil }
+        heldBytes = events.reduce(0) {
+            $0 + Self.eventBytes + $1.key.count + $1.value.count * MemoryLayout<Match>.stride
+        }
         // Later parts need not be read if no event can match any more.
         if events.isEmpty, sequences(of: [], in: plan.root) == nil { part = plan.parts.count }
     }
-
-    /// It has no deadline: an incomplete list must not be taken for the whole.
-    mutating func stop() {}
 
     private mutating func add(_ line: [UInt8]) -> Bool {
         guard let row = try? JSONAnswer(parsing: line), case let root = row.document.root else {
@@ -89,7 +90,7 @@ struct ErasurePreview: SliceReport {
     }
 
     /// A line with the query's texts, then one for each event, in the order of the log.
-    func response(horizon: ExpiryHorizon?, requestID: String) throws(Refusal) -> Response {
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         guard !isMalformed else { throw Refusal(.applicationCrash, "A node sent a malformed row.") }
         var body: [UInt8] = []
         var head = JSONObjectWriter(to: &body)

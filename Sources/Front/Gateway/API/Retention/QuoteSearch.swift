@@ -68,13 +68,12 @@ package struct QuoteSearch: BufferedReader {
     }
 
     package var grant: EventAccess? { access }
-    package var firstQuestion: Query.Subject? { question }
 
     package var auditedRead: AuditedRead? {
         AuditedRead(permission: ("administration", "replay"), details: ErasureListing.details)
     }
 
-    private var question: Query.Subject {
+    package var firstQuestion: Query.Subject? {
         .slice(
             SliceRequest(
                 from: from, until: nil, form: .rows, byteLimit: GatewayLimits.pageBytes,
@@ -84,7 +83,7 @@ package struct QuoteSearch: BufferedReader {
     package func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) -> [ExchangeAction] {
-        guard case .slice(let slice) = input else { return [.ask(.linearizable, question)] }
+        guard case .slice(let slice) = input else { return askFirstQuestion }
         return [.carryOut(plan(after: slice, state))]
     }
 

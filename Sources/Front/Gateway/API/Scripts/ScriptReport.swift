@@ -31,17 +31,10 @@ protocol ScriptView: Sendable {
 
 /// Reads the histories of scripts, judges them, and then reads the records that its view asks for.
 struct ScriptReport<View: ScriptView>: SliceReport {
-    /// Runs that are judged in one step, some 5 ms. Then an empty read lets others have theirs.
-    private static var runsPerTurn: Int { 20_000 }
-    /// What judging a host costs beside its runs, in runs.
-    private static var hostWork: Int { 100 }
-
     private let context: ScriptContext
     private var view: View
     private var reader: HistoryReader
-    private var judgedCount: Int = 0
-    private var scripts: [ScriptSummary] = []
-    /// nil while the histories are read and judged.
+    /// nil while the histories are read.
     private var lookup: RunLookup?
 
     init(_ view: View, _ context: ScriptContext) {
@@ -54,13 +47,11 @@ struct ScriptReport<View: ScriptView>: SliceReport {
 
     var isOver: Bool { reader.failure != nil || lookup?.isOver == true }
 
+    var newerParameters: [String] { ["the run histories of scripts"] }
     var heldBytes: Int { reader.heldBytes + (lookup?.heldBytes ?? 0) }
 
     func question(_ filter: EventFilter) -> SliceRequest {
-        if let lookup { return lookup.question(reach: filter.reach) }
-        guard reader.isOver else { return reader.question(filter) }
-        return SliceRequest(
-            from: .zero, until: .zero, form: .count, byteLimit: 1_024, filter: EventFilter())
+        lookup?.question(reach: filter.reach) ?? reader.question(filter)
     }
 
     mutating func take(_ slice: Slice, end: Sequence) {
@@ -73,32 +64,23 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     }
 
     /// What was read is still judged and looked up: it is limited, and the response needs it.
-    mutating func stop() { reader.stop() }
-
-    private mutating func judge() {
-        var work: Int = 0
-        for history in reader.histories[judgedCount...] {
-            guard work < Self.runsPerTurn else { return }
-            judgedCount += 1
-            guard view.shows(history), let script = ScriptSummary(history, context) else {
-                continue
-            }
-            scripts.append(script)
-            work += history.hosts.reduce(0) { $0 + Self.hostWork + $1.runs.count }
-        }
-        lookup = RunLookup(view.take(scripts, context))
-        scripts = []
+    mutating func stop() {
+        reader.stop()
+        if lookup == nil { judge() }
     }
 
-    func response(
-        horizon: ExpiryHorizon?, requestID: String
-    ) throws(Refusal) -> Response {
+    private mutating func judge() {
+        let scripts = reader.histories.filter(view.shows).compactMap { ScriptSummary($0, context) }
+        lookup = RunLookup(view.take(scripts, context))
+    }
+
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         if let failure = reader.failure ?? lookup?.failure {
             throw Refusal(.applicationCrash, failure)
         }
         let reading = ScriptReading(
             context: context, records: lookup ?? RunLookup([]), isComplete: reader.isComplete,
-            horizon: horizon)
+            horizon: search.horizon)
         return view.response(reading, requestID: requestID)
     }
 }

@@ -114,7 +114,7 @@ enum ScriptRoutes {
         let context = ScriptContext(
             now: request.time.wall, days: days, zones: state.zones, directory: state.directory)
         return SearchRun(
-            .computed(ScriptReport(view, context)), filter, wanted, access, surface: .native,
+            ScriptReport(view, context), filter, wanted, access, surface: .native,
             views: Views(), now: request.time.now)
     }
 

@@ -24,18 +24,9 @@ package enum SearchResponse {
 
     /// nil for a search. It needs no state of the gateway, so a worker can make it.
     static func report(of search: SearchRun, requestID: String) throws(Refusal) -> Response? {
-        let response: Response
-        switch search.report {
-        case .counts(let counts):
-            response = try CountsResponse(counts).response(
-                horizon: search.horizon, views: search.views, requestID: requestID)
-        case .computed(let report):
-            response = try report.response(horizon: search.horizon, requestID: requestID)
-        case .volume(let volume):
-            response = VolumeResponse.response(volume, horizon: search.horizon)
-        case nil: return nil
+        try search.report.map { report throws(Refusal) in
+            dated(try report.response(to: search, requestID: requestID), search)
         }
-        return dated(response, search)
     }
 
     private static func dated(_ response: Response, _ search: SearchRun) -> Response {

@@ -33,18 +33,8 @@ package struct SearchRun: Sendable {
         case byStart(StartTimeSearch)
         /// The leader runs the last release.
         case older(PageSearch)
-        /// Its state is in `counts`.
-        case counts
-        case volume(VolumeSearch)
-        /// Its state is in `computed`.
-        case computed
-    }
-
-    /// Sums in place of rows.
-    enum Report {
-        case counts(CountSearch)
-        case volume(VolumeSearch)
-        case computed(any SliceReport)
+        /// Its state is in `report`.
+        case report
     }
 
     package let access: EventAccess
@@ -57,10 +47,7 @@ package struct SearchRun: Sendable {
     private let deadline: Instant?
     private var way: Way
     /// Outside `way`, so that a slice changes it in place: it can hold many megabytes.
-    private var counts: CountSearch?
-    private var computed: (any SliceReport)?
-    /// Slices that were read for it.
-    package private(set) var sliceCount = 0
+    private(set) var report: (any SliceReport)?
     private var end: Sequence?
     /// nil unless events that it looked for may have expired.
     private(set) var horizon: ExpiryHorizon?
@@ -90,7 +77,8 @@ package struct SearchRun: Sendable {
     }
 
     init(
-        _ report: Report, _ filter: EventFilter, _ request: IndexRequest, _ access: EventAccess,
+        _ report: some SliceReport, _ filter: EventFilter, _ request: IndexRequest,
+        _ access: EventAccess,
         surface: Route.Surface, views: Views, now: Instant
     ) {
         self.filter = filter
@@ -101,11 +89,7 @@ package struct SearchRun: Sendable {
         binding = SearchBinding(cluster: 0, search: 0, sort: .sequence, isFalling: false)
         from = nil
         deadline = request.seconds.map { now.advanced(byNanoseconds: $0 * 1_000_000_000) }
-        switch report {
-        case .counts(let search): (way, counts) = (.counts, search)
-        case .volume(let search): way = .volume(search)
-        case .computed(let report): (way, computed) = (.computed, report)
-        }
+        (way, self.report) = (.report, report)
     }
 
     /// A native report of the events that `access` reaches, without a deadline.
@@ -113,21 +97,13 @@ package struct SearchRun: Sendable {
         var filter = EventFilter()
         filter.reach = access.reach
         self.init(
-            .computed(report), filter, IndexRequest(), access, surface: .native, views: Views(),
+            report, filter, IndexRequest(), access, surface: .native, views: Views(),
             now: now)
-    }
-
-    /// What a report has come to; nil for a search.
-    var report: Report? {
-        if case .volume(let search) = way { return .volume(search) }
-        return counts.map(Report.counts) ?? computed.map(Report.computed)
     }
 
     package var isOver: Bool {
         switch way {
-        case .counts: counts?.isOver ?? true
-        case .computed: computed?.isOver ?? true
-        case .volume(let search): search.isOver
+        case .report: report?.isOver ?? true
         case .bySequence(let search): search.isOver
         case .byStart(let search): search.isOver
         case .older(let scan): scan.isOver
@@ -145,9 +121,7 @@ package struct SearchRun: Sendable {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
-        case .counts: counts?.aggregate.heldBytes ?? 0
-        case .computed: computed?.heldBytes ?? 0
-        case .volume: 0
+        case .report: report?.heldBytes ?? 0
         }
     }
 
@@ -158,13 +132,9 @@ package struct SearchRun: Sendable {
         case .bySequence(let search): return slice(search.next(filter))
         case .byStart(let search): return slice(search.next(filter))
         case .older(let scan): return .page(scan.nextPage)
-        case .counts:
-            guard let counts else { preconditionFailure("a count without its state") }
-            return .slice(counts.question(filter))
-        case .computed:
-            guard let computed else { preconditionFailure("a report without its state") }
-            return .slice(computed.question(filter))
-        case .volume(let search): return .slice(search.question)
+        case .report:
+            guard let report else { preconditionFailure("a report without its state") }
+            return .slice(report.question(filter))
         }
     }
 
@@ -176,7 +146,6 @@ package struct SearchRun: Sendable {
 
     /// Takes the answer to the question. False when the cursor is of another log.
     package mutating func take(_ slice: Slice) -> Bool {
-        sliceCount += 1
         let end = end ?? from?.end ?? slice.head.end
         self.end = end
         guard slice.head.end >= end else { return false }
@@ -188,11 +157,7 @@ package struct SearchRun: Sendable {
         case .byStart(var search):
             search.take(slice, end: end)
             way = .byStart(search)
-        case .counts: counts?.take(slice, end: end)
-        case .computed: computed?.take(slice, end: end)
-        case .volume(var search):
-            search.take(slice)
-            way = .volume(search)
+        case .report: report?.take(slice, end: end)
         case .older: preconditionFailure("a slice of a node that knows none")
         }
         return true
@@ -202,8 +167,7 @@ package struct SearchRun: Sendable {
     /// was read in parts is sorted in parts.
     package mutating func end(by now: Instant) {
         guard let deadline, deadline <= now else { return }
-        counts?.stop()
-        computed?.stop()
+        report?.stop()
         guard case .bySequence(var search) = way else { return }
         search.stop()
         way = .bySequence(search)
@@ -216,7 +180,7 @@ package struct SearchRun: Sendable {
             case .bySequence(let search): search.finish()
             case .byStart(let search): search.finish()
             case .older(var scan): scan.finish()
-            case .counts, .volume, .computed: preconditionFailure("a report has no rows")
+            case .report: preconditionFailure("a report has no rows")
             }
         if !result.isComplete, let next = result.next {
             result.searched = (next.searched(binding), next.end.value)
@@ -238,14 +202,14 @@ extension SearchRun: BufferedReader {
         // Routes of other resources search events too, such as a monitor's preview.
         AuditedRead(
             permission: access.use == .index ? ("audit_events_fmp", "index") : nil,
-            uniqueID: filter.uniqueID ?? [], details: computed?.auditDetails)
+            uniqueID: filter.uniqueID ?? [], details: report?.auditDetails)
     }
 
     package mutating func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) throws(Refusal) -> [ExchangeAction] {
         switch input {
-        case .slice(let slice) where counts != nil || computed != nil:
+        case .slice(let slice) where report != nil:
             pending = (slice, context)
             return [.compute]
         case .slice(let slice):
@@ -272,24 +236,21 @@ extension SearchRun: BufferedReader {
         }
         outcome = (response, heldBytes)
         // Freeing many small arrays takes long too.
-        (counts, computed) = (nil, nil)
+        report = nil
     }
 }
 
 // Goes with the last nodes that know no slices.
 extension SearchRun {
-    /// What a count or report asks for that `fallBack` has no older form of.
-    package var newerParameters: [String] {
-        computed == nil ? counts?.request.newerParameters ?? [] : ["the run histories of scripts"]
-    }
-
     package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
-        guard fallBack() else { throw .olderNode(context, parameters: newerParameters) }
+        guard fallBack() else {
+            throw .olderNode(context, parameters: report?.newerParameters ?? [])
+        }
     }
 
     /// The leader knows no slices: begins anew in its words. False when it has none for this search.
     package mutating func fallBack() -> Bool {
-        if filter.spoken < .v6, counts?.fallBack() == true { return true }
+        if filter.spoken < .v6, report?.fallBack() == true { return true }
         guard report == nil, filter.spoken < .v5, from?.goesDown(binding) != true else {
             return false
         }
@@ -303,7 +264,6 @@ extension SearchRun {
         guard case .older(var scan) = way else {
             preconditionFailure("a page of a node that knows slices")
         }
-        sliceCount += 1
         let isItsLog = scan.take(head, lines)
         end = scan.known
         way = .older(scan)

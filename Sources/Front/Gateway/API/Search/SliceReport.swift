@@ -1,8 +1,8 @@
 import PeerWire
 import Records
 
-/// A response that is computed from slices of the log. `SearchRun` carries it, and has the reader
-/// authorized again before each slice. Except for `question`, it runs on a worker thread.
+/// A response that is computed from slices of the log. `SearchRun` carries it, has the reader authorized
+/// again before each slice, and lets a worker thread take the slices and make the response.
 protocol SliceReport: Sendable {
     var isOver: Bool { get }
     /// The memory that it takes.
@@ -16,11 +16,17 @@ protocol SliceReport: Sendable {
     mutating func take(_ slice: Slice, end: Sequence)
     /// Its time is over: it responds with what it has, and says so.
     mutating func stop()
-    func response(
-        horizon: ExpiryHorizon?, requestID: String
-    ) throws(Refusal) -> Response
+    func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response
+    /// Begins again in the words of an older node. False if it has none.
+    mutating func fallBack() -> Bool
+    /// What it asks for that an older node does not know; empty if that has no name.
+    var newerParameters: [String] { get }
 }
 
 extension SliceReport {
+    var heldBytes: Int { 0 }
     var auditDetails: [UInt8]? { nil }
+    var newerParameters: [String] { [] }
+    mutating func stop() {}
+    mutating func fallBack() -> Bool { false }
 }

@@ -12,19 +12,17 @@ package struct PositionCheck: BufferedReader {
     let parameter: String
 
     /// Reads no event. The head of its reply has the end of the log.
-    private static var question: Query.Subject {
+    package var firstQuestion: Query.Subject? {
         .slice(
             SliceRequest(
                 from: .zero, until: .zero, form: .rows, byteLimit: GatewayLimits.pageBytes,
                 filter: EventFilter()))
     }
 
-    package var firstQuestion: Query.Subject? { Self.question }
-
     package func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) throws(Refusal) -> [ExchangeAction] {
-        guard case .slice(let slice) = input else { return [.ask(.linearizable, Self.question)] }
+        guard case .slice(let slice) = input else { return askFirstQuestion }
         if let refusal = refusal(logEnd: max(state.logEnd, slice.head.end)) { throw refusal }
         return [.noteLogEnd(slice.head.end), .planAgain]
     }

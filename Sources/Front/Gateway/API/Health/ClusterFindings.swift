@@ -46,16 +46,3 @@ package struct ClusterFindings {
         output += text.text.utf8
     }
 }
-
-/// Notes since when erasures have waited without one being finished. Nodes do not report that.
-package struct ErasureWatch {
-    private var oldest: LogIndex?
-    package private(set) var waitsSince: Timestamp?
-
-    package init() {}
-
-    /// `oldest`: the oldest pending erasure; zero from an older leader, nil if there is none.
-    package mutating func note(oldest: LogIndex?, now: Timestamp) {
-        if oldest != self.oldest { (self.oldest, waitsSince) = (oldest, oldest == nil ? nil : now) }
-    }
-}

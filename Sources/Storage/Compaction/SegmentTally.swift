@@ -1,5 +1,3 @@
-package import Records
-
 /// What a compaction makes, or would make, of one segment.
 package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     /// Records that stay.
@@ -41,36 +39,5 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.pruned += right.pruned
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes
-    }
-}
-
-/// What a compaction would do, segment by segment, for whoever asks before it is done.
-package struct CompactionPlan: Equatable, Sendable, CustomStringConvertible {
-    package struct Segment: Equatable, Sendable {
-        package let firstIndex: LogIndex
-        package let generation: UInt32
-        package let tally: SegmentTally
-
-        package init(firstIndex: LogIndex, generation: UInt32, tally: SegmentTally) {
-            self.firstIndex = firstIndex
-            self.generation = generation
-            self.tally = tally
-        }
-    }
-
-    package var segments: [Segment]
-
-    package init(segments: [Segment] = []) { self.segments = segments }
-
-    package var total: SegmentTally { segments.reduce(into: SegmentTally()) { $0 += $1.tally } }
-
-    /// One line for each segment, and one for all.
-    package var description: String {
-        var lines = segments.map { segment in
-            "segment \(segment.firstIndex) of generation \(segment.generation): "
-                + segment.tally.description
-        }
-        lines.append("\(segments.count) segments: \(total)")
-        return lines.joined(separator: "\n")
     }
 }
