@@ -7,6 +7,7 @@ import subprocess
 from urllib.parse import quote
 
 from support.harness import until
+from support.restoring import restore
 from support.wire import event
 
 COMPOSED, DECOMPOSED = "M\u00fcller-17", "Mu\u0308ller-17"
@@ -117,3 +118,14 @@ def test_an_erasure_names_the_host_that_only_a_notification_still_has(server):
     until(lambda: server.status()["doubted_settings"], 60, "the date order is doubted")
     done = server.run("erase", "--search", "dates", "--at-most", "20", "--reason", "asked", "--wait")
     assert "daybook erase --search zqdoubt --dry-run" in done.stderr
+
+
+def test_a_hold_protects_the_records_about_its_id_from_before_a_restore(server, scratch):
+    post(server, "kept")
+    server.run("hold", "add", "kept", "--reason", "case 4")
+    server.ask("GET", "/v1/export?unique_id=kept&search.term=hilde")
+    for generation in ("first", "second"):
+        server.run("backup", scratch / generation)
+        restore(server, scratch / generation)
+    server.run("erase", "--search", "hilde", "--at-most", "1", "--reason", "asked", code=None)
+    assert "hilde" in server.run("replay", "--resource", "administration").stdout

@@ -130,11 +130,18 @@ def test_a_run_that_waits_for_a_copy_holds_up_no_erasure(cluster):
 def test_erasing_an_unreadable_event_does_not_end_the_server(cluster):
     fill(cluster)
     damage(cluster, 1, "missing")
-    with cluster.spawn("erase", "e600", "--reason", "r") as erasure:
+    with cluster.spawn("erase", "e1200", "--reason", "r"):
         until(lambda: cluster.view()[1]["damaged_entries"], TIMEOUT, "the damage is reported")
         cluster.append([event("unrelated", application="planox2")])
-        until(lambda: "no node can read the entries" in erasure.said(), TIMEOUT, "the command names it")
     cluster.assert_running()
+    cluster.restart(1, "--request-deadline-ms", "3000")
+    until(
+        lambda: (
+            "no node can read the entries" in cluster.run("erase", "e1200", "--reason", "r", code=3).stderr
+        ),
+        TIMEOUT,
+        "the command names the damage",
+    )
 
 
 @pytest.mark.cluster(serve=True)
