@@ -106,6 +106,7 @@ package final class GatewayServer {
         self.inbox = inbox
         passwords = try WorkerThreads(count: 2, name: "password")
         computations = try WorkerThreads(count: 1, name: "reports")
+        computations.perform(number: 0, Thread.giveWay)
         features = try Features(configuration, loops, place: place)
         let name = configuration.clusterID.publicName
         var settings = configuration.settings

@@ -7,15 +7,6 @@ import Records
 /// Threads that hand mail over, so that the loop goes on meanwhile: one for each attempt that may be
 /// under way.
 final class MailThreads: Sendable {
-    struct Job: Sendable {
-        let attempt: MailScheduler.Attempt
-        /// As in `MailLetter`.
-        let name: String
-        let text: MailText
-        let rules: MailRules
-        let thread: Int
-    }
-
     struct Result: Sendable {
         let attempt: MailScheduler.Attempt
         /// nil: the mail was taken.
@@ -24,31 +15,38 @@ final class MailThreads: Sendable {
     }
 
     private let threads: WorkerThreads
-    private let send: @Sendable (Job) -> Void
+    private let delivery: MailDelivery
+    private let report: @Sendable (Result) -> Void
 
     /// Starts the threads; `report` is called on them.
     init(
         _ delivery: MailDelivery, report: @escaping @Sendable (Result) -> Void
     ) throws(SystemError) {
         threads = try WorkerThreads(count: MailScheduler.attemptLimit, name: "mail")
-        send = { report(MailThreads.run($0, delivery)) }
+        (self.delivery, self.report) = (delivery, report)
     }
 
-    private static func run(_ job: Job, _ delivery: MailDelivery) -> Result {
-        let failure: MailFailure?
-        do throws(MailFailure) {
-            let letter = try MailLetter(
-                name: job.name, recipient: job.attempt.mail.order.recipient, text: job.text,
-                rules: job.rules, from: job.attempt.mail.notice?.sender ?? "")
-            switch delivery.way {
-            case .mandrill(let key): failure = post(letter, delivery, key)
-            case .smtp(let encryption, let login):
-                failure = SMTPExchange.post(letter, by: delivery, encryption, login)
+    /// `name`: as in `MailLetter`.
+    func send(
+        _ attempt: MailScheduler.Attempt, name: String, _ text: MailText, _ rules: MailRules,
+        thread: Int
+    ) {
+        threads.perform(number: thread) { [self] in
+            let failure: MailFailure?
+            do throws(MailFailure) {
+                let letter = try MailLetter(
+                    name: name, recipient: attempt.mail.order.recipient, text: text,
+                    rules: rules, from: attempt.mail.notice?.sender ?? "")
+                switch delivery.way {
+                case .mandrill(let key): failure = MailThreads.post(letter, delivery, key)
+                case .smtp(let encryption, let login):
+                    failure = SMTPExchange.post(letter, by: delivery, encryption, login)
+                }
+            } catch {
+                failure = error
             }
-        } catch {
-            failure = error
+            report(Result(attempt: attempt, failure: failure, thread: thread))
         }
-        return Result(attempt: job.attempt, failure: failure, thread: job.thread)
     }
 
     private static func post(
@@ -67,8 +65,6 @@ final class MailThreads: Sendable {
             return MailFailure(.unanswered, "HTTP \(status) with a truncated body")
         }
     }
-
-    func perform(_ job: Job) { threads.perform(number: job.thread) { [send] in send(job) } }
 
     func stop() { threads.stop() }
 }

@@ -50,11 +50,10 @@ final class MailWorkers: BackgroundWork {
         let order: MailOrder = attempt.mail.order
         var user: UserRow?
         if case .welcome(let id) = order.subject { user = directory.user(id) }
-        let job = MailThreads.Job(
-            attempt: attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
-            text: MailText(order, user: user, console: state.settings.consoleURL, context: context),
-            rules: directory.mail.rules, thread: thread)
-        threads.perform(job)
+        threads.send(
+            attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
+            MailText(order, user: user, console: state.settings.consoleURL, context: context),
+            directory.mail.rules, thread: thread)
     }
 
     /// Does what is due about mail, and gives the answers that waited for it.

@@ -54,8 +54,10 @@ package struct SearchRun: Sendable {
 
     /// The slice that a worker is to take, and the circumstances of its arrival.
     private var pending: (slice: Slice, context: ReaderContext)?
-    /// What the worker has made of the last slice, and the memory that this took.
-    private var outcome: (response: Swift.Result<Response?, Refusal>, heldBytes: Int)?
+    /// What the worker has made of the last slice.
+    private var outcome: Swift.Result<Response?, Refusal>?
+    /// The worker counts the report's memory too, because that can take milliseconds.
+    private var reportBytes: Int = 0
 
     /// `position`: of the request's cursor.
     init(
@@ -116,12 +118,11 @@ package struct SearchRun: Sendable {
 
     /// Bytes of rows that it keeps.
     package var heldBytes: Int {
-        if let outcome { return outcome.heldBytes }
-        return switch way {
+        switch way {
         case .bySequence(let search): search.rowBytes
         case .byStart(let search): search.heldBytes
         case .older(let scan): scan.heldBytes
-        case .report: report?.heldBytes ?? 0
+        case .report: reportBytes
         }
     }
 
@@ -216,7 +217,7 @@ extension SearchRun: BufferedReader {
             guard take(slice) else { throw Self.foreignCursor }
             end(by: context.time.now)
         case .page(let head, let lines): guard take(head, lines) else { throw Self.foreignCursor }
-        default: if let response = try outcome?.response.get() { return [.respond(response)] }
+        default: if let response = try outcome?.get() { return [.respond(response)] }
         }
         guard isOver else { return [.ask(known.map { .after($0) } ?? .linearizable, question)] }
         return [
@@ -228,13 +229,13 @@ extension SearchRun: BufferedReader {
 
     package mutating func compute() {
         guard let (slice, context) = pending.take() else { return }
-        guard take(slice) else { return outcome = (.failure(Self.foreignCursor), 0) }
+        guard take(slice) else { return outcome = .failure(Self.foreignCursor) }
         end(by: context.time.now)
+        reportBytes = report?.heldBytes ?? 0
         guard isOver else { return }
-        let response = Swift.Result { () throws(Refusal) in
+        outcome = Swift.Result { () throws(Refusal) in
             try SearchResponse.report(of: self, requestID: context.requestID)
         }
-        outcome = (response, heldBytes)
         // Freeing many small arrays takes long too.
         report = nil
     }
