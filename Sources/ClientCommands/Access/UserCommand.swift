@@ -18,7 +18,7 @@ package enum UserCommand {
                     + "--role planox2/administrator --password-file password "
                     + "--token-file admin-token",
                 "daybook user create bob@example.com --record client --first-name Bob",
-            ], run: create),
+            ], run: { try change("create", by: "email", $0) }),
         Command(
             words: ["user", "list"], aliases: ["index"], summary: "list users",
             flags: Flag.connection + [
@@ -36,7 +36,7 @@ package enum UserCommand {
                 "daybook user update ada@example.com --password-file new-password",
                 "daybook user update 0123456789abcdef --record employee --role none",
                 "daybook user update 0123456789abcdef --cluster-administrator=false",
-            ], isDestructive: { _ in true }, run: update),
+            ], isDestructive: { _ in true }, run: { try change("update", by: "id", $0) }),
         Command(
             words: ["user", "delete"], operands: "ID|EMAIL", operandCount: 1,
             summary: "delete a user and end their sessions",
@@ -66,14 +66,6 @@ package enum UserCommand {
 
     /// Bytes of a file with a password.
     private static let passwordBytes = 4 * 1_024
-
-    static func create(_ arguments: Arguments) throws -> ExitCode {
-        try change("create", (name: "email", value: arguments.positional[0]), arguments)
-    }
-
-    static func update(_ arguments: Arguments) throws -> ExitCode {
-        try change("update", (name: "id", value: arguments.positional[0]), arguments)
-    }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
         var body: [UInt8] = []
@@ -105,10 +97,11 @@ package enum UserCommand {
             ])
     }
 
-    private static func change(
-        _ action: String, _ subject: (name: String, value: String), _ arguments: Arguments
-    ) throws -> ExitCode {
-        let body = try body(subject, arguments)
+    /// `key`: the member that the first operand is.
+    private static func change(_ action: String, by key: String, _ arguments: Arguments) throws
+        -> ExitCode
+    {
+        let body = try body((key, arguments.positional[0]), arguments)
         let answer = try DirectoryCall.call("users", action, body, arguments)
         let data = try DirectoryCall.data(answer)
         if arguments.isSet("json") {

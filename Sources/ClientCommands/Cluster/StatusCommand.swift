@@ -94,15 +94,15 @@ package enum StatusCommand {
 
     /// Each finding with its command. `daybook doctor` adds what it means.
     private static func findings(_ examination: ClusterExamination) -> String {
-        let lines = examination.findings.flatMap { finding in
+        var lines = examination.findings.flatMap {
             [
-                "\(finding.severity): \(finding.problem)",
-                "  " + (finding.host.map { "On \($0): " } ?? "") + finding.command,
+                "\($0.severity): \($0.problem)",
+                "  " + ($0.host.map { "On \($0): " } ?? "") + $0.command,
             ]
         }
-        return (lines + examination.warnings.map { "warning: \($0)" }).map {
-            Printable.text($0) + "\n"
-        }.joined()
+        if !lines.isEmpty { lines.append("`daybook doctor` has the steps before each command.") }
+        lines += examination.warnings.map { "warning: \($0)" }
+        return lines.map { Printable.text($0) + "\n" }.joined()
     }
 
     /// One line on compactions; none when there was none and nothing is held.

@@ -146,9 +146,7 @@ package enum ReportCommand {
     private static func values(
         _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int, zone: ZoneRules?
     ) -> String {
-        func number(_ name: StaticString, _ row: Int) -> Double {
-            answer.amount(name, row)
-        }
+        let number = answer.amount
         func average(_ row: Int) -> Double {
             number("seconds", row) / max(number("count", row) - number("running", row), 1)
         }

@@ -83,9 +83,7 @@ struct EstimateSum {
 
     mutating func add(_ answer: JSONAnswer) {
         for segment in answer.elements("segments", answer.document.root) {
-            func number(_ name: StaticString) -> UInt64 {
-                UInt64(answer.text(name, segment)) ?? 0
-            }
+            let number = { UInt64(answer.text($0, segment)) ?? 0 }
             rows.append(answer.raw(segment))
             let goes = number("events_compacted").saturatingAdd(number("events_erased"))
                 .saturatingAdd(number("events_expired"))

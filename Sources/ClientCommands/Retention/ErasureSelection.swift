@@ -35,14 +35,20 @@ struct ErasureSelection {
         }
     }
 
-    func printWarnings(reason: String) {
-        let isQuoted: Bool = (texts + (matches?.texts ?? [])).contains {
+    func printWarnings(reason: String, isDryRun: Bool) {
+        let texts = texts + (matches?.texts ?? [])
+        let isQuoted: Bool = texts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
         }
         if isQuoted {
             StandardStream.error.write(
                 "warning: --reason contains the text to be erased, and a reason stays in the log "
                     + "for good\n")
+        }
+        if isDryRun, !texts.isEmpty {
+            StandardStream.error.write(
+                "note: text also matches inside longer words, as ada@ does in nada@. Read the events "
+                    + "with `daybook search` before you erase them\n")
         }
         if term == "" {
             StandardStream.error.write("warning: --search is empty, and matches every event\n")

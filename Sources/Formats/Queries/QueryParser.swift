@@ -172,10 +172,10 @@ struct QueryParser {
             return .term(.member(member))
         case .duration:
             let comparison: QueryComparison? = scanner.comparison()
-            return .duration(try ranges.durations(comparison, try scanner.value()))
+            return .duration(try ranges.durations(comparison, try scanner.timeValue()))
         case .started, .recorded:
             let comparison: QueryComparison? = scanner.comparison()
-            let value: QueryScanner.Value = try scanner.value()
+            let value: QueryScanner.Value = try scanner.timeValue()
             return .time(try ranges.instants(comparison, value), isRecorded: field == .recorded)
         case .outcome:
             let name: String = try scanner.value().text.lowercased()

@@ -1,4 +1,5 @@
 import Records
+import Times
 
 /// The lexer of queries. The parser drives it, because a value is read by other rules than a word.
 struct QueryScanner {
@@ -154,6 +155,22 @@ struct QueryScanner {
                 return Value(start: start, end: offset, parts: parts)
             }
         }
+    }
+
+    /// A value with the words that continue it as a duration: `1 h 30 min`, `-1h 30m`.
+    mutating func timeValue() throws(QueryError) -> Value {
+        var value = try value()
+        var (ahead, text) = (self, value.text)
+        // Five units have ten words at most.
+        for _ in 1..<10 {
+            ahead.skipSpace()
+            let word = ahead.word()
+            text += " " + word
+            guard !word.isEmpty, (try? DurationText.parse(String(text.trimmingPrefix("-")))) != nil
+            else { continue }
+            (self, value) = (ahead, Value(start: value.start, end: ahead.offset, parts: [text]))
+        }
+        return value
     }
 
     /// The names in `.a."b c":`, and the colon. nil if something else is next.

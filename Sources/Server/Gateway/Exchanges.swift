@@ -143,12 +143,12 @@ extension GatewayServer {
             surface = route.surface
         }
         let advice: String =
-            " No node answers this gateway. If its nodes were replaced or moved, start it with "
-            + "--nodes ID=HOST:PORT of a current member."
-        let refusal = Refusal(
-            .notReady,
-            "No node that takes events has been heard yet." + (links.hasReachedNoNode ? advice : "")
-        )
+            links.hasReachedNoNode
+            ? "No node answers this gateway. If its nodes were replaced or moved, start it with "
+                + "--nodes ID=HOST:PORT of a current member."
+            : "This gateway reaches \(cluster.nodes.count { $0.isOpen && $0.status != nil }) of \(cluster.nodes.count) nodes, "
+                + "and a majority has to run."
+        let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
         refuse(refusal, on: surface, connection, now: now)
     }
 

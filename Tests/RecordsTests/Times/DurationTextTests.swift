@@ -49,6 +49,18 @@ struct DurationTextTests {
                 == EventQuery(parsing: text, now: now, times: TimeReading()))
     }
 
+    @Test(arguments: ["1h 30m", "1 h 30 min", "90 min", "1h  30 minutes"])
+    func `a duration in a query may have spaces, as it has when written`(text: String) throws {
+        func query(_ length: String) throws -> EventQuery {
+            try EventQuery(
+                parsing: "(duration:>\(length)) started:>-\(length) 30 days",
+                now: Timestamp(microseconds: 1 << 50),
+                times: TimeReading())
+        }
+        #expect(try query(text) == query("90m"))
+        #expect(EventQuery.portable("duration:>\(text) x") == "duration:>90m x")
+    }
+
     @Test func `a day in a query is its date`() throws {
         let now = try #require(RFC3339.timestamp("2026-11-24T23:30:00.000000Z"))
         for (word, date) in [("today", "2026-11-24"), ("yesterday", "2026-11-23")] {

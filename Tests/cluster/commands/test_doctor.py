@@ -241,6 +241,15 @@ class TestLosses:
         until(lambda: not cluster.view()[2]["reachable"], 60, "the gateway misses node 2")
         assert "1 of 3 nodes answers, and 2 are needed" in findings(cluster, code=3)["no-majority"]["problem"]
 
+    def test_a_gateway_that_starts_without_a_majority_says_how_many_nodes_it_reaches(self, cluster):
+        cluster.kill("a")
+        cluster.start("a")
+        until(
+            lambda: "reaches 1 of 3 nodes" in cluster.run("doctor", code=3).output,
+            60,
+            "doctor counts the nodes",
+        )
+
     def test_without_a_gateway_doctor_ends_with_3_and_of_two_it_asks_the_one_that_answers(self, cluster):
         # Gateway b is not started.
         assert list(findings(cluster, code=3, to="b")) == ["gateway-silent"]

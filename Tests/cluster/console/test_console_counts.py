@@ -87,13 +87,18 @@ def expect_bars(page, labels):
     assert [re.sub(r" \(UTC.*\)", "", label) for label in shown] == labels
 
 
+def duration_text(seconds):
+    parts = zip(divmod(seconds, 60), ("min", "s"), strict=True)
+    return " ".join(f"{count} {unit}" for count, unit in parts if count) or "0 s"
+
+
 def expect_figures(page, runs):
     """The total, the failures, the percentiles and the counts by value."""
     seconds = sorted(run.seconds for run in runs)
     median, p95 = (seconds[math.ceil(share * len(seconds)) - 1] for share in (0.5, 0.95))
     failed = sum(run.has_failed for run in runs)
     expect(page.locator("#summary > *")).to_have_text(
-        [f"{failed} failed", f"median {median} s", f"p95 {p95} s"]
+        [f"{failed} failed", f"median {duration_text(median)}", f"p95 {duration_text(p95)}"]
     )
     expect(page.locator("#total")).to_have_text(f" of {len(runs):,}")
     expect(page.locator(".bars figcaption")).to_contain_text(f"{len(runs):,} events by start time")

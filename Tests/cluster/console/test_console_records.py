@@ -78,7 +78,7 @@ def test_a_run_is_compared_with_the_earlier_runs_of_its_own_script_only(scene):
     expect(page.locator("#lead")).to_contain_text("Before it, 9 finished runs took 20 s each.")
     expect(page.locator(".runs li")).to_have_count(10)
     scene.open(path="event/Sales-59")
-    expect(page.locator("#lead")).to_contain_text("Before it, 29 finished runs took 20 s to 3 min.")
+    expect(page.locator("#lead")).to_contain_text("Before it, 29 finished runs took 20 s to 3 min 20 s.")
     expect(page.locator("main")).not_to_contain_text("usual")
     scene.take("slowdown")
     page.get_by_role("link", name="History and trend of this script").click()

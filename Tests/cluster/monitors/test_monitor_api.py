@@ -104,7 +104,7 @@ class TestMonitors:
         contains(run(server, "monitor", "list"), "no monitors")
         notify = ("--notify", TARGETS[0], "--notify", TARGETS[1], "--from", "Daybook <daybook@example.com>")
         output = run(server, "monitor", "create", "nightly", "--query", "script:Nightly", *NIGHTLY, *notify)
-        contains(output, "created monitor nightly", "04:30:00+0", "(Europe/Vienna)", "1h30m")
+        contains(output, "created monitor nightly", "04:30:00+0", "(Europe/Vienna)", "1 h 30 min")
         shown = server.call("GET", "/v1/monitors/nightly")
         assert (shown["grace_seconds"], shown["targets"], shown["reach"]) == (5400, TARGETS, "all")
         due = [

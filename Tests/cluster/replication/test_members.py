@@ -259,7 +259,7 @@ class TestMovedTogether:
         assert cluster.post("move-1").status == 200
         assert event_ids(cluster) == ["move-0", "move-1"]
         until_said(cluster, 1, "reaches a node elsewhere than the log says")
-        advice = f"daybook member move 2 --address {addresses[2]}\n"
+        advice = f"daybook member move 2 --address {addresses[2]} "
         until(lambda: advice in cluster.run("status", code=None).stdout, 60, f"the status says: {advice}")
 
     def test_member_move_makes_the_addresses_permanent(self, cluster, addresses):

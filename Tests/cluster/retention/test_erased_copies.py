@@ -108,7 +108,7 @@ def check_not_sent(cluster, hook, name, resume):
 def test_a_replay_of_an_erased_id_has_its_stubs_with_every_resource(cluster):
     events = [event("gone-1", notes=[str(number)]) for number in range(2)] + [event("gone-2")]
     receipts = cluster.append(events, token=cluster.token)
-    cluster.run("erase", "gone-1", "gone-2", "--reason", "request 13", "--wait")
+    cluster.run("erase", "gone-1", "gone-2", "--at-most", "2", "--reason", "request 13", "--wait")
     for query in ("", "&resource=all"):
         rows = succeed(cluster, "GET", f"/v1/events?unique_id=gone-1{query}").lines
         assert [(row["sequence"], row["erased"]) for row in rows] == [

@@ -139,7 +139,7 @@ class TestSelecting:
             finally:
                 proxy.shutdown()
             assert done.returncode == 3, done.stderr
-            assert proxy.paths[-1].endswith("/preview"), proxy.paths
+            assert "/v1/erasures/preview" in proxy.paths, proxy.paths
             assert len(remaining_ids(cluster)) == 5
 
     def test_the_gateway_logs_no_text_of_these_queries(self, cluster):

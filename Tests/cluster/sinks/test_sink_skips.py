@@ -150,7 +150,7 @@ class TestSkips:
         assert scene.skipped() == scene.sequences[:5]
         assert [row["attempts"] for row in scene.unread("sink-refused")] == [5]
         assert scene.run("sink", "skipped", "hook").count("HTTP 400") == 5
-        assert "5 skipped" in scene.run("status")
+        assert "has skipped 5 events" in scene.run("status")
         assert "sink skipped hook" in scene.run("doctor", code=1)
         assert b'daybook_sink_skipped_events{sink="hook"} 5' in ask(cluster.port, "GET", "/metrics").body
 

@@ -3,6 +3,7 @@
 Nothing acknowledged is lost, reads go on, and events are taken again when there is room.
 """
 
+import itertools
 import time
 
 import pytest
@@ -119,7 +120,10 @@ class TestThreeFullDisks:
 @pytest.mark.cluster(**SMALL_DISKS, small=(3,))
 class TestOneFullDisk:
     def test_two_nodes_go_on_and_the_full_one_neither_leads_nor_stops(self, cluster, acknowledged):
-        assert fill(cluster, "one", 31, acknowledged), f"only {len(acknowledged)} events were taken"
+        # If node 3 leads when it becomes full, events are refused until it has handed over.
+        names = (f"one-{number}" for number in itertools.count())
+        for _ in range(31):
+            until(lambda: fill(cluster, next(names), 1, acknowledged), 60, "a whole batch is taken")
         until(lambda: cluster.view()[3]["disk_low"], 60, "node 3 says that it is short of disk")
         until(lambda: cluster.leader() != 3, 60, "another node leads")
         until_told(cluster, is_full=False)

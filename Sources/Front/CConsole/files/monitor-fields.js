@@ -29,18 +29,10 @@ function select(name, options, chosen, label) {
   return make("select", { name, "aria-label": label }, Object.entries(options).map(([value, text]) => make("option", { value, selected: value === chosen }, text)));
 }
 
-/**
- * A length of time in the largest unit that holds it exactly.
- * @param {number} seconds
- */
-export function exactLength(seconds) {
-  const unit = Object.keys(UNITS).map(Number).filter((size) => seconds % size === 0).pop() ?? 1;
-  return { count: seconds / unit, unit };
-}
-
 /** @param {string} name @param {string} label @param {number | undefined} seconds @param {string} placeholder for none; without one, a length is required */
 function lengthField(name, label, seconds, placeholder) {
-  const { count, unit } = seconds ? exactLength(seconds) : { count: undefined, unit: 60 };
+  const unit = seconds ? Math.max(...Object.keys(UNITS).map(Number).filter((size) => seconds % size === 0)) : 60;
+  const count = seconds ? seconds / unit : undefined;
   return labelled(label, input(name, count, { type: "number", min: 1, placeholder, required: !placeholder }), "", select(`${name}_unit`, UNITS, String(unit), `Unit of “${label}”`));
 }
 

@@ -1,22 +1,14 @@
 // Monitors and their previews in words.
 
 import { make, plural } from "./dom.js";
-import { TARGET_KINDS, exactLength, isChatTarget } from "./monitor-fields.js";
+import { TARGET_KINDS, isChatTarget } from "./monitor-fields.js";
 import { PROBLEMS, timeElement } from "./problems.js";
 import { nameOf } from "./script-data.js";
-import { currentZone, whole } from "./time.js";
+import { currentZone, lengthText, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
-/** @type {Record<number, string>} */
-const UNIT_NAMES = { 1: "second", 60: "minute", 3600: "hour", 86400: "day" };
 const PREVIEW_EXAMPLES = 5;
-
-/** @param {number} seconds */
-function lengthText(seconds) {
-  const { count, unit } = exactLength(seconds);
-  return plural(count, UNIT_NAMES[unit]);
-}
 
 /**
  * What a monitor reports, as a sentence.

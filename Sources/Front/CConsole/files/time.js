@@ -107,8 +107,8 @@ export function moment(time) {
 /** @param {string | Date} time */
 export function whole(time) { return `${day(time)}, ${clock(time)}${zoneSuffix(time)}`; }
 
-/** @type {[number, string][]} */
-const UNITS = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
+/** @type {[number, string, string][]} */
+const UNITS = [[86400, "d", "day"], [3600, "h", "hour"], [60, "min", "minute"], [1, "s", "second"]];
 
 /**
  * How long something took, in the words of the server's `DurationText`: "250 ms", "4.5 s", "3 min 20 s".
@@ -128,13 +128,16 @@ export function duration(seconds) {
 }
 
 /**
- * What follows "every": "hour", "90 minutes".
+ * A length that somebody has set, for a sentence: "1 hour", "90 minutes".
  * @param {number} seconds
  */
-export function intervalText(seconds) {
-  const [unit, length] = /** @type {[string, number][]} */ ([["day", 86_400], ["hour", 3600], ["minute", 60]]).find(([, other]) => seconds % other === 0) ?? ["second", 1];
-  return seconds === length ? unit : plural(seconds / length, unit);
+export function lengthText(seconds) {
+  const [length, , unit] = UNITS.find(([other]) => seconds % other === 0) ?? UNITS[3];
+  return plural(seconds / length, unit);
 }
+
+/** The same after "every". */
+export const intervalText = (/** @type {number} */ seconds) => lengthText(seconds).replace(/^1 /, "");
 
 /**
  * Of a field for date and time, by the clocks of the zone that is shown.
