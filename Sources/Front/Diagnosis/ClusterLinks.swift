@@ -19,11 +19,11 @@ extension ClusterExamination {
         guard isLeader || !listeners.isEmpty || view.node(node)?.answersLeader == true
         else { return nil }
         let advice =
-            "The node runs and needs no restart. Check the network, firewall and certificates "
-            + "between the gateway and the node."
+            "If this lasts more than a few seconds, the node runs and needs no restart. Check the "
+            + "network, firewall and certificates between the gateway and the node."
         return Finding(
             isLeader ? .leaderUnreached : .nodeSilent, node: id(row),
-            problem: "\(title(row)) \(isLeader ? "leads" : "is heard by other nodes"), but "
+            problem: "\(title(row)) \(isLeader ? "leads" : "was just heard by other nodes"), but "
                 + "this gateway does not reach it.",
             meaning: (isLeader
                 ? "Clients cannot post through this gateway; gateways that reach the leader still "

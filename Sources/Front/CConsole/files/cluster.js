@@ -139,7 +139,7 @@ function card(node, cluster) {
   const state = isBad || gravest?.severity === "critical" ? "bad" : gravest ? "warn" : "good";
   return make("article", { class: `card ${isBad ? "bad" : ""}` },
     make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
-    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "It runs: other nodes hear it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
+    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "Other nodes have just heard it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
     node.reachable && [make("dl", null,
       make("dt", null, "Disk"), make("dd", { class: node.disk_low ? "bad" : "" }, `${gigabytes} GB free${node.days_left === undefined ? "" : node.days_left > 90 ? ", enough for months" : `, ${plural(node.days_left, "day")} left`}`,
         make("div", { class: "meter", title: "Disk used" }, meter)),
