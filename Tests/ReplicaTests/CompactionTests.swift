@@ -183,7 +183,9 @@ struct CompactionTests {
         #expect(history.allSatisfy { $0.hasPrefix("{\"erased\":true,\"sequence\":") })
         let lines = try replay(&node)
         #expect(lines.filter { $0.contains("\"erased\":true") }.count == 2)
-        #expect(lines.contains { $0.contains("\"subject\":\"\(erased.mark)\"") })
+        let subject = node.replica.ledger.subject(of: erased.mark)
+        #expect(
+            subject != erased.mark && lines.contains { $0.contains("\"subject\":\"\(subject)\"") })
         // What was found to be there before, and is answered now, is erased.
         let sequence = try #require(erased.sequences.first)
         var again = try ScriptedNode(on: node.disk, settings: node.settings)

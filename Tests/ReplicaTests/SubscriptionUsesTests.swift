@@ -84,7 +84,7 @@ import Testing
         let rows = try node.slices().flatMap {
             String(decoding: $0.rows, as: UTF8.self).split(separator: "\n")
         }
-        let mark = node.replica.ledger.mark(of: Array("i-1".utf8))
+        let mark = node.replica.ledger.subject(of: node.replica.ledger.mark(of: Array("i-1".utf8)))
         #expect(rows.count == 2 && rows[0].contains("\"subject\":\"\(mark)\""))
         #expect(rows[1].contains("\"subject\":\"s\"") && !rows.joined().contains("i-1"))
     }
