@@ -257,7 +257,8 @@ package enum EraseCommand {
         if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
         let search = try ErasureSelection(arguments, client)
-        search.printWarnings(reason: arguments.value("reason") ?? "", isDryRun: isTrial)
+        search.printWarnings(
+            reason: arguments.value("reason") ?? "", explains: isTrial && !arguments.isSet("json"))
         let matched: MatchedEvents = try search.events()
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)

@@ -35,7 +35,7 @@ struct ErasureSelection {
         }
     }
 
-    func printWarnings(reason: String, isDryRun: Bool) {
+    func printWarnings(reason: String, explains: Bool) {
         let texts = texts + (matches?.texts ?? [])
         let isQuoted: Bool = texts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
@@ -45,7 +45,7 @@ struct ErasureSelection {
                 "warning: --reason contains the text to be erased, and a reason stays in the log "
                     + "for good\n")
         }
-        if isDryRun, !texts.isEmpty {
+        if explains, !texts.isEmpty {
             StandardStream.error.write(
                 "note: text also matches inside longer words, as ada@ does in nada@. Read the events "
                     + "with `daybook search` before you erase them\n")

@@ -154,6 +154,6 @@ class TestNotices:
             "settings",
             "hold list",
             "compact --dry-run",
-            "erase --search drill --dry-run",
+            "erase --search drill --dry-run --json",
         ):
             assert user.run(*command.split(), DAYBOOK_AS="prod").stderr == "", command
