@@ -117,10 +117,10 @@ extension ExchangeAction {
         case .awaitSignature: "await signature"
         case .releaseHeldProof: "release"
         case .deliverProof(let proof, _): "deliver \(String(decoding: proof, as: UTF8.self))"
-        case .log(.damage(let location)): "log \(location)"
-        case .log(.malformedSlice): "log malformed"
-        case .log(.unprovenRemoval(let sequence)): "log unproven \(sequence.value)"
-        case .log(.overtakenByExpiry(let sequence)): "log overtaken \(sequence.value)"
+        case .log(_, let message, let fields):
+            (["log"]
+                + [("malformed", "malformed"), ("removed", "unproven"), ("expired", "overtaken")]
+                .filter { message.contains($0.0) }.map(\.1) + fields.map(\.1)).joined(separator: " ")
         case .noteLogEnd, .countReplayed: nil
         }
     }

@@ -4,7 +4,7 @@ import Queries
 /// The flags that define a monitor, and the body that they make.
 enum MonitorFlags {
     private struct Setting: Sendable {
-        enum Kind: Sendable { case text, duration, count, toggle, texts }
+        enum Kind: Sendable { case text, query, duration, count, toggle, texts }
 
         let flag: Flag
         let member: String
@@ -19,7 +19,7 @@ enum MonitorFlags {
 
     private static let settings: [Setting] = [
         Setting(
-            "query", .text,
+            "query", .query,
             .value("query", "QUERY", "the runs to watch, such as 'script:Nightly' (default: all)")),
         Setting(
             "application", .text, .value("application", "SLUG", "only this application's runs")),
@@ -49,7 +49,7 @@ enum MonitorFlags {
                 "failures", "N", "failures in a row that open an incident; 0 for never (default: 1)"
             )),
         Setting(
-            "failed_query", .text,
+            "failed_query", .query,
             .value("failed-query", "QUERY", "which runs have failed (default: outcome:failed)")),
         Setting(
             "max_duration_seconds", .duration,
@@ -137,9 +137,9 @@ enum MonitorFlags {
         // As from an unset variable of a script. The gateway would take it for no setting.
         guard !value.allSatisfy(\.isWhitespace) else { throw UsageError("--\(flag) is blank") }
         switch setting.kind {
-        case .text:
-            JSONWriter.append(
-                flag.hasSuffix("query") ? EventQuery.portable(value) : value, to: &output)
+        case .text: JSONWriter.append(value, to: &output)
+        // An older gateway reads fewer spellings of durations.
+        case .query: JSONWriter.append(EventQuery.portable(value), to: &output)
         case .toggle: JSONWriter.append(value == "true", to: &output)
         case .duration:
             JSONWriter.append(try arguments.seconds(flag) ?? 0, to: &output)

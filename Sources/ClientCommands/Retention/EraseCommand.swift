@@ -258,7 +258,7 @@ package enum EraseCommand {
         let client = try HTTPClient(arguments)
         let search = try ErasureSelection(arguments, client)
         search.printWarnings(
-            reason: arguments.value("reason") ?? "", explains: isTrial && !arguments.isSet("json"))
+            reason: arguments.value("reason") ?? "", explains: !arguments.isSet("json"))
         let matched: MatchedEvents = try search.events()
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)

@@ -157,9 +157,11 @@ struct QueryScanner {
         }
     }
 
-    /// A value with the words that continue it as a duration: `1 h 30 min`, `-1h 30m`.
+    /// A value, or a number with the words that make it a duration: `1 h 30 min`. The word after
+    /// `1h` is a condition of its own.
     mutating func timeValue() throws(QueryError) -> Value {
         var value = try value()
+        guard Double(value.text) != nil else { return value }
         var (ahead, text) = (self, value.text)
         // Five units have ten words at most.
         for _ in 1..<10 {

@@ -68,7 +68,8 @@ extension GatewayServer {
             deliver(Fetched(id: 0, outcome: .found, bytes: proof), of: item, connection, now: now)
         case .noteLogEnd(let end): core.state.logEnd = max(core.state.logEnd, end)
         case .countReplayed(let bytes): metrics.replayedBytes += UInt64(bytes)
-        case .log(let incident): write(incident)
+        case .log(let isError, let message, let fields):
+            log.write(isError ? .error : .warning, message, fields)
         }
     }
 
@@ -85,20 +86,5 @@ extension GatewayServer {
             headers.insert(contentsOf: codingHeaders(connection.compressor), at: index)
         }
         beginStream(connection, as: head.contentType, headers, now: now)
-    }
-
-    private func write(_ incident: ReplayIncident) {
-        switch incident {
-        case .damage(let location): log.write(.error, "a replay met damage", [("where", location)])
-        case .malformedSlice: log.write(.error, "a node sent a malformed slice of an export")
-        case .overtakenByExpiry(let sequence):
-            log.write(
-                .warning, "broke off a replay: events expired before it sent them",
-                [("sequence", "\(sequence)")])
-        case .unprovenRemoval(let sequence):
-            log.write(
-                .warning, "broke off a tar export: an event was removed while it ran",
-                [("sequence", "\(sequence)")])
-        }
     }
 }

@@ -142,12 +142,13 @@ extension GatewayServer {
         {
             surface = route.surface
         }
+        let (reached, count) = (cluster.nodes.count { $0.isOpen && $0.status != nil }, cluster.nodes.count)
         let advice: String =
             links.hasReachedNoNode
             ? "No node answers this gateway. If its nodes were replaced or moved, start it with "
                 + "--nodes ID=HOST:PORT of a current member."
-            : "This gateway reaches \(cluster.nodes.count { $0.isOpen && $0.status != nil }) of \(cluster.nodes.count) nodes, "
-                + "and a majority has to run."
+            : "This gateway reaches \(reached) of \(count) nodes, "
+                + (2 * reached > count ? "which have no leader yet." : "and a majority has to run.")
         let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
         refuse(refusal, on: surface, connection, now: now)
     }

@@ -32,7 +32,7 @@ extension GatewayServer {
     /// Keeps the searches and counts of all loops within their limit. Only one that has grown can have
     /// exceeded it, so ending that one or a larger one of this loop is enough.
     private func countQuery(_ connection: ClientConnection, now: Instant) {
-        let held = connection.read.map { $0.isStream || $0.grant == nil ? 0 : $0.heldBytes } ?? 0
+        let held = connection.read.map { $0.isStream ? 0 : $0.heldBytes } ?? 0
         let growth: Int = held - connection.queryBytes
         guard growth != 0 else { return }
         configuration.queryMemory.add(growth)

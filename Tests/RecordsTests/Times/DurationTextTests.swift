@@ -49,7 +49,7 @@ struct DurationTextTests {
                 == EventQuery(parsing: text, now: now, times: TimeReading()))
     }
 
-    @Test(arguments: ["1h 30m", "1 h 30 min", "90 min", "1h  30 minutes"])
+    @Test(arguments: ["1 h 30 min", "90 min", "1 h  30 minutes"])
     func `a duration in a query may have spaces, as it has when written`(text: String) throws {
         func query(_ length: String) throws -> EventQuery {
             try EventQuery(

@@ -32,6 +32,7 @@ package struct RunSelection: Equatable, Sendable {
         since = Timestamp(microseconds: try cursor.integer(bytes))
         let count: UInt32 = try cursor.integer(bytes)
         guard count <= Self.periodLimit else { throw ByteDefect(offset: cursor.offset - 4) }
+        periods.reserveCapacity(Int(count))
         for _ in 0..<count {
             let high: UInt64 = try cursor.integer(bytes)
             let series = RevisionKey(high: high, low: try cursor.integer(bytes))

@@ -79,8 +79,8 @@ package enum CommandOutcomeResponse {
     private static func nativeSuccess(
         _ reply: CommandAnswer, _ command: CommandPlan, _ state: GatewayState
     ) -> Response {
-        if case .erased(let count) = reply, case .quotes(let page) = command.reveal {
-            return .json(page.json(erased: count, logIndex: state.erasedThrough))
+        if case .erased(let count) = reply, case .erasedRecords(let body) = command.reveal {
+            return .json(body(count, state.erasedThrough))
         }
         var body: [UInt8] = []
         RetentionJSON.append(reply, secret: nil, erasedThrough: state.erasedThrough, to: &body)

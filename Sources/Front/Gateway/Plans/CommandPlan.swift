@@ -14,7 +14,8 @@ package struct CommandPlan: Sendable {
         case application(String)
         case notification(UInt64)
         case rules
-        case quotes(QuotePage)
+        /// Makes the body from the number of erased records, and the index of the newest erasure.
+        case erasedRecords(@Sendable (UInt32, LogIndex) -> [UInt8])
         /// A monitor, with its due times after this time.
         case monitor(String, at: Timestamp)
     }

@@ -38,7 +38,8 @@ package enum ExchangeAction: Sendable {
     /// The log reaches at least this far.
     case noteLogEnd(Sequence)
     case countReplayed(bytes: Int)
-    case log(ReplayIncident)
+    /// Write a line into the server's log.
+    case log(isError: Bool, String, fields: [(String, String)] = [])
 }
 
 /// The head of a streamed response.
@@ -53,16 +54,6 @@ extension StreamHead {
     init(uncompressed contentType: StaticString) {
         self.init(contentType: contentType, headers: Response.noStore, codingIndex: nil)
     }
-}
-
-/// What operators are told about a replay.
-package enum ReplayIncident: Equatable, Sendable {
-    case damage(location: String)
-    case malformedSlice
-    /// An event was removed during a tar export, which cannot prove that.
-    case unprovenRemoval(Sequence)
-    /// Events expired that a stream at this sequence had yet to send.
-    case overtakenByExpiry(Sequence)
 }
 
 extension Query.Consistency {

@@ -23,8 +23,8 @@ package struct HistoryReader: Sendable {
         case over
     }
 
-    /// Bytes of runs after which a slice ends.
-    private static let sliceBytes: UInt32 = 4 * 1_024 * 1_024
+    /// Bytes of runs after which a slice ends. Posts wait while the loops copy one.
+    private static let sliceBytes: UInt32 = 1_024 * 1_024
     /// The last pass fetches all earlier runs of the series that still lack some.
     private static let passLimit: Int = 4
     /// So few earlier runs are fetched without an estimate.

@@ -168,7 +168,7 @@ package struct Replay: LogReader {
         isAsking = false
         guard slice.head.outcome == .found else {
             let location = String(decoding: slice.rows, as: UTF8.self)
-            actions.append(.log(.damage(location: location)))
+            actions.append(.log(isError: true, "a replay met damage", fields: [("where", location)]))
             return retry(or: Refusal(damage: slice.rows), context, &actions)
         }
         stalledSince = nil
@@ -177,7 +177,8 @@ package struct Replay: LogReader {
         }
         if phase == .streaming, output.form.isBare, cursor.isOvertaken(by: slice.head) {
             // Only a header can tell it, which it gets when it continues.
-            actions.append(.log(.overtakenByExpiry(cursor.range.from)))
+            let message = "broke off a replay: events expired before it sent them"
+actions.append(.log(isError: false, message, fields: [("sequence", "\(cursor.range.from)")]))
             return fail(Refusal(.notReady), &actions)
         }
         sliceSize.note(logEnd: slice.head.end, isDrained: isDrained, now: context.time.now)
@@ -185,7 +186,7 @@ package struct Replay: LogReader {
         actions.append(.noteLogEnd(slice.head.end))
         switch cursor.take(slice, hasBegun: phase == .streaming) {
         case .malformed:
-            actions.append(.log(.malformedSlice))
+            actions.append(.log(isError: true, "a node sent a malformed slice of an export"))
             fail(Refusal(.applicationCrash), &actions)
         case .preparing:
             if phase == .seekingStart, !cursor.isSeekingStart { phase = .awaitingFirstRows }
@@ -250,7 +251,8 @@ package struct Replay: LogReader {
             ? rows : WriterNames.named(rows, for: access.credential, now: now, state)
         actions.append(.countReplayed(bytes: named.count))
         if let unproven = output.write(named, now: now, &actions) {
-            actions.append(.log(.unprovenRemoval(unproven)))
+            let message = "broke off a tar export: an event was removed while it ran"
+actions.append(.log(isError: false, message, fields: [("sequence", "\(unproven)")]))
             return fail(Refusal(.notReady), &actions)
         }
         if cursor.isFinished || output.form.isOver(isAtEnd: head.next >= head.end, now: now) {

@@ -105,7 +105,7 @@ package struct QuoteSearch: BufferedReader {
                     request: commandID, author: access.credential.id, change: .eraseRecords(order)),
                 record: AuditRecord.encode(
                     "audit_events_fmp/erase", "", AuditRecord.details(["reason": reason]),
-                    by: access.credential), reveal: .quotes(page), surface: .native))
+                    by: access.credential), reveal: .erasedRecords(page.json), surface: .native))
     }
 
     private func page(of slice: Slice, _ state: GatewayState) -> QuotePage {
