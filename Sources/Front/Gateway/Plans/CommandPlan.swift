@@ -15,7 +15,7 @@ package struct CommandPlan: Sendable {
         case notification(UInt64)
         case rules
         /// Makes the body from the number of erased records, and the index of the newest erasure.
-        case erasedRecords(@Sendable (UInt32, LogIndex) -> [UInt8])
+        case erasedRecords(@Sendable (UInt64, LogIndex) -> [UInt8])
         /// A monitor, with its due times after this time.
         case monitor(String, at: Timestamp)
     }
