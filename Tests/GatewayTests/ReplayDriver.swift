@@ -120,7 +120,8 @@ extension ExchangeAction {
         case .log(_, let message, let fields):
             (["log"]
                 + [("malformed", "malformed"), ("removed", "unproven"), ("expired", "overtaken")]
-                .filter { message.contains($0.0) }.map(\.1) + fields.map(\.1)).joined(separator: " ")
+                .filter { message.contains($0.0) }.map(\.1) + fields.map(\.1)).joined(
+                    separator: " ")
         case .noteLogEnd, .countReplayed: nil
         }
     }

@@ -100,7 +100,10 @@ package enum StatusCommand {
                 "  " + ($0.host.map { "On \($0): " } ?? "") + $0.command,
             ]
         }
-        if !lines.isEmpty { lines.append("Before you run these commands, read what `daybook doctor` says about them.") }
+        if !lines.isEmpty {
+            lines.append(
+                "Before you run these commands, read what `daybook doctor` says about them.")
+        }
         lines += examination.warnings.map { "warning: \($0)" }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }

@@ -8,9 +8,13 @@ enum JobNote {
 
     /// `isDiscarded`: output was not passed on. Without copying, the job's own write would have failed.
     static func ended(
-        _ ending: JobEnding, output: StreamTail, error: StreamTail, isDiscarded: Bool = false
+        _ ending: JobEnding, output: StreamTail, error: StreamTail, isDiscarded: Bool = false,
+        goodCodes: [Int32] = []
     ) -> [UInt8] {
-        let message: String? = message(of: ending) ?? (isDiscarded ? discardedMessage : nil)
+        let isGood: Bool =
+            if case .exited(let code) = ending { goodCodes.contains(code) } else { false }
+        let message: String? =
+            (isGood ? nil : message(of: ending)) ?? (isDiscarded ? discardedMessage : nil)
         var note: [UInt8] = []
         var object = JSONObjectWriter(to: &note)
         object.member("outcome", message == nil ? "ok" : "failed", to: &note)

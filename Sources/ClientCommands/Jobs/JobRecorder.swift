@@ -65,7 +65,7 @@ final class JobRecorder {
             time: stopTime,
             note: JobNote.ended(
                 ending, output: tails.output, error: tails.error,
-                isDiscarded: job.wasOutputDiscarded))
+                isDiscarded: job.wasOutputDiscarded, goodCodes: options.goodExitCodes))
         let storing: BackgroundTask<SpooledRun> = try BackgroundTask(name: "spool") {
             [spooled, ended] in
             let own: SpooledRun = spooled.result()
@@ -99,7 +99,9 @@ final class JobRecorder {
 
     /// `delivery`: nil if there was no response in time.
     private func report(_ delivery: RunDelivery?, spoolProblem: String?, spool: String?) {
-        if let spoolProblem { RunCommand.warn("cannot use the spool: \(spoolProblem)") }
+        if let spoolProblem {
+            RunCommand.warn("cannot use the spool: \(spoolProblem) (--spool DIR names another)")
+        }
         if let ambiguity = sender.ambiguity { RunCommand.warn("\(ambiguity); using DAYBOOK_AS") }
         if case .refused(let reason)? = delivery {
             return RunCommand.warn("this run was refused: \(reason)")

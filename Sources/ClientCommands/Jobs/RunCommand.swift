@@ -34,6 +34,7 @@ package enum RunCommand {
         .value(
             "application", "SLUG", "record for this application (default: the token's)",
             variable: "DAYBOOK_RUN_APPLICATION"),
+        .repeated("ok-exit-code", "N", "record this exit code as a success too; repeatable"),
         .toggle("no-output", "do not record the end of the job's output"),
         .value(
             "spool", "DIR",

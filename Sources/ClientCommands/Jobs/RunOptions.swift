@@ -16,6 +16,7 @@ struct RunOptions: Sendable {
     private(set) var application: String?
     private(set) var waitSeconds: UInt64?
     private(set) var spoolLimit: Int = .init(standardSpoolLimit)
+    private(set) var goodExitCodes: [Int32] = []
     private(set) var warnings: [String]
     let keepsOutput: Bool
     private let spoolPath: String?
@@ -48,6 +49,12 @@ struct RunOptions: Sendable {
         spoolLimit =
             try number("spool-limit", in: 1...Self.largestSpoolLimit, arguments).map { Int($0) }
             ?? spoolLimit
+        for text in arguments.all("ok-exit-code") {
+            guard let code = UInt8(text) else {
+                throw UsageError("--ok-exit-code takes a number from 0 to 255, not \"\(text)\"")
+            }
+            goodExitCodes.append(Int32(code))
+        }
     }
 
     func spoolDirectory() throws(CommandFailure) -> String {

@@ -57,7 +57,11 @@ final class Spool: Sendable {
             return state + "/daybook/spool"
         }
         guard let home = environment("HOME"), home.hasPrefix("/") else { return nil }
-        return home + "/.local/state/daybook/spool"
+        let path: String = home + "/.local/state/daybook/spool"
+        // The home of a service such as www-data is root's, or does not exist.
+        let isOwn: Bool =
+            SmallFile.exists(path) || (try? SmallFile.owner(of: home)) == SystemUser.effectiveID
+        return isOwn ? path : "/var/tmp/daybook-spool-\(SystemUser.effectiveID)"
     }
 
     /// Creates the directory if it is missing. Whoever could write to it could post with our token.

@@ -2,105 +2,161 @@ import JSON
 import Linux
 import Records
 
-/// `daybook scripts dismiss`: hides the problems of a retired script, or of an abandoned run.
+/// `daybook scripts dismiss` and `retire`: hide a job's present problems, or end its watch.
 package enum DismissCommand {
+    private static let script: [Flag] = [
+        .value("file", "FILE", "the script's file, if several have a script of this name"),
+        .value("application", "SLUG", "the script's application, likewise"),
+    ]
+
     package static let commands: [Command] = [
         Command(
             words: ["scripts", "dismiss"], operands: "NAME", operandCount: 1,
             summary: "dismiss a script's present problems",
             details: """
-                NAME is the script's whole name. Its open incidents count as problems too, if you
-                may list them. A problem of a later run is shown again; a slowdown stays dismissed
-                for \(Dismissal.slowdownDays) days.
+                NAME is the script's whole name. A problem of a later run is shown again; a slowdown
+                stays dismissed for \(Dismissal.slowdownDays) days. An overdue job is no longer watched until it
+                runs again, unless its schedule is stated.
                 """,
             flags: Flag.connection + [
                 .value("problem", "PROBLEM", "only failing, overdue, hung or slower"),
-                .value("file", "FILE", "the script's file, if several have a script of this name"),
-                .value("application", "SLUG", "the script's application, likewise"),
+                .value("host", "HOST", "only the problems on this host"),
+            ] + script + [
                 .toggle("undo", "show the dismissed problems again"),
                 .toggle("json", "print one JSON object per problem"),
             ],
             examples: [
                 "daybook scripts dismiss 'Old export' --problem overdue",
                 "daybook scripts dismiss 'Old export' --undo",
-            ], run: dismiss)
+            ], run: dismiss),
+        Command(
+            words: ["scripts", "retire"], operands: "NAME", operandCount: 1,
+            summary: "stop watching a script on one host, until it runs there again",
+            flags: Flag.connection + [.value("host", "HOST", "the host, if the script has several")]
+                + script + [.toggle("undo", "watch it again"), .json],
+            examples: [
+                "daybook scripts retire 'Old export' --host fm1",
+                "daybook scripts retire 'Old export' --host fm1 --undo",
+            ], run: retire),
     ]
 
     /// A row of `GET /v1/scripts`.
     private struct Script {
-        let application: String
-        let fileName: String
-        let name: String
-        /// The newest run of each problem that the command is about.
-        var newestRuns: [String: UInt64] = [:]
+        let requests: ScriptRequests
+        let page: JSONAnswer
+        let row: Int
 
-        var place: String { fileName + (application.isEmpty ? "" : " of \(application)") }
+        init(_ arguments: Arguments) throws {
+            guard !arguments.positional[0].isEmpty else { throw UsageError("NAME is empty") }
+            requests = try ScriptRequests(arguments)
+            (page, row) = try requests.find(arguments)
+            guard page.isTrue("complete", page.document.root) else {
+                throw CommandFailure(
+                    .notReady, "not all runs could be read, so nothing was changed")
+            }
+        }
+
+        func name(on host: String?) -> String {
+            let application: String = page.optionalText("application", row) ?? ""
+            return "\(page.text("script_name", row)) in \(page.text("file_name", row))"
+                + (application.isEmpty ? "" : " of \(application)")
+                + (host.map { " on \($0)" } ?? "")
+        }
+
+        /// Posts the change, and returns its body.
+        func post(
+            _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil
+        ) throws -> String {
+            var body: [UInt8] = []
+            var object = JSONObjectWriter(to: &body)
+            for member in ScriptRequests.keyMembers {
+                object.member(member, page.optionalText(member, row) ?? "", to: &body)
+            }
+            if let host { object.member("host_name", host, to: &body) }
+            if let problem { object.member("problem", problem, to: &body) }
+            if let sequence { object.member("sequence", sequence, to: &body) }
+            object.close(to: &body)
+            _ = try requests.client.answer(to: IdempotentRequest.post("/v1/scripts/\(verb)", body))
+            return String(decoding: body, as: UTF8.self)
+        }
     }
 
     private static func dismiss(_ arguments: Arguments) throws -> ExitCode {
         let slugs: [String] = ScriptProblem.allCases.map(\.slug)
-        let wanted: String? = arguments.value("problem")
+        let (wanted, host) = (arguments.value("problem"), arguments.value("host"))
         if let wanted, !slugs.contains(wanted) {
             throw UsageError(
                 "--problem must be one of \(slugs.joined(separator: ", ")), not \"\(wanted)\"")
         }
-        guard !arguments.positional[0].isEmpty else { throw UsageError("NAME is empty") }
         let isUndo: Bool = arguments.isSet("undo")
-        let requests = try ScriptRequests(arguments)
-        let (overview, row): (JSONAnswer, Int) = try requests.find(arguments)
-        guard overview.isTrue("complete", overview.document.root) else {
-            throw CommandFailure(.notReady, "not all runs could be read, so nothing was changed")
+        var done: Set<[String?]> = []
+        var script = try Script(arguments)
+        // A row lists 20 findings of a problem, and the next ones once those are dealt with.
+        while true {
+            let page: JSONAnswer = script.page
+            let listed: [Int] = page.elements(isUndo ? "dismissed" : "details", script.row)
+            let count: Int = done.count
+            for detail in listed {
+                let (problem, own) = (page.text("problem", detail), page.text("host_name", detail))
+                // A gateway of release 0.3.0 knows no scope, and only dismissals of whole scripts.
+                let scope: String = page.optionalText("scope", detail) ?? "script"
+                let named: String? = scope == "script" ? nil : own
+                guard problem == wanted ?? problem, own == host ?? own,
+                    done.insert([problem, named]).inserted
+                else { continue }
+                try change(
+                    detail, of: script, on: named, isRetired: scope == "retirement", arguments)
+            }
+            guard done.count > count, listed.count >= 20 else { break }
+            script = try Script(arguments)
         }
-        var script: Script = readScript(row, overview, details: isUndo ? "dismissed" : "details")
-        let incidents = ScriptIncidents(row, of: overview, requests)
-        let monitored: [String: UInt64]? = try incidents.newestRuns(wereDismissed: isUndo)
-        script.newestRuns.merge(monitored ?? [:]) { max($0, $1) }
-        let problems: [String] = slugs.filter { script.newestRuns[$0] != nil && $0 == wanted ?? $0 }
-        guard !problems.isEmpty else {
-            let kind: String = (isUndo ? "dismissed problem" : "problem to dismiss")
-            let named: String = wanted.map { " of the kind \($0)" } ?? ""
-            let caveat: String = monitored == nil ? " (its incidents could not be listed)" : ""
+        guard done.isEmpty else { return .done }
+        let kind: String = isUndo ? "dismissed problem" : "problem to dismiss"
+        throw CommandFailure(
+            .refused,
+            "\(script.name(on: host)) has no \(kind)" + (wanted.map { " of the kind \($0)" } ?? ""))
+    }
+
+    private static func change(
+        _ detail: Int, of script: Script, on host: String?, isRetired: Bool, _ arguments: Arguments
+    ) throws {
+        let (page, isUndo): (JSONAnswer, Bool) = (script.page, arguments.isSet("undo"))
+        let problem: String = page.text("problem", detail)
+        let body: String =
+            isRetired
+            ? try script.post("unretire", host: host)
+            : try script.post(
+                isUndo ? "undismiss" : "dismiss", host: host, problem: problem,
+                sequence: isUndo ? nil : UInt64(page.text("sequence", detail)))
+        let endsWatch: Bool =
+            !isUndo && ["observed", "loose"].contains(page.text("expectation", detail))
+        let line: String =
+            "\(isUndo ? "no longer dismissed" : "dismissed"): \(problem), \(script.name(on: host))"
+            + (endsWatch
+                ? ". It is no longer watched until it runs again, unless a monitor states its schedule."
+                : "")
+        StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
+    }
+
+    private static func retire(_ arguments: Arguments) throws -> ExitCode {
+        let script = try Script(arguments)
+        let hosts: [String] = script.page.texts("hosts", script.row)
+        let hasAll: Bool = script.page.text("host_count", script.row) == "\(hosts.count)"
+        let choices: String = hosts.joined(separator: ", ") + (hasAll ? "" : " and others")
+        guard let host = arguments.value("host") ?? (hosts.count == 1 ? hosts[0] : nil) else {
+            throw UsageError("--host is missing: \(script.name(on: nil)) has run on \(choices)")
+        }
+        guard hosts.contains(host) || !hasAll else {
             throw CommandFailure(
-                .refused, "\(script.name) in \(script.place) has no \(kind)\(named)\(caveat)")
+                .refused, "\(script.name(on: nil)) has run on \(choices), not on \(host)")
         }
-        for problem in problems {
-            let body: [UInt8] = body(script, problem, isUndo: isUndo)
-            let target: String = isUndo ? "/v1/scripts/undismiss" : "/v1/scripts/dismiss"
-            _ = try requests.client.answer(to: IdempotentRequest.post(target, body))
-            let verb: String = isUndo ? "no longer dismissed" : "dismissed"
-            let line: String =
-                arguments.isSet("json")
-                ? String(decoding: body, as: UTF8.self)
-                : Printable.text("\(verb): \(problem), \(script.name) in \(script.place)")
-            StandardStream.output.write(line + "\n")
-        }
+        let isUndo: Bool = arguments.isSet("undo")
+        let body: String = try script.post(isUndo ? "unretire" : "retire", host: host)
+        let line: String =
+            isUndo
+            ? "not retired: \(script.name(on: host))"
+            : "retired: \(script.name(on: host)). It is no longer watched until it runs there again."
+        StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
         return .done
-    }
-
-    private static func readScript(_ row: Int, _ page: JSONAnswer, details: StaticString) -> Script
-    {
-        var script = Script(
-            application: page.optionalText("application", row) ?? "",
-            fileName: page.text("file_name", row), name: page.text("script_name", row))
-        for detail in page.elements(details, row) {
-            guard let sequence = UInt64(page.text("sequence", detail)) else { continue }
-            let problem: String = page.text("problem", detail)
-            script.newestRuns[problem] = max(script.newestRuns[problem] ?? 0, sequence)
-        }
-        return script
-    }
-
-    private static func body(_ script: Script, _ problem: String, isUndo: Bool) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("application", script.application, to: &output)
-        object.member("file_name", script.fileName, to: &output)
-        object.member("script_name", script.name, to: &output)
-        object.member("problem", problem, to: &output)
-        if !isUndo, let sequence = script.newestRuns[problem] {
-            object.member("sequence", sequence, to: &output)
-        }
-        object.close(to: &output)
-        return output
     }
 }

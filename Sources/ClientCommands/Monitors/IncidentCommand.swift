@@ -84,6 +84,7 @@ package enum IncidentCommand {
         if let due = page.optionalText("due_at", incident) {
             parts.append("due \(MonitorText.local(due))")
         }
+        if parts.isEmpty, page.text("problem", incident) == "overdue" { return "no longer watched" }
         if let count = UInt64(page.text("count", incident)), count > 1 {
             parts.append("\(count) in a row")
         }

@@ -20,8 +20,8 @@ package enum MonitorCommand {
             flags: Flag.connection + MonitorFlags.all + [.json],
             examples: [
                 "daybook monitor create everything --all-scripts --notify slack:ops",
-                "daybook monitor create nightly --query 'script:Nightly' --cron '30 2 * * 1-5' "
-                    + "--time-zone Europe/Vienna --grace 15m --notify slack:ops",
+                "daybook monitor create nightly --query 'script:Nightly' --per script --cron '30 2 * * 1-5' "
+                    + "--time-zone Europe/Vienna --notify slack:ops",
             ], run: create),
         Command(
             words: ["monitor", "update"], operands: "NAME", operandCount: 1,
@@ -43,7 +43,7 @@ package enum MonitorCommand {
             flags: Flag.connection + MonitorFlags.all + [.json],
             examples: [
                 "daybook monitor preview --all-scripts",
-                "daybook monitor preview --query 'script:Sync' --every 15m --grace 5m",
+                "daybook monitor preview --query 'script:Sync' --per script --every 15m --grace 5m",
             ], run: preview),
     ]
 
@@ -94,7 +94,10 @@ package enum MonitorCommand {
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
         let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
-        return try show(IdempotentRequest.post("/v1/monitors", body), arguments, verb: "created ")
+        let code: ExitCode = try show(
+            IdempotentRequest.post("/v1/monitors", body), arguments, verb: "created ")
+        if !arguments.isSet("json") { try MonitorWarnings(arguments).print(ofNew: body) }
+        return code
     }
 
     private static func update(_ arguments: Arguments) throws -> ExitCode {
@@ -102,7 +105,9 @@ package enum MonitorCommand {
             throw UsageError("nothing to change: give a setting, or --clear")
         }
         let request: HTTPRequest = IdempotentRequest.post(try path(arguments) + "/update", body)
-        return try show(request, arguments, verb: "updated ")
+        let code: ExitCode = try show(request, arguments, verb: "updated ")
+        if !arguments.isSet("json") { try MonitorWarnings(arguments).printTargets() }
+        return code
     }
 
     private static func preview(_ arguments: Arguments) throws -> ExitCode {

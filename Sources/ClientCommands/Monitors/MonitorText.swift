@@ -38,7 +38,10 @@ struct MonitorText {
                 monitor.schedule ?? "-", monitor.dueTimes.first ?? "-", monitor.targets ?? "-",
                 monitor.runs,
             ])
-            for case let note? in [monitor.muting, monitor.text("error")] {
+            for case let note? in [
+                monitor.watches.map { "watches \($0)" }, monitor.waiting, monitor.muting,
+                monitor.text("error"),
+            ] {
                 notes.append("\(monitor.name): \(note)")
             }
         }
@@ -63,13 +66,25 @@ struct MonitorText {
 
     var muting: String? { text("muted_until").map { "muted until \(Self.local($0))" } }
 
+    /// Also of a preview.
+    var watches: String? {
+        response.member("watches", node).flatMap { response.optionalText("summary", $0) }
+    }
+
+    private var waiting: String? {
+        response.member("watches", node).flatMap { response.optionalText("waits_until", $0) }.map {
+            "after an outage, missed and hung runs are reported from \(Self.local($0)) on"
+        }
+    }
+
     /// All settings, one a line.
     var lines: String {
         let reminders: String? = duration("reminder_seconds").map { "every \($0)" }
         let rows: [(label: String, value: String?)] = [
             ("runs", runs), ("schedule", schedule), ("grace", duration("grace_seconds")),
             ("next due", dueTimes.isEmpty ? nil : dueTimes.joined(separator: ", ")),
-            ("reports", reports), ("failed if", text("failed_query")),
+            ("reports", reports), ("watches", watches), ("waits", waiting),
+            ("failed if", text("failed_query")),
             ("notifies", targets ?? "nobody; `daybook incidents` lists what it finds"),
             ("mail from", text("from")), ("reminders", reminders),
             ("notes", response.isTrue("include_notes", node) ? "in messages" : nil),
@@ -118,7 +133,10 @@ struct MonitorText {
             problems.append(misses == "1" ? "a missed run" : "\(misses) missed runs in a row")
         }
         if let limit = duration("max_duration_seconds") { problems.append("a run over \(limit)") }
-        if response.isTrue("hung", node) { problems.append("a hung run") }
+        let isStated: Bool = text("cron") != nil || text("interval_seconds") != nil
+        if response.isTrue("hung", node) || isStated && text("max_duration_seconds") == nil {
+            problems.append("a hung run")
+        }
         if response.isTrue("slower", node) { problems.append("a slowdown") }
         return problems.joined(separator: ", ")
     }
@@ -152,6 +170,7 @@ enum MonitorPreviewText {
         lines.append(
             "\(period): \(Counted.text(response.text("runs", root), "run")) of "
                 + Counted.text(response.text("scripts", root), "script"))
+        if let watches = MonitorText(response).watches { lines.append("it would watch \(watches)") }
         if let counts = response.member("incidents", root) {
             let problems: [StaticString] = ["failing", "overdue", "hung", "slower"]
             let parts: [String] = problems.map { "\(response.text($0, counts)) \($0)" }

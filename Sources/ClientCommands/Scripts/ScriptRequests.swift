@@ -78,7 +78,9 @@ struct ScriptRequests {
     private static func join(_ first: JSONAnswer, _ rows: [String], isComplete: Bool) -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
-        for name in ["as_of", "counts", "time_zone", "days", "expired"] as [StaticString] {
+        for name in ["as_of", "counts", "time_zone", "days", "other_incidents", "expired"]
+            as [StaticString]
+        {
             guard let value = first.member(name, first.document.root) else { continue }
             object.name(name, to: &body)
             body += first.raw(value).utf8

@@ -54,7 +54,13 @@ struct ScriptTables {
         let problems: [StaticString] = ["failing", "overdue", "hung", "slower"]
         let parts: [String] = problems.map { "\(response.text($0, counts)) \($0)" }
         let scripts: String = Counted.text(response.text("scripts", counts), "script")
-        return Printable.text("\(scripts): \(parts.joined(separator: ", ")). \(period)") + "\n"
+        let others: String? = response.optionalText("other_incidents", root).map {
+            "\(Counted.text($0, "open incident")) without a run to show: see `daybook incidents`."
+        }
+        return
+            (["\(scripts): \(parts.joined(separator: ", ")). \(period)"]
+            + [others].compactMap { $0 })
+            .map { Printable.text($0) + "\n" }.joined()
     }
 
     private var period: String {
@@ -77,6 +83,9 @@ struct ScriptTables {
         let head: String =
             lines.map { Printable.text($0) + "\n" }.joined()
             + (problems.isEmpty ? "No problems found.\n" : problems)
+            + (response.member("schedule", script) == nil
+                ? "It has no schedule yet, so only a monitor that states one notices a missed run.\n"
+                : "")
         return [head, hosts, failures, days, recentRuns].filter { !$0.isEmpty }
             .joined(separator: "\n")
     }
@@ -167,7 +176,8 @@ struct ScriptTables {
         let count: Int = Int(response.text("schedule_count", object)) ?? 1
         let others: String =
             count > 1 ? " on \(response.text("host_name", schedule)), and \(count - 1) more" : ""
-        return response.text("summary", schedule)
+        return (response.isTrue("retired", schedule) ? "not watched; was " : "")
+            + response.text("summary", schedule)
             + (zone == response.text("time_zone", root) ? "" : " (\(zone))") + others
     }
 

@@ -104,7 +104,7 @@ struct RangeParser {
                 (try? DurationText.parse(text + "s")) != nil && text.last?.isNumber == true
             throw QueryError(
                 at: value.start, "a length of time is such as 250ms, 90s, 10min, 1h30m or 7d",
-                suggestion: isNumber ? value.text + "s" : nil)
+                suggestion: isNumber && sign.isEmpty ? value.text + "s" : nil)
         }
         if !["ms", "s", "m", "h", "d"].contains(text.drop { $0.isNumber || $0 == "." }) {
             let (size, name) =

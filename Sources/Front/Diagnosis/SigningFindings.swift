@@ -48,7 +48,8 @@ struct SigningFindings {
                 .logKeyMissing, node: examination.id(node),
                 problem: "\(examination.title(node)) has no usable tlog-key.",
                 meaning: meaning + " Copy the log's key to tlog-key in its directory, then restart "
-                    + "it. If the file is there, the node's log says what is wrong.",
+                    + "it. If the file is there, the node's log says what is wrong. If no copy is "
+                    + "left, `daybook tlog create-key` makes a new one, which verifiers must be given.",
                 host: examination.host(node), command: "systemctl restart daybook-node")
         }
     }

@@ -8,14 +8,21 @@ package struct HostHistory: Equatable, Sendable {
     /// Between the first and the last none is missing. One whose start arrived after its stop has the
     /// duration and the result of that stop.
     package var runs: [CountedRun]
-    /// What the last run announced with `next_due`.
+    /// The newest `next_due` among its last runs, and the start of the run that announced it.
     package var nextDue: Timestamp?
+    package var announcedAt: Timestamp?
 
-    package init(hostName: [UInt8], runs: [CountedRun], nextDue: Timestamp? = nil) {
+    package init(
+        hostName: [UInt8], runs: [CountedRun], nextDue: Timestamp? = nil,
+        announcedAt: Timestamp? = nil
+    ) {
         self.hostName = hostName
         self.runs = runs
         self.nextDue = nextDue
+        self.announcedAt = nextDue == nil ? nil : announcedAt ?? runs.last?.startedAt
     }
+
+    func nextDue(of run: CountedRun) -> Timestamp? { run.startedAt == announcedAt ? nextDue : nil }
 }
 
 /// The recent runs of one script.

@@ -142,7 +142,9 @@ extension GatewayServer {
         {
             surface = route.surface
         }
-        let (reached, count) = (cluster.nodes.count { $0.isOpen && $0.status != nil }, cluster.nodes.count)
+        let (reached, count) = (
+            cluster.nodes.count { $0.isOpen && $0.status != nil }, cluster.nodes.count
+        )
         let advice: String =
             links.hasReachedNoNode
             ? "No node answers this gateway. If its nodes were replaced or moved, start it with "

@@ -185,6 +185,8 @@ static void prepare(struct capture *capture, int stream, const struct stat *stat
     bool is_null = S_ISCHR(status->st_mode) && status->st_rdev == makedev(1, 3);
     if (S_ISFIFO(status->st_mode) || S_ISSOCK(status->st_mode) || is_null) {
         start_copier(capture, stream);
+        // A job that changes its user may open /dev/stderr again if it could without the copier.
+        if (capture->pipe >= 0 && (status->st_mode & S_IWOTH)) fchmod(capture->pipe, 0622);
     } else if (S_ISREG(status->st_mode)) {
         capture->start = status->st_size;
         capture->file = open(stream == 1 ? "/proc/self/fd/1" : "/proc/self/fd/2", O_RDONLY | O_CLOEXEC);

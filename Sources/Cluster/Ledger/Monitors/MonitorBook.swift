@@ -16,6 +16,8 @@ package struct MonitorRow: Equatable, Identifiable, Sendable {
     /// Due times until then have been compared with its runs.
     package internal(set) var checkedThrough: Timestamp
     package internal(set) var mutedUntil: Timestamp?
+    /// nil until its rule has been evaluated under `LogRules.v5`.
+    package internal(set) var coverage: MonitorCoverage?
 
     package var name: String { definition.name }
 
@@ -116,6 +118,7 @@ package struct MonitorBook: Equatable, Sendable {
         guard let offset = offset(of: definition.name) else { return }
         if monitors[offset].definition.rule != definition.rule {
             (monitors[offset].changedAt, monitors[offset].checkedThrough) = (time, time)
+            monitors[offset].coverage = nil
         }
         monitors[offset].definition = definition
     }
@@ -191,6 +194,9 @@ package struct MonitorBook: Equatable, Sendable {
             case .checked(let id, let through):
                 guard let offset = namesByID[id].flatMap(offset(of:)) else { continue }
                 monitors[offset].checkedThrough = max(monitors[offset].checkedThrough, through)
+            case .coverage(let id, let coverage):
+                guard let offset = namesByID[id].flatMap(offset(of:)) else { continue }
+                monitors[offset].coverage = coverage
             }
         }
         return (notices.orders, isFull)

@@ -6,6 +6,8 @@ import Records
 
 extension MonitorBook {
     private static let sectionTag: UInt8 = 60
+    /// Follows directly, once a monitor has a coverage.
+    private static let coverageTag: UInt8 = 62
 
     func appendSection(to bytes: inout [UInt8]) {
         guard revision > 0 else { return }
@@ -27,6 +29,12 @@ extension MonitorBook {
         incidents.append(to: &bytes)
         bytes.append(littleEndian: UInt32(dismissals.count))
         for dismissal in dismissals.values.sorted(by: Self.isOlder) { dismissal.append(to: &bytes) }
+        guard monitors.contains(where: { $0.coverage != nil }) else { return }
+        bytes.append(Self.coverageTag)
+        for row in monitors {
+            bytes.append(row.coverage == nil ? 0 : 1)
+            row.coverage?.append(to: &bytes)
+        }
     }
 
     mutating func readSection(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -52,6 +60,11 @@ extension MonitorBook {
         for dismissal in try cursor.list(bytes, Dismissal.init) {
             dismissals[DismissalKey(script: dismissal.script, problem: dismissal.problem)] =
                 dismissal
+        }
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.coverageTag else { return }
+        _ = try cursor.take(1)
+        for offset in monitors.indices where try cursor.flag(bytes) {
+            monitors[offset].coverage = try MonitorCoverage(&cursor, bytes)
         }
     }
 }

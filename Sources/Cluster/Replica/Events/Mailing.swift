@@ -29,7 +29,9 @@ extension Replica {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
             if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
             if case .monitors(let new) = report {
-                guard new.position <= log.ledger.nextSequence else { continue }
+                guard new.position <= log.ledger.nextSequence,
+                    new.rules <= max(log.ledger.rules.version, .v4)
+                else { continue }
                 // Only one of them can count, and each may be large.
                 mailing.reports.removeAll { if case .monitors = $0 { true } else { false } }
             }

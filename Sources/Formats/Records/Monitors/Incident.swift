@@ -66,6 +66,9 @@ package struct IncidentCause: Equatable, Sendable {
 
     package init(run: Sequence?) { self.run = run }
 
+    /// Whether its incident only says that a job's runs are no longer expected.
+    package func endsWatch(_ problem: ScriptProblem) -> Bool { problem == .overdue && dueAt == nil }
+
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         run = try cursor.optionalSequence(bytes)
         dueAt = try cursor.optionalTime(bytes)
@@ -87,10 +90,10 @@ package struct IncidentCause: Equatable, Sendable {
 
 /// How an incident ended. The number is stored.
 package enum IncidentEnding: UInt8, CaseIterable, Sendable {
-    /// A run succeeded, started, stopped or was quick again.
+    /// A run of its job has ended well, and the job has no other problem.
     case recovered = 1
     case dismissed = 2
-    /// Its runs were erased or have expired, or it rested on a pattern that no longer holds.
+    /// It is over without a recovery: by a run, or because its runs or their pattern have gone.
     case withdrawn = 3
     /// Its monitor was deleted, or no longer looks for it.
     case monitorChanged = 4

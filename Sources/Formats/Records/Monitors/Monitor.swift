@@ -58,9 +58,9 @@ package struct MonitorRule: Equatable, Sendable {
     package enum Grouping: UInt8, Sendable {
         /// All selected runs are one job.
         case whole = 0
-        /// Each application, file and script is a job. Missed runs are noticed on each of its hosts.
+        /// Each host with a schedule is a job, and a script's other hosts are one together.
         case script = 1
-        /// The same, with failures and durations for each host too.
+        /// Each host of a script is a job.
         case host = 2
     }
 

@@ -1,11 +1,11 @@
 package import Bytes
 
-/// Somebody knows of a script's problem, and wants to hear no more of it.
+/// Somebody knows of a job's problem, and wants to hear no more of it.
 package struct Dismissal: Equatable, Sendable {
     /// Days for which a slowdown stays dismissed. By then the longer duration is the usual one.
     package static let slowdownDays: Int = 28
 
-    /// `ScriptKey.mark`, without a host.
+    /// `ScriptKey.mark` of a job, or of a script for all its hosts; or a `retirementMark`.
     package let script: UInt64
     package let problem: ScriptProblem
     /// The newest run on which the problem rested. Problems of later runs are shown again.
@@ -32,6 +32,9 @@ package struct Dismissal: Equatable, Sendable {
         bytes.append(littleEndian: through.value)
         bytes.append(littleEndian: dismissedAt.microseconds)
     }
+
+    /// A job is retired by dismissing `overdue` under this mark.
+    package static func retirementMark(of job: UInt64) -> UInt64 { ~job }
 
     /// Whether it covers the problem that rests on the run with this sequence.
     package func covers(run: Sequence, now: Timestamp) -> Bool {

@@ -1,4 +1,27 @@
-import Bytes
+package import Bytes
+
+/// What a monitor watches now.
+package struct MonitorCoverage: Equatable, Sendable {
+    /// Jobs whose missed runs it reports, and scripts that have no such job.
+    package var scheduled: UInt32 = 0
+    package var unscheduled: UInt32 = 0
+    /// Set while a problem waits for the events that an outage may have held up.
+    package var waitsUntil: Timestamp?
+
+    package init() {}
+
+    package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        scheduled = try cursor.integer(bytes)
+        unscheduled = try cursor.integer(bytes)
+        waitsUntil = try cursor.optionalTime(bytes)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.append(littleEndian: scheduled)
+        bytes.append(littleEndian: unscheduled)
+        bytes.append(optional: waitsUntil)
+    }
+}
 
 /// What the gateway that evaluates monitors has found. It counts only if no other report or command
 /// about monitors was applied since `revision`. So a report that comes twice or late changes nothing.
@@ -11,6 +34,8 @@ package struct MonitorReport: Equatable, Sendable {
         case announce(IncidentKey)
         /// The monitor's due times until then have been compared with its runs.
         case checked(monitor: UInt64, through: Timestamp)
+        /// From `LogRules.v5` on.
+        case coverage(monitor: UInt64, MonitorCoverage)
     }
 
     /// Transitions of one report. More wait for the next.
@@ -27,6 +52,11 @@ package struct MonitorReport: Equatable, Sendable {
         self.revision = revision
         self.position = position
         self.transitions = transitions
+    }
+
+    /// The oldest rules that know all its transitions.
+    package var rules: LogRules {
+        transitions.contains { if case .coverage = $0 { true } else { false } } ? .v5 : .v4
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -49,6 +79,9 @@ package struct MonitorReport: Equatable, Sendable {
             return .checked(
                 monitor: try cursor.integer(bytes),
                 through: try cursor.optionalTime(bytes) ?? .absent)
+        case 5:
+            return .coverage(
+                monitor: try cursor.integer(bytes), try MonitorCoverage(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -75,6 +108,10 @@ package struct MonitorReport: Equatable, Sendable {
                 bytes.append(4)
                 bytes.append(littleEndian: monitor)
                 bytes.append(littleEndian: through.microseconds)
+            case .coverage(let monitor, let coverage):
+                bytes.append(5)
+                bytes.append(littleEndian: monitor)
+                coverage.append(to: &bytes)
             }
         }
     }

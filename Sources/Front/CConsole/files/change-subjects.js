@@ -74,7 +74,7 @@ export class Subjects {
       if (held) this.#names.set(`event ${subject}`, { text: held, href: eventAddress(held) });
       if (action === "tokens/create" && details?.name) this.#names.set(`token ${subject}`, { text: details.name });
     }
-    const dismissals = records.filter(({ action, details }) => action === "scripts/dismiss" && details?.sequence !== undefined);
+    const dismissals = records.filter(({ action, details }) => action.startsWith("scripts/") && details?.sequence !== undefined);
     if (canCheck()) await Promise.allSettled(dismissals.slice(0, SCRIPT_LOOKUPS).map(({ details }) => this.#learnScript(details.sequence, signal)));
   }
 

@@ -17,7 +17,8 @@ const ACTIONS = {
   "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Replayed events", "events/export": "Exported events",
   "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
   "compactions/create": "Started a compaction", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
-  "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal", "alerts/update": "Changed the alert rules",
+  "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal",
+  "scripts/retire": "Retired a job", "scripts/unretire": "Watches a retired job again", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
 };

@@ -3,7 +3,7 @@
 import { ask } from "./api.js";
 import { make, plural, say } from "./dom.js";
 import { formDialog, pause } from "./forms.js";
-import { PROBLEMS, problemBadge, timeElement, timeText } from "./problems.js";
+import { PROBLEMS, dismissDetails, dismissalEffect, problemBadge, timeElement, timeText } from "./problems.js";
 import { eventAddress } from "./rows.js";
 import { linkedRow, nameOf, placeOf, readReport } from "./script-data.js";
 import { identity, scriptAddress } from "./script-links.js";
@@ -26,16 +26,16 @@ export function incidentTable(id, label, incidents, page) {
 }
 
 /**
- * Dismisses the problem of the incident's script. The monitor then closes the incident.
+ * Dismisses the problem of the incident's job. The monitor then closes the incident.
  * @param {Row} incident @param {Page} page
  */
 async function dismiss({ id, monitor, problem, run }, { reload, signal }) {
-  const lasting = problem === "slower" ? "It stays hidden for 28 days." : "It is reported again if a later run has it.";
+  const { script } = await readReport("/v1/scripts/detail", identity(run), signal);
+  const found = script.details.filter((/** @type {Row} */ detail) => detail.incidents?.includes(id));
+  // A script lists only the newest of its problems.
+  const details = found.length ? found : [{ problem, scope: "host", host_name: run.host_name, sequence: Math.max(run.sequence, script.last_run.sequence) }];
   const isDone = await formDialog(`Dismiss: ${run.script_name} (${PROBLEMS[problem].label.toLowerCase()})`, "Dismiss", [],
-    () => `This hides the script's problem for everybody, and from all monitors. ${lasting}`, async () => {
-      const last = problem === "hung" ? run : (await readReport("/v1/scripts/detail", identity(run), signal)).script.last_run;
-      await ask("/v1/scripts/dismiss", { body: { ...identity(run), problem, sequence: Math.max(last.sequence, run.sequence) } });
-    });
+    () => `This hides the problem for everybody, and from all monitors. ${dismissalEffect(details)}`, () => dismissDetails(script, details));
   if (!isDone) return;
   let isOpen = true;
   for (let waited = 0; isOpen && waited < CLOSING_SECONDS; waited += 1) {
@@ -57,7 +57,7 @@ function incidentRow(incident, page) {
       run && make("small", null, placeOf(run, page.namesApplications))),
     make("td", { class: "what" }, make("p", null, causeText(incident), make("small", null, "Opened ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
       link(run, incident.problem === "overdue" ? "Open the last run" : "Open the run")))),
-    make("td", { class: "state" }, closedAt ? [ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Closing run"))]
+    make("td", { class: "state" }, closedAt ? [closing && incident.ending === "withdrawn" ? "Ended without a recovery" : ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Closing run"))]
       : make("small", null, incident.notified_at ? ["Message queued ", timeElement(incident.notified_at)] : "No message sent"),
       make("small", null, `monitor ${incident.monitor}`)),
     !closedAt && may("scripts/dismiss") && may("audit_events_fmp/index") && make("td", { class: "act" }, run && make("button", {
@@ -76,7 +76,9 @@ function causeText({ problem, count, due_at: due, usual_seconds: usual, limit_se
   const tooLong = limit ? `longer than its limit of ${duration(limit)}` : "much longer than usual";
   switch (problem) {
     case "failing": return count > 1 ? `${plural(count, "run")} in a row failed.` : "A run failed.";
-    case "overdue": return count > 1 ? `${plural(count, "run")} in a row did not start${due ? `, the first due ${timeText(due)}` : ""}.` : `A run${due ? ` due ${timeText(due)}` : ""} did not start in time.`;
+    case "overdue":
+      if (!due) return "The job is no longer watched: its runs show no schedule any more, or were removed.";
+      return count > 1 ? `${plural(count, "run")} in a row did not start, the first due ${timeText(due)}.` : `A run due ${timeText(due)} did not start in time.`;
     case "hung": return `A run was open for ${tooLong}.${usually}`;
     default: return recent ? `The median rose${usual ? ` from ${duration(usual)}` : ""} to ${duration(recent)}.` : `A run took ${tooLong}.${usually}`;
   }

@@ -18,13 +18,23 @@ export function ruleText(monitor) {
   const schedule = monitor.cron ? `“${monitor.cron.replaceAll(" ", "\u00a0")}”${monitor.time_zone ? ` in ${monitor.time_zone}` : ""}`
     : monitor.interval_seconds ? `due every ${lengthText(monitor.interval_seconds)}` : monitor.observed_schedule && "observed schedule";
   const grace = monitor.grace_seconds ? `, ${lengthText(monitor.grace_seconds)} of grace` : "";
+  const isStated = monitor.cron || monitor.interval_seconds;
   const parts = [
     monitor.failures > 0 && (monitor.failures > 1 ? `${monitor.failures} failures in a row` : "failures"),
     schedule && `${monitor.misses > 1 ? `${monitor.misses} missed runs in a row` : "missed runs"} (${schedule}${grace})`,
-    monitor.max_duration_seconds > 0 && `runs over ${lengthText(monitor.max_duration_seconds)}`, monitor.hung && "hanging runs", monitor.slower && "slowdowns",
+    monitor.max_duration_seconds > 0 && `runs over ${lengthText(monitor.max_duration_seconds)}`, (monitor.hung || (isStated && !monitor.max_duration_seconds)) && "hanging runs",
+    monitor.slower && "slowdowns",
   ].filter(Boolean).map(String);
-  const per = monitor.per === "script" ? ", for each script" : monitor.per === "host" ? ", for each script and host" : "";
+  const per = monitor.per === "script" ? ", for each script" : monitor.per === "host" ? ", for each script and host" : ", of all runs as one job";
   return parts.length ? `Reports ${new Intl.ListFormat("en-GB").format(parts)}${per}.` : "Reports nothing.";
+}
+
+/**
+ * What a monitor watches now, or would by its preview.
+ * @param {Row} monitor
+ */
+export function coverageText({ watches }) {
+  return Boolean(watches?.summary) && make("small", { class: watches.scheduled ? "watches" : "watches warn" }, `Watches ${watches.summary}.`);
 }
 
 /** @param {string} target */
@@ -56,6 +66,7 @@ export function previewParts(preview) {
   const total = kinds.reduce((sum, problem) => sum + preview.incidents[problem], 0);
   const examples = preview.examples.slice(0, PREVIEW_EXAMPLES);
   return [
+    Boolean(preview.watches?.summary) && make("p", null, coverageText(preview), !preview.watches.scheduled && make("small", null, " To hear of them now, give a cron expression or an interval.")),
     preview.next_due?.length > 0 && [make("h3", null, `Next due (${currentZone()})`), make("ul", { id: "preview-due" }, preview.next_due.map((/** @type {string} */ time) => make("li", null, whole(time))))],
     make("h3", null, `In the last ${plural(preview.days, "day")}`),
     make("p", { id: "preview-count" }, "It would have opened ", make("b", null, plural(total, "incident")), `, in ${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")}.`),

@@ -6,7 +6,7 @@ import { field, formDialog } from "./forms.js";
 import { incidentTable } from "./incidents.js";
 import { agreed } from "./lists.js";
 import { ALL_SCRIPTS, createMonitor, editMonitor, monitorPath, readTargets } from "./monitor-form.js";
-import { deliveryWarnings, ruleText, targetText } from "./monitor-text.js";
+import { coverageText, deliveryWarnings, ruleText, targetText } from "./monitor-text.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
@@ -23,7 +23,6 @@ import { currentZone, fromField, moment, toField } from "./time.js";
 const INCIDENTS_AT_ONCE = 25;
 const MONITORS_AT_ONCE = 100;
 const HOUR = 3600000;
-const AFTER_START = "After the server starts, or after an outage, missed and hanging runs wait one grace period before they open an incident.";
 
 /** @param {URLSearchParams} _ @param {AbortSignal} signal */
 export async function showMonitors(_, signal) {
@@ -48,7 +47,7 @@ export async function showMonitors(_, signal) {
     replaceKeepingFocus(body,
       monitors.length > 0 && !evaluated && notice("No gateway is evaluating monitors right now. Until one does, no incident opens or closes."),
       (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents, page) : make("p", { class: "empty" }, "No incident is open."),
-        open.hasMore && more("open", INCIDENTS_AT_ONCE), make("p", { class: "soft footnote" }, AFTER_START), title("Monitors")],
+        open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
       closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
@@ -108,6 +107,8 @@ function monitorRow(monitor, available, button) {
       isMuted && make("small", { class: "warn" }, "muted until ", timeElement(monitor.muted_until))),
     make("td", { class: "what" }, ruleText(monitor),
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
+      coverageText(monitor),
+      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "After an outage, missed and hanging runs wait until ", timeElement(monitor.watches.waits_until)),
       monitor.next_due?.length > 0 && make("small", null, "Next due ", timeElement(monitor.next_due[0])),
       monitor.error && make("p", { class: "bad" }, `It may not be evaluated: ${monitor.error}.`)),
     make("td", { class: "targets" }, monitor.targets.map((/** @type {string} */ target) => make("div", null, targetText(target))),

@@ -16,7 +16,7 @@ import { clock, day, moment, whole } from "./time.js";
 /** @type {Record<string, { label: string, tone: string, meaning: string }>} */
 export const PROBLEMS = {
   failing: { label: "Failed", tone: "bad", meaning: "a host's last finished run failed" },
-  overdue: { label: "Did not run", tone: "bad", meaning: "a run of the observed schedule is missing" },
+  overdue: { label: "Did not run", tone: "bad", meaning: "an expected run is missing" },
   hung: { label: "Hanging", tone: "warn", meaning: "a run is open for much longer than usual" },
   slower: { label: "Slower", tone: "warn", meaning: "runs take much longer than before" },
 };
@@ -44,6 +44,27 @@ export function findings(scripts, member, only = "") {
   return Object.keys(PROBLEMS).filter((problem) => !only || problem === only).flatMap((problem) => scripts
     .map((script) => ({ script, problem, details: (script[member] ?? []).filter((/** @type {Row} */ detail) => detail.problem === problem) }))
     .filter((finding) => finding.details.length > 0));
+}
+
+/**
+ * Dismisses each of these details for its own host.
+ * @param {Row} script @param {Row[]} details
+ */
+export async function dismissDetails(script, details) {
+  for (const { problem, sequence, scope, host_name: host } of details) {
+    await ask("/v1/scripts/dismiss", { body: { ...identity(script), problem, sequence, host_name: scope === "host" ? host : undefined } });
+  }
+}
+
+/**
+ * What dismissing them means from now on.
+ * @param {Row[]} details of one problem
+ */
+export function dismissalEffect(details) {
+  const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
+  if (retired.length) return `It is no longer watched on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again, unless a monitor states its schedule.`;
+  const [{ problem }] = details;
+  return problem === "slower" ? "It stays hidden for 28 days." : problem === "overdue" ? "The next missed run is reported again." : "It is shown again if a later run has this problem.";
 }
 
 /** The problems on a page. It remembers what the reader has unfolded, and the last dismissal. */
@@ -100,20 +121,21 @@ export class ProblemList {
 
   /** @param {Finding} finding */
   async #dismiss(finding) {
-    const { script, problem, details } = finding;
-    const sequence = details.reduce((newest, detail) => Math.max(newest, detail.sequence), 0);
-    await ask("/v1/scripts/dismiss", { body: { ...identity(script), problem, sequence } });
+    await dismissDetails(finding.script, finding.details);
     const undo = make("button", { onclick: () => this.#undo(finding) }, "Undo");
     this.undoBanner.replaceChildren(make("span", null, "Dismissed for everybody: ", make("bdi", null, describe(finding)), ". ",
-      problem === "slower" ? "It stays hidden for 28 days." : "It is shown again if a later run has this problem."), undo);
+      dismissalEffect(finding.details)), undo);
     this.undoBanner.hidden = false;
     undo.focus();
     await this.#reload();
   }
 
   /** @param {Finding} finding */
-  async #undo({ script, problem }) {
-    await ask("/v1/scripts/undismiss", { body: { ...identity(script), problem } });
+  async #undo({ script, problem, details }) {
+    for (const { scope, host_name: host } of details) {
+      if (scope === "retirement") await ask("/v1/scripts/unretire", { body: { ...identity(script), host_name: host } });
+      else await ask("/v1/scripts/undismiss", { body: { ...identity(script), problem, host_name: scope === "host" ? host : undefined } });
+    }
     this.undoBanner.hidden = true;
     await this.#reload();
   }

@@ -78,7 +78,7 @@ export function scheduleSource({ schedule, host_count: hosts, schedule_count: co
 export function scheduleText(schedule) {
   if (!schedule) return make("span", { class: "soft" }, "no schedule seen");
   const needsZone = /\d:\d\d/.test(schedule.summary) && schedule.time_zone !== currentZone();
-  return make("span", null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
+  return make("span", null, schedule.retired ? make("span", { class: "warn" }, "not watched; was ") : null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
 }
 
 /**

@@ -64,8 +64,8 @@ function figures({ script, as_of: now }) {
   return make("dl", { class: "key-figures" },
     last && figure("Last run", runLink(last), " ", outcomeText(last)),
     figure(`Median of ${USUAL_PERIOD.short}`, duration(script.median_seconds)), figure(`p95 of ${USUAL_PERIOD.short}`, duration(script.p95_seconds)),
-    figure("Schedule", scheduleText(schedule), " ", scheduleSource(script)),
-    schedule?.next_due && figure(Date.parse(schedule.next_due) < Date.parse(now) ? "Was due" : "Next due", timeElement(schedule.next_due),
+    figure("Schedule", scheduleText(schedule), " ", scheduleSource(script), !schedule && make("small", { class: "soft" }, "Only a monitor that states one notices a missed run.")),
+    schedule?.next_due && !schedule.retired && figure(Date.parse(schedule.next_due) < Date.parse(now) ? "Was due" : "Next due", timeElement(schedule.next_due),
       script.host_count > 1 && make("small", { class: "soft" }, " on ", nameOf(schedule.host_name))));
 }
 

@@ -113,9 +113,10 @@ function overview(report, filter, problems) {
   return [
     make("div", { class: "answers" }, kinds.map((problem) => answer(problem, report, filter))),
     problems.table(shown),
+    report.other_incidents > 0 && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `${plural(report.other_incidents, "open incident")} without a run to show, such as of a job that has never run`)),
     further.length > 0 && make("p", { class: "further" }, further.map((problem) => make("a", { href: filterAddress({ ...filter, problem }) },
       `${PROBLEMS[problem].label}: show all ${report.counts[problem].toLocaleString("en")}`))),
-    report.complete && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },
+    report.complete && !report.other_incidents && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },
       "None of these problems was found, apart from any that were dismissed. Missed runs are noticed only where a schedule was seen, and hanging or slower ones only with enough earlier runs."),
     problems.dismissed(findings(report.scripts, "dismissed", filter.problem)),
     scriptList(report, filter, problems.namesApplications),

@@ -57,7 +57,9 @@ struct ChatEntry: Equatable, Sendable {
     init(_ facts: EventFacts, _ rows: Span<UInt8>) {
         title = facts.sentence(rows)
         var fields: [Field] = []
-        let texts: [StaticString] = ["start_time", "stop_time", "unique_id", "application"]
+        let texts: [StaticString] = [
+            "outcome", "start_time", "stop_time", "unique_id", "application",
+        ]
         for name in texts {
             guard let value = facts.text(name, rows) else { continue }
             fields.append(Field(name: "\(name)", value: value))

@@ -38,11 +38,16 @@ struct IncidentText: Sendable {
     private var isTrend: Bool { problem == .slower && incident.cause.recentMicroseconds > 0 }
 
     /// nil if the problem is not that of one host.
-    private var host: String? {
+    var host: String? {
         guard let run = namedRun, !run.hostName.isEmpty else { return nil }
         let isOfRun: Bool = cause != nil && problem != .overdue && !isTrend
-        return item.isOfHost || isOfRun ? Self.name(run.hostName) : nil
+        return isOfHost || isOfRun ? Self.name(run.hostName) : nil
     }
+
+    private var isOfHost: Bool {
+        namedRun.map { incident.key.subject == $0.key.mark(host: $0.hostName) } ?? false
+    }
+    private var endsWatch: Bool { incident.cause.endsWatch(problem) }
 
     private var onHost: String { host.map { " on \($0)" } ?? "" }
 
@@ -54,7 +59,10 @@ struct IncidentText: Sendable {
             return (item.news == .reminder ? "Reminder: " : "") + headline
         }
         switch closure.ending {
-        case .recovered where endedWithFailure: return "Ended with a failed run: \(headline)"
+        case _ where endsWatch: return "No longer watched: \(name)\(onHost)"
+        case _ where endedWithFailure: return "Ended with a failed run: \(headline)"
+        case .withdrawn where closing?.run.isOpen == true: return "Started again: \(name)\(onHost)"
+        case .withdrawn where closure.run != nil: return "Ended: \(headline)"
         case .recovered where item.news == .passed: return "\(headline), and has recovered"
         case .recovered: return "Recovered: \(recoveredName)"
         case .dismissed: return "Dismissed: \(headline)"
@@ -63,8 +71,28 @@ struct IncidentText: Sendable {
         }
     }
 
+    /// What a summary says of several jobs with this news.
+    var predicate: String {
+        switch (incident.closure?.ending, problem) {
+        case _ where endsWatch: "are no longer watched"
+        case (nil, .failing): "failed"
+        case (nil, .overdue): "did not run"
+        case (nil, .hung): "hang"
+        case (nil, .slower): isTrend ? "are slower" : "took too long"
+        case _ where endedWithFailure: "ran again and failed"
+        case (.recovered, _): item.news == .passed ? "had a problem and recovered" : "recovered"
+        case (.dismissed, _): "were dismissed"
+        default: "had an incident that ended without a recovery"
+        }
+    }
+
+    func repeats(_ other: IncidentText) -> Bool {
+        namedRun != nil && namedRun?.key == other.namedRun?.key && host == other.host
+    }
+
+    private var name: String { scriptName ?? "Monitor \(incident.monitorName): a script" }
+
     private var headline: String {
-        let name: String = scriptName ?? "Monitor \(incident.monitorName): a script"
         let verb: String =
             switch problem {
             case .failing: "failed"
@@ -82,11 +110,15 @@ struct IncidentText: Sendable {
 
     /// The run that ends an incident can be of another script or host than the one that opened it.
     private var recoveredName: String {
-        guard let scriptName, closing == nil || closing?.key == namedRun?.key else {
-            return "monitor \(incident.monitorName)"
-        }
-        let isSameHost: Bool = item.isOfHost || closing?.hostName == namedRun?.hostName
+        let isSameHost: Bool = closing == nil || closing?.hostName == namedRun?.hostName
+        guard let scriptName, closing == nil || closing?.key == namedRun?.key,
+            isSameHost || !isOneJob
+        else { return "monitor \(incident.monitorName)" }
         return scriptName + (isSameHost ? onHost : "")
+    }
+
+    private var isOneJob: Bool {
+        context.monitors[incident.key.monitor]?.definition.rule.grouping == .whole
     }
 
     private var endedWithFailure: Bool { problem != .failing && closing?.run.isFailed == true }
@@ -102,7 +134,7 @@ struct IncidentText: Sendable {
             : [
                 ("What", what), since, ("Last run", lastRun), ("Schedule", schedule),
                 ("Ended", ended), ("Where", location), ("Usual", usual),
-                ("Failure", notedRun?.failureMessage.map { Self.cut($0, to: Self.notesBytes) }),
+                ("Failure", (problem == .failing ? cause : closing)?.failureReason),
                 ("Notes", notes), ("Monitor", "\(monitor), incident \(incident.id)"),
                 ("Remark", remark),
             ]
@@ -120,6 +152,10 @@ struct IncidentText: Sendable {
         let limit: String = DurationText.text(microseconds: facts.limitMicroseconds)
         switch problem {
         case .failing: return "\(runs) failed."
+        case .overdue where endsWatch:
+            return
+                "Its runs no longer show a schedule, or were erased or have expired. Missed runs "
+                + "are not reported until it has a schedule again."
         case .overdue: return "\(runs) did not start on time."
         case .hung where facts.limitMicroseconds > 0: return "A run had not stopped after \(limit)."
         case .hung: return "A run had not stopped after much longer than usual."
@@ -145,13 +181,13 @@ struct IncidentText: Sendable {
 
     private var lastRun: String? {
         guard problem == .overdue else { return nil }
-        guard incident.cause.run != nil else { return "none is known" }
+        guard incident.cause.run != nil else { return endsWatch ? nil : "none is known" }
         return cause.flatMap { time($0.run.startedAt) }
     }
 
     /// nil if the monitor's rule has changed since the incident opened.
     private var schedule: String? {
-        guard problem == .overdue, let row = context.monitors[incident.key.monitor],
+        guard problem == .overdue, !endsWatch, let row = context.monitors[incident.key.monitor],
             row.changedAt <= incident.openedAt
         else { return nil }
         switch row.definition.rule.schedule {
@@ -165,20 +201,26 @@ struct IncidentText: Sendable {
     }
 
     private var ended: String? {
-        guard let closure = incident.closure else { return nil }
+        guard let closure = incident.closure, !endsWatch else { return nil }
         let reason: String =
             switch (closure.ending, problem) {
+            case _ where endedWithFailure: "A run has ended it, but failed."
+            case (.withdrawn, _) where closing?.run.isOpen == true:
+                "A run has started. This job does not report its results."
+            case (.withdrawn, _) where closure.run != nil:
+                closing?.hostName == namedRun?.hostName
+                    ? "A run has ended it, but the job has another problem."
+                    : "A run on another host has ended it. No recovery was seen on this one."
             case (.recovered, .failing): "A run has finished without a failure."
-            case (.recovered, .overdue): "A run has started."
-            case (.recovered, .hung): "The run has stopped."
+            case (.recovered, .overdue): "A run has ended well."
+            case (.recovered, .hung): "The run, or a later one, has ended well."
             case (.recovered, .slower): "The script is quicker again."
             case (.dismissed, _): "Somebody dismissed it. The script may still have the problem."
             case (.withdrawn, _):
-                "Its runs were removed, or its schedule no longer holds. No recovery was seen."
+                "Its runs were removed, or no longer show the problem. No recovery was seen."
             case (.monitorChanged, _): "The monitor was changed or deleted. No recovery was seen."
             }
-        let failure: String = endedWithFailure ? " The run that ended the incident failed." : ""
-        return (time(closure.time).map { "\($0). " } ?? "") + reason + failure
+        return (time(closure.time).map { "\($0). " } ?? "") + reason
     }
 
     private var location: String? {
@@ -216,6 +258,10 @@ struct IncidentText: Sendable {
                     ? "The run was erased, compacted or has expired, so its details are unknown."
                     : "The run could not be read in time, so its details are missing here.")
         }
+        if isOneJob, incident.closure?.run != nil {
+            sentences.append(
+                "This monitor treats its runs as one job, whatever their script and host.")
+        }
         if incident.closure == nil, context.closedIncidents.contains(incident.id) {
             sentences.append("The incident has ended in the meantime.")
         }
@@ -224,14 +270,15 @@ struct IncidentText: Sendable {
 
     // MARK: Values
 
-    /// In the zone of the run's application, or else of the monitor's. nil for a time that nobody
-    /// could read.
+    /// In the zone of the monitor's cron expression, or else of the run's or the monitor's application. nil
+    /// for a time that nobody could read.
     private func time(_ moment: Timestamp) -> String? {
         guard CivilTime.writable.contains(moment) else { return nil }
         let application: String? =
             namedRun.map { String(decoding: $0.key.application, as: UTF8.self) }
             ?? context.monitors[incident.key.monitor]?.definition.rule.application
-        var zone: NoticeContext.Zone = context.zone(of: application ?? "")
+        var zone: NoticeContext.Zone = context.zone(
+            of: application ?? "", monitor: incident.key.monitor)
         let offset: Int = zone.rules.secondsAhead(at: moment)
         if !CivilTime.writable.contains(moment.advanced(byMicroseconds: offset * 1_000_000)) {
             zone = .utc

@@ -21,6 +21,7 @@ package struct NoticeContext: Sendable {
     private(set) var closedIncidents: Set<UInt64> = []
     /// By application. One whose zone this machine does not know is missing.
     private var zones: [String: Zone] = [:]
+    private var cronZones: [UInt64: Zone] = [:]
 
     package init() {}
 
@@ -37,6 +38,11 @@ package struct NoticeContext: Sendable {
                 closedIncidents.insert(incident.id)
             }
         }
+        for (id, row) in monitors {
+            guard case .cron(_, let name) = row.definition.rule.schedule, let rules = known[name]
+            else { continue }
+            cronZones[id] = Zone(name: name, rules: rules)
+        }
         let applications: [String] =
             runs.values.map { String(decoding: $0.key.application, as: UTF8.self) }
             + monitors.values.map(\.definition.rule.application)
@@ -48,7 +54,9 @@ package struct NoticeContext: Sendable {
         }
     }
 
-    func zone(of application: String) -> Zone { zones[application] ?? .utc }
+    func zone(of application: String, monitor: UInt64) -> Zone {
+        cronZones[monitor] ?? zones[application] ?? .utc
+    }
 }
 
 extension OwedMail {

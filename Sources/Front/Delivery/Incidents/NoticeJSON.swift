@@ -100,10 +100,10 @@ enum NoticeJSON {
             object.name(member, to: &body)
             appendSeconds(record.run.duration, to: &body)
         }
-        if hasNotes {
-            if let message = record.failureMessage { object.member("failure", message, to: &body) }
-            object.member("notes_excerpt", record.notesExcerpt, to: &body)
+        if let failure = hasNotes ? record.failureMessage : record.failureReason {
+            object.member("failure", failure, to: &body)
         }
+        if hasNotes { object.member("notes_excerpt", record.notesExcerpt, to: &body) }
         if let url { object.member("url", url, to: &body) }
         object.close(to: &body)
     }

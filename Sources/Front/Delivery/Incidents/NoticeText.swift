@@ -15,13 +15,26 @@ struct NoticeText {
         items = notice.items.map { IncidentText($0, context) }
     }
 
+    /// Such as "web1: 12 jobs did not run; Recovered: sync on web1".
     var subject: String {
-        guard items.count > 1 else { return items[0].title }
-        let (open, closed): (Int, Int) = counts(from: 0)
-        let first: String = "\(items[0].title), and \(open + closed - 1) more"
-        if closed == 0 { return "\(open) open incidents: \(first)" }
-        if open == 0 { return "\(closed) incidents have ended" }
-        return "\(Counted.text(open, "open incident")), \(closed) ended: \(first)"
+        var groups: [(predicate: String, items: [IncidentText])] = []
+        for item in items {
+            let index: Int = groups.firstIndex { $0.predicate == item.predicate } ?? groups.count
+            if index == groups.count { groups.append((item.predicate, [])) }
+            // Several monitors, or the end of several problems, can bring the same news of a job.
+            if !groups[index].items.contains(where: item.repeats) {
+                groups[index].items.append(item)
+            }
+        }
+        let parts: [String] = groups.map { (predicate, items) -> String in
+            guard items.count > 1 else { return items[0].title }
+            let host: String? = items.allSatisfy { $0.host == items[0].host } ? items[0].host : nil
+            return (items.allSatisfy { $0.item.news == .reminder } ? "Reminder: " : "")
+                + (host.map { "\($0): " } ?? "") + "\(items.count) jobs \(predicate)"
+        }
+        let further: UInt32 = notice.furtherOpen + notice.furtherClosed
+        return parts.joined(separator: "; ")
+            + (further > 0 ? ", and \(Counted.text(Int(further), "more incident"))" : "")
     }
 
     /// Of the incidents from this offset on, with those that the notice only counts.
@@ -64,7 +77,12 @@ struct NoticeText {
 
     var mailBody: String {
         var paragraphs: [[String]] = items.map { (item: IncidentText) -> [String] in
-            let fields: [String] = item.fields.map { "  \($0.name): \($0.value)" }
+            let fields: [String] = item.fields.flatMap { (field: ChatEntry.Field) -> [String] in
+                let lines =
+                    field.name == "Notes" ? field.value.split(whereSeparator: \.isNewline) : []
+                return lines.count > 1
+                    ? ["  Notes:"] + lines.map { "  | \($0)" } : ["  \(field.name): \(field.value)"]
+            }
             return [item.title] + fields
                 + (runLink(item).map { ["  \($0.label): \($0.url)"] } ?? [])
         }

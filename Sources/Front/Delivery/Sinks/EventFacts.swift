@@ -45,6 +45,8 @@ struct EventFacts {
         return (try? TimeReading().moment(time)) ?? .absent
     }
 
+    func hasFailed(_ bytes: Span<UInt8>) -> Bool { text("outcome", bytes) == "failed" }
+
     /// What happened, for people.
     func sentence(_ bytes: Span<UInt8>) -> String {
         if let action = text("action", bytes) {
@@ -54,9 +56,12 @@ struct EventFacts {
         guard let script = text("script_name", bytes) else { return "an event that is gone" }
         let place =
             "\(script) on \(text("host_name", bytes) ?? "") in \(text("file_name", bytes) ?? "")"
-        guard text("stop_time", bytes) != nil else { return "\(place): began" }
-        guard let duration = raw("duration_seconds", bytes) else { return "\(place): finished" }
-        return "\(place): finished after \(String(decoding: bytes.copy(duration), as: UTF8.self)) s"
+        let hasEnded: Bool = text("stop_time", bytes) != nil || text("outcome", bytes) == "ok"
+        let verb: String = hasFailed(bytes) ? "failed" : hasEnded ? "finished" : "began"
+        guard hasEnded, let duration = raw("duration_seconds", bytes) else {
+            return "\(place): \(verb)"
+        }
+        return "\(place): \(verb) after \(String(decoding: bytes.copy(duration), as: UTF8.self)) s"
     }
 
     /// The rows without the notes of events.

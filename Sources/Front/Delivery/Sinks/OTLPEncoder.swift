@@ -64,8 +64,9 @@ enum OTLPEncoder {
     ) {
         let nanoseconds = UInt64(max(facts.recordedAt(rows).microseconds, 0)) * 1_000
         record.append(1, fixed: nanoseconds)
-        record.append(2, 9)
-        record.append(3, "INFO")
+        let hasFailed: Bool = facts.hasFailed(rows)
+        record.append(2, hasFailed ? 17 : 9)
+        record.append(3, hasFailed ? "ERROR" : "INFO")
         var body = ProtobufWriter()
         body.append(1, facts.sentence(rows))
         record.append(5, body)

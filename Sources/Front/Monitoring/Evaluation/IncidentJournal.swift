@@ -25,6 +25,8 @@ struct IncidentJournal: Sendable {
         var checked: Timestamp
         /// An incident without room. The book refuses it, and adds a notification.
         var isOverflow: Bool = false
+        /// What it says about a host, and the mark of its script.
+        var news: (topic: HostNews.Topic, script: UInt64)?
     }
 
     /// Transitions after which a report ends. More wait for the next.
@@ -54,16 +56,23 @@ struct IncidentJournal: Sendable {
 
     var isFull: Bool { queue.count >= Self.queueLimit }
 
-    /// The subjects of each monitor's open incidents, in ascending order.
-    var subjects: [UInt64: [UInt64]] {
-        Dictionary(grouping: entries.keys, by: \.monitor).mapValues { $0.map(\.subject).sorted() }
+    /// Each monitor's open incidents, in ascending order of subjects and problems.
+    var incidents: [UInt64: [(IncidentKey, IncidentCause)]] {
+        let all = entries.map { ($0, $1.cause) }.sorted {
+            ($0.0.subject, $0.0.problem) < ($1.0.subject, $1.0.problem)
+        }
+        return Dictionary(grouping: all, by: \.0.monitor)
     }
 
     // MARK: Transitions
 
-    mutating func open(_ key: IncidentKey, _ cause: IncidentCause, _ time: EvaluationTime) {
+    /// `job`: any run of the job that it is about.
+    mutating func open(
+        _ key: IncidentKey, _ cause: IncidentCause, of job: TrackedRun?, _ time: EvaluationTime
+    ) {
         var change = Change(
-            monitor: key.monitor, transition: .open(key, cause), checked: time.logged)
+            monitor: key.monitor, transition: .open(key, cause), checked: time.logged,
+            news: Self.news(key, of: job, isOpening: true))
         if entries.count < MonitorLimits.openIncidents {
             entries[key] = Entry(cause: cause, openedAt: time.now)
         } else {
@@ -75,14 +84,34 @@ struct IncidentJournal: Sendable {
     }
 
     mutating func close(
-        _ key: IncidentKey, _ ending: IncidentEnding, run: Sequence? = nil, _ time: EvaluationTime
+        _ key: IncidentKey, _ ending: IncidentEnding, run: Sequence? = nil, of job: TrackedRun?,
+        _ time: EvaluationTime
     ) {
         entries[key] = nil
         queue.append(
             Change(
                 monitor: key.monitor, transition: .close(key, ending, run: run),
-                checked: time.logged))
+                checked: time.logged, news: Self.news(key, of: job, isOpening: false)))
         if entries.count < MonitorLimits.openIncidents / 10 * 9 { hasOverflowed = false }
+    }
+
+    /// Says once that a job's runs are no longer expected: by an incident without a due time, which is
+    /// withdrawn at once.
+    mutating func endWatch(_ key: IncidentKey, run: TrackedRun?, _ time: EvaluationTime) {
+        guard entries[key] == nil else { return }
+        open(key, IncidentCause(run: run?.sequence), of: run, time)
+        if entries[key] != nil { close(key, .withdrawn, of: run, time) }
+    }
+
+    private static func news(
+        _ key: IncidentKey, of job: TrackedRun?, isOpening: Bool
+    ) -> (HostNews.Topic, UInt64)? {
+        job.map {
+            (
+                HostNews.Topic(machine: $0.machine, problem: key.problem, isOpening: isOpening),
+                $0.script
+            )
+        }
     }
 
     mutating func noteProgress(of monitor: UInt64, _ time: EvaluationTime) {
@@ -115,7 +144,9 @@ struct IncidentJournal: Sendable {
     // MARK: Reports
 
     /// Begins the next report. `position` counts if the whole queue fits, otherwise `fallback`.
-    mutating func send(position: Sequence, fallback: Sequence, announcing keys: [IncidentKey]) {
+    mutating func send(
+        position: Sequence, fallback: Sequence, adding others: [MonitorReport.Transition]
+    ) {
         var count: Int = min(queue.count, Self.reportLimit)
         // One event causes only a few transitions. Those of the clock are found again if they are lost.
         while count < min(queue.count, 2 * Self.reportLimit),
@@ -129,7 +160,7 @@ struct IncidentJournal: Sendable {
             checked[change.monitor] = max(checked[change.monitor] ?? .absent, change.checked)
         }
         var transitions: [MonitorReport.Transition] = queue[..<count].compactMap(\.transition)
-        transitions += keys.map { .announce($0) }
+        transitions += others
         transitions += checked.sorted { $0.key < $1.key }.map {
             .checked(monitor: $0.key, through: $0.value)
         }

@@ -23,13 +23,25 @@ struct IncidentReminders: Sendable {
         (revision, dueAt) = (book.revision, Timestamp(microseconds: .max))
         var keys: [IncidentKey] = []
         var kept: [UInt64: Attempt] = [:]
-        for incident in book.incidents.open {
+        let open: [Incident] = book.incidents.open
+        let isAnyDue: Bool = open.contains { incident in
+            book.monitor(incident.key.monitor).flatMap {
+                Self.due(incident, $0, after: attempts[incident.id])
+            }.map { $0 <= now } ?? false
+        }
+        for incident in open {
             let attempt: Attempt? = attempts[incident.id]
             kept[incident.id] = attempt
             guard let row = book.monitor(incident.key.monitor),
                 let due = Self.due(incident, row, after: attempt)
             else { continue }
-            guard due <= now, keys.count < IncidentJournal.reportLimit else {
+            // Reminders of the next minute go with one that is due, and stay together from then on.
+            let period = Int(row.definition.delivery.reminderSeconds) * MonitorPeriod.second
+            let joins: Bool = isAnyDue && incident.announcedAt != nil && !row.isMuted(at: now)
+            let early: Int = joins ? min(period / 2, 90 * MonitorPeriod.second) : 0
+            guard due.advanced(byMicroseconds: -early) <= now,
+                keys.count < IncidentJournal.reportLimit
+            else {
                 dueAt = min(dueAt, due)
                 continue
             }

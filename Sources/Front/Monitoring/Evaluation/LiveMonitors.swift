@@ -65,11 +65,9 @@ struct LiveMonitors: Sendable {
 
     private mutating func watch(_ state: MonitorState) {
         guard state.plan.watchesOpenRuns else { return }
-        for job in state.jobs where job.duties.contains(.results) {
-            for run in job.runs.open where run.id != 0 {
-                watches[run.id]?.removeAll { $0.monitor == state.id }
-                watches[run.id, default: []].append(Watch(monitor: state.id, subject: job.subject))
-            }
+        for run in state.openRuns where run.id != 0 {
+            watches[run.id]?.removeAll { $0.monitor == state.id }
+            watches[run.id, default: []].append(Watch(monitor: state.id, subject: run.subject))
         }
     }
 
@@ -152,9 +150,7 @@ struct LiveMonitors: Sendable {
         guard isSelected || earlier != nil else { return work }
         let selected: SelectedRun = Self.run(&event, item, in: bytes, plan)
         let watch: Watch? = states[id].map {
-            Watch(
-                monitor: id,
-                subject: $0.subject(script: selected.run.script, host: selected.run.host))
+            Watch(monitor: id, subject: $0.subject(of: selected.run))
         }
         if let earlier {
             watches[event.id]?.removeAll { $0.monitor == id }
@@ -187,7 +183,9 @@ struct LiveMonitors: Sendable {
         (event.scriptMark, event.hostMark) = (script, host)
         var run = TrackedRun(
             counted: plan.run(of: item, in: bytes),
-            id: event.id, script: script, host: host, recordedAt: item.recordedAt)
+            id: event.id, script: script, host: host,
+            machine: TrackedRun.id(of: bytes.extracting(record.hostName)),
+            recordedAt: item.recordedAt)
         if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
         run.reportedAt = run.counted.reportedAt(item, in: bytes)
         if plan.rule.schedule == .observed, let notes = record.notes {
@@ -196,6 +194,23 @@ struct LiveMonitors: Sendable {
         return SelectedRun(
             run: run, isFirstRevision: record.revision.value <= 1,
             application: key.application)
+    }
+
+    /// What monitors watch, where the book has something else.
+    mutating func newCoverage(
+        _ book: MonitorBook, _ time: EvaluationTime
+    ) -> [MonitorReport.Transition] {
+        var transitions: [MonitorReport.Transition] = []
+        for id in states.compactMap({ $1.hasNewCoverage ? $0 : nil }).sorted()
+        where transitions.count < IncidentJournal.reportLimit {
+            guard let coverage = states[id]?.coverage(time, book) else { continue }
+            if book.monitor(id).map({ $0.coverage != coverage }) == true {
+                transitions.append(.coverage(monitor: id, coverage))
+            } else {
+                states[id]?.hasNewCoverage = false
+            }
+        }
+        return transitions
     }
 
     // MARK: The clock

@@ -35,6 +35,9 @@ package struct MonitorEngine: Sendable {
     private var live: LiveMonitors = .init()
     private var journal: IncidentJournal
     private var reminders: IncidentReminders = .init()
+    private var hostNews: HostNews = .init()
+    /// When the book may next be told what monitors watch.
+    private var coverageAt: Instant = .zero
     private var faults: MonitorFaults = .init()
     private var reloads: ReloadSchedule
     /// A command may have changed what is dismissed.
@@ -103,7 +106,8 @@ package struct MonitorEngine: Sendable {
 
     /// Takes in the settings of applications.
     package mutating func update(_ latest: MonitorEnvironment) {
-        guard latest.applications != environment.applications else { return }
+        guard latest.applications != environment.applications || latest.rules != environment.rules
+        else { return }
         let hasChanged: Bool = environment.applications.contains { old in
             latest.application(old.slug).map { $0.times != old.times || $0.number != old.number }
                 ?? false
@@ -269,13 +273,13 @@ package struct MonitorEngine: Sendable {
     private mutating func admit(_ book: MonitorBook, now: Instant) {
         admittedAt = now
         live.hold(at: follower.cursor)
-        let subjects: [UInt64: [UInt64]] = journal.subjects
+        let incidents = journal.incidents
         for var state in loads.takeReady() {
             guard let row = book.monitor(state.id) else { continue }
             let isReplaced: Bool = live.states[state.id] != nil
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
             state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
-            state.adopt(subjects: subjects[state.id] ?? [])
+            state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             follower.rewind(to: state.next)
             faults.remove(state.id)
             live.insert(state)
@@ -294,16 +298,44 @@ package struct MonitorEngine: Sendable {
         // What one round finds goes into one message.
         let isBusy: Bool = isInRound || follower.hasCaughtUp || follower.batch != nil
         guard !isBusy || journal.queue.count >= IncidentJournal.reportLimit else { return }
+        guard journal.queue.isEmpty || !mayWait(book, at: moment) else { return }
         let isSettled: Bool = hasStarted && journal.queue.isEmpty && follower.cursor >= follower.end
         let announced: [IncidentKey] = isSettled ? reminders.take(book, now: moment.wall) : []
-        let hasNews: Bool = !journal.queue.isEmpty || !announced.isEmpty
+        let others: [MonitorReport.Transition] =
+            announced.map { .announce($0) } + (isSettled ? newCoverage(book, at: moment) : [])
+        let hasNews: Bool = !journal.queue.isEmpty || !others.isEmpty
         let bound: UInt64 = book.position.map { $0.value + Self.unreportedLimit } ?? 0
         guard hasNews || follower.cursor.value >= bound else { return }
         let position: Sequence = min(follower.cursor, loads.firstNeeded ?? follower.cursor)
         guard hasNews || position.value >= bound else { return }
         journal.send(
-            position: position, fallback: book.position ?? safePosition, announcing: announced)
+            position: position, fallback: book.position ?? safePosition, adding: others)
         sentAt = moment.now
-        if let flight = journal.flight { reports.append(flight.report) }
+        guard let flight = journal.flight else { return }
+        hostNews.noteSent(journal.queue[..<flight.count], now: moment.now)
+        reports.append(flight.report)
+    }
+
+    /// Whether the waiting transitions should join later ones in one message.
+    private func mayWait(_ book: MonitorBook, at moment: Moment) -> Bool {
+        journal.queue.count < IncidentJournal.reportLimit
+            && hostNews.mayWait(journal.queue, now: moment.now)
+            && journal.queue.contains {
+                book.monitor($0.monitor)?.definition.delivery.targets.isEmpty == false
+            }
+    }
+
+    /// Each report sends the directory to all gateways, so counts that keep changing are told rarely.
+    private mutating func newCoverage(_ book: MonitorBook, at moment: Moment)
+        -> [MonitorReport.Transition]
+    {
+        guard environment.rules >= .v5, coverageAt <= moment.now, let time = caughtUpAt else {
+            return []
+        }
+        let transitions = live.newCoverage(
+            book, EvaluationTime(now: time, wall: time, logged: time, resumedAt: resumedAt))
+        coverageAt = moment.now.advanced(
+            byNanoseconds: (transitions.isEmpty ? 1 : 10) * Self.second)
+        return transitions
     }
 }

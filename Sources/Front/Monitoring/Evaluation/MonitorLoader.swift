@@ -15,6 +15,8 @@ struct LoadedRuns: Sendable {
     /// `TrackedRun.suppressedAt` and `reportedAt` of the runs whose records were read.
     var suppressed: [Sequence: Timestamp] = [:]
     var reported: [Sequence: Timestamp] = [:]
+    /// What the runs whose records were read announce.
+    var dueTimes: [Sequence: Timestamp] = [:]
     /// False if a limit has cut the histories.
     var isComplete: Bool = true
 
@@ -63,7 +65,6 @@ struct MonitorLoader: Sendable {
     private var asked: Set<Sequence> = []
     /// Of the records that are being read, with their corrected starts.
     private var misdated: [Sequence: CountedRun] = [:]
-    private var dueTimes: [Sequence: Timestamp] = [:]
     /// The least number of a host's last runs that are read together. It grows while some are misdated.
     private var width: Int = 1
     private var revised: [Revised] = []
@@ -188,9 +189,7 @@ struct MonitorLoader: Sendable {
         asked.formUnion(unread)
         width = min(width * 16, Self.recordLimit)
         step = unread.isEmpty ? .stops : .records
-        guard unread.isEmpty else { return }
-        restoreAnnouncements()
-        if revised.isEmpty { finish(with: loaded) }
+        if unread.isEmpty, revised.isEmpty { finish(with: loaded) }
     }
 
     private mutating func takeRecords(_ records: SliceRecords, next: Sequence) {
@@ -200,7 +199,7 @@ struct MonitorLoader: Sendable {
             if run.startedAt != item.record.startedAt { misdated[item.sequence] = run }
             loaded.keepTimes(of: run, item, in: bytes.span)
             if let notes = item.record.notes {
-                dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
+                loaded.dueTimes[item.sequence] = RunNotes(bytes.span.copy(notes))
                     .nextDue(after: run.startedAt)
             }
             guard run.duration == CountedRun.running else { continue }
@@ -215,30 +214,10 @@ struct MonitorLoader: Sendable {
         revised = Array(revised.suffix(Self.revisedLimit))
         while let sequence = unread.last, sequence < next { unread.removeLast() }
         guard unread.isEmpty else { return }
-        if !misdated.isEmpty { moveMisdatedRuns() }
-        askForRecords(with: [])
-    }
-
-    private mutating func moveMisdatedRuns() {
         let moved: [Sequence: CountedRun] = misdated
         misdated = [:]
-        for script in loaded.histories.indices {
-            for (offset, host) in loaded.histories[script].hosts.enumerated() {
-                guard let last = host.runs.last, moved[last.sequence] != nil else { continue }
-                loaded.histories[script].hosts[offset].nextDue = nil
-            }
-        }
-        changeRuns { $0 = moved[$0.sequence] ?? $0 }
-    }
-
-    /// A run that has become its host's last one brings its own announcement.
-    private mutating func restoreAnnouncements() {
-        for script in loaded.histories.indices {
-            for (offset, host) in loaded.histories[script].hosts.enumerated() {
-                guard host.nextDue == nil, let last = host.runs.last else { continue }
-                loaded.histories[script].hosts[offset].nextDue = dueTimes[last.sequence]
-            }
-        }
+        if !moved.isEmpty { changeRuns { $0 = moved[$0.sequence] ?? $0 } }
+        askForRecords(with: [])
     }
 
     private mutating func takeStop(_ records: SliceRecords, next: Sequence) {

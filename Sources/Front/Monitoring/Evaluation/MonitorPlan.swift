@@ -7,8 +7,10 @@ package import Times
 package struct MonitorEnvironment: Sendable {
     package let applications: [ApplicationRow]
     package let zones: TimeZones
+    let rules: LogRules
 
-    package init(applications: [ApplicationRow], zones: TimeZones) {
+    package init(applications: [ApplicationRow], zones: TimeZones, rules: LogRules = .v4) {
+        self.rules = rules
         self.applications = applications
         self.zones = zones
     }
@@ -34,7 +36,6 @@ enum MonitorPeriod {
     static let second: Int = 1_000_000
     static let hour: Int = 3_600 * second
     static let day: Int = 24 * hour
-    static let defaultGrace: Int = 300 * second
     /// A run that ended longer ago when it was recorded opens no incident.
     static let recent: Int = day
     /// A script that missed its runs longer ago is taken as retired.
@@ -45,12 +46,24 @@ enum MonitorPeriod {
 
 /// A monitor's rule, ready to be evaluated.
 package final class MonitorPlan: Sendable {
+    /// What the Scripts page judges by.
+    static let allScripts: MonitorPlan = {
+        var rule = MonitorRule()
+        (rule.grouping, rule.schedule, rule.checks) = (.script, .observed, [.hung, .slower])
+        let environment = MonitorEnvironment(applications: [], zones: .utc)
+        guard let plan = try? MonitorPlan(rule, environment) else {
+            preconditionFailure("a rule without a query or a cron expression cannot be read")
+        }
+        return plan
+    }()
+
     let rule: MonitorRule
     /// Selects the runs, within the rule's reach.
     let filter: EventFilter
     let query: QueryExpression
     let failedQuery: QueryExpression?
-    let cron: (expression: CronExpression, zone: ZoneRules)?
+    /// Its cron expression or interval.
+    let statedSchedule: JobSchedule?
     private let selection: CompiledFilter
     private let failure: CompiledFilter?
 
@@ -64,7 +77,10 @@ package final class MonitorPlan: Sendable {
         filter.reach = EventReach(
             auditEvents: rule.reach, administration: rule.reach, of: application)
         filter.require(query)
-        cron = try Self.cron(rule.schedule, defaultZone: conventions.timeZone, environment.zones)
+        var schedule = try Self.schedule(
+            rule.schedule, defaultZone: conventions.timeZone, environment.zones)
+        if rule.graceSeconds > 0 { schedule?.grace = Int(rule.graceSeconds) * MonitorPeriod.second }
+        statedSchedule = schedule
         self.rule = rule
         self.filter = filter
         self.query = query
@@ -83,16 +99,19 @@ package final class MonitorPlan: Sendable {
         }
     }
 
-    private static func cron(
+    private static func schedule(
         _ schedule: MonitorSchedule, defaultZone: String, _ zones: TimeZones
-    ) throws(MonitorFault) -> (expression: CronExpression, zone: ZoneRules)? {
+    ) throws(MonitorFault) -> JobSchedule? {
+        if case .interval(let seconds) = schedule {
+            return JobSchedule(.every(microseconds: Int(seconds) * MonitorPeriod.second))
+        }
         guard case .cron(let text, let zoneName) = schedule else { return nil }
         let name: String = zoneName.isEmpty ? defaultZone : zoneName
         guard let zone = zones[name] else {
             throw MonitorFault("this gateway does not know the time zone \(name)")
         }
         do throws(ScheduleError) {
-            return (try CronExpression(parsing: text), zone)
+            return JobSchedule(cron: try CronExpression(parsing: text), zone: zone)
         } catch {
             throw MonitorFault("this gateway cannot parse `cron`: \(error.message)")
         }
@@ -100,11 +119,17 @@ package final class MonitorPlan: Sendable {
 
     // MARK: What it needs
 
-    var hasExplicitSchedule: Bool { rule.schedule != .none && rule.schedule != .observed }
-    var judgesHostFailures: Bool {
-        rule.grouping == .script && rule.schedule != .none && rule.failures > 0
+    /// Whether a run hangs after much longer than usual. Under a stated schedule its start would satisfy
+    /// the due time, and nothing would be reported.
+    var learnsLimits: Bool {
+        rule.checks.contains(.hung) || statedSchedule != nil && rule.maxDurationSeconds == 0
     }
-    var watchesOpenRuns: Bool { rule.maxDurationSeconds > 0 || rule.checks.contains(.hung) }
+    var watchesOpenRuns: Bool { rule.maxDurationSeconds > 0 || learnsLimits }
+    /// Whether it learns what is usual, or which hosts have a schedule.
+    var keepsHistory: Bool {
+        learnsLimits || !rule.checks.isEmpty || rule.grouping == .script
+            || rule.grouping == .host && rule.schedule != .none
+    }
     var maxMicroseconds: UInt64 { UInt64(rule.maxDurationSeconds) * 1_000_000 }
 
     /// nil where the schedule decides.
@@ -114,10 +139,7 @@ package final class MonitorPlan: Sendable {
 
     /// Days of history that have to be read, beside the last 40 runs on each host.
     var historyDays: Int {
-        let isLong: Bool =
-            watchesOpenRuns || !rule.checks.isEmpty || rule.schedule == .observed
-            || rule.failures > 20
-        guard isLong else { return 1 }
+        guard watchesOpenRuns || keepsHistory || rule.failures > 20 else { return 1 }
         return MonitorPeriod.historyDays + min(Int(rule.maxDurationSeconds) / 86_400, 400)
     }
 

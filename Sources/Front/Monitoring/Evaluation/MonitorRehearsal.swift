@@ -38,6 +38,8 @@ package struct MonitorRehearsal: Sendable {
     /// The runs of one script, or all of them if they are one job.
     private struct Part: Sendable {
         let hosts: [Host]
+        /// By their marks.
+        let hostNames: [UInt64: [UInt8]]
         var state: MonitorState
         var journal: IncidentJournal = .init(MonitorBook())
         /// Last first.
@@ -72,6 +74,8 @@ package struct MonitorRehearsal: Sendable {
     package private(set) var runCount: Int = 0
     package private(set) var scriptCount: Int = 0
     package private(set) var incidentCounts: [ScriptProblem: Int] = [:]
+    /// What the monitor would watch now.
+    package private(set) var coverage: MonitorCoverage = .init()
     /// The newest incidents, newest first.
     package private(set) var examples: [Example] = []
 
@@ -89,7 +93,9 @@ package struct MonitorRehearsal: Sendable {
     /// The first due times of a monitor that is made now. An interval counts from now.
     package func dueTimes(count: Int) -> [Timestamp] {
         var times: [Timestamp] = []
-        var missed: MissedRuns? = MissedRuns(plan, lastStart: nil, since: now)
+        var missed: MissedRuns? = plan.statedSchedule.flatMap {
+            MissedRuns(stated: $0, lastStart: nil, since: now)
+        }
         while times.count < count, let due = missed?.last {
             times.append(due)
             missed?.count(upTo: times.count + 1, now: Timestamp(microseconds: .max))
@@ -175,7 +181,8 @@ package struct MonitorRehearsal: Sendable {
         }
         steps.sort { $1.precedes($0) }
         work -= 64 + steps.count
-        return Part(hosts: hosts, state: state, steps: steps, end: end)
+        let names = Dictionary(hosts.map { ($0.mark, $0.history.hostName) }) { first, _ in first }
+        return Part(hosts: hosts, hostNames: names, state: state, steps: steps, end: end)
     }
 
     private static func steps(
@@ -214,10 +221,16 @@ package struct MonitorRehearsal: Sendable {
                     + part.state.apply(
                         run(at: step, part.hosts), time, environment, book, &part.journal)
             } else {
+                let watched: MonitorCoverage = part.state.coverage(time, book)
+                coverage.scheduled += watched.scheduled
+                coverage.unscheduled += watched.unscheduled
                 return true
             }
             for change in part.journal.takeChanges() {
-                if case .open(let key, _)? = change.transition { count(key, at: clock, part.hosts) }
+                guard case .open(let key, let cause)? = change.transition,
+                    !cause.endsWatch(key.problem)
+                else { continue }
+                count(key, at: clock, part)
             }
         }
         return false
@@ -232,21 +245,25 @@ package struct MonitorRehearsal: Sendable {
         let run = TrackedRun(
             counted: counted, id: counted.sequence.value &+ 1, script: host.script, host: host.mark,
             recordedAt: Timestamp(microseconds: step.time),
-            nextDue: Int(step.run) == host.history.runs.count - 1 ? host.history.nextDue : nil)
+            nextDue: host.history.nextDue(of: counted))
         return SelectedRun(
             run: run, isFirstRevision: !step.isStop,
             application: host.key.application)
     }
 
-    private mutating func count(_ key: IncidentKey, at time: Timestamp, _ hosts: [Host]) {
+    private mutating func count(_ key: IncidentKey, at time: Timestamp, _ part: Part) {
+        let hosts: [Host] = part.hosts
         let isWhole: Bool = plan.rule.grouping == .whole
         // A part does not know whether other scripts were running before its own first run.
         guard isWhole || key.subject != 0 || hosts.isEmpty else { return }
         incidentCounts[key.problem, default: 0] += 1
+        guard examples.count < Self.exampleLimit || examples.last?.time ?? .absent < time else {
+            return
+        }
         let example = Example(
             problem: key.problem, time: time,
             scriptName: isWhole ? nil : hosts.first?.key.scriptName,
-            hostName: isWhole ? nil : hosts.first { $0.mark == key.subject }?.history.hostName)
+            hostName: isWhole ? nil : part.hostNames[key.subject])
         examples.insert(example, at: examples.firstIndex { $0.time < time } ?? examples.count)
         if examples.count > Self.exampleLimit { examples.removeLast() }
     }

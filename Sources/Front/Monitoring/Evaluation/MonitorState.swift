@@ -13,10 +13,10 @@ struct SelectedRun {
     let application: [UInt8]
 }
 
-/// The jobs of one monitor.
+/// The scripts of one monitor.
 struct MonitorState: Sendable {
     /// Bytes of a job beside its runs.
-    private static let jobBytes: Int = 640
+    private static let jobBytes: Int = 1_024
 
     let id: UInt64
     let plan: MonitorPlan
@@ -27,10 +27,14 @@ struct MonitorState: Sendable {
     var isNew: Bool = false
     /// Whether a revision may have given a run other names, so that its former job has it too.
     var hasRenamedRun: Bool = false
-    private(set) var jobs: [MonitoredJob] = []
+    /// Whether a job was judged since the book last had its `coverage`.
+    var hasNewCoverage: Bool = false
+    /// If there is one with the mark 0, it is the first, and has all runs.
+    private var scripts: [MonitoredScript] = []
+    /// By the marks of scripts and of their hosts.
     private var offsets: [UInt64: Int] = [:]
-    /// By the marks of scripts, if the plan `judgesHostFailures`.
-    private var hostFailures: [UInt64: HostFailures] = [:]
+    /// Open incidents and watches whose jobs have no runs any more.
+    private var orphans: [IncidentKey] = []
     /// No job wakes earlier.
     private(set) var wakeAt: Timestamp = .absent
 
@@ -39,52 +43,40 @@ struct MonitorState: Sendable {
         self.plan = plan
         self.changedAt = changedAt
         self.next = next
-        guard plan.hasExplicitSchedule else { return }
-        // Runs are expected even if there never was one.
         let isWhole: Bool = plan.rule.grouping == .whole
-        _ = offset(of: 0, isWhole ? [.results, .schedule] : [.schedule, .standIn]) { nil }
+        // Runs of a stated schedule are expected even if there never was one.
+        guard isWhole || plan.statedSchedule != nil else { return }
+        let runs = JobRuns(
+            keepsHistory: isWhole && plan.keepsHistory, failures: Int(plan.rule.failures))
+        scripts = [MonitoredScript(ScriptJobs(mark: 0, zone: nil, runs: runs, isStandIn: !isWhole))]
+        offsets[0] = 0
     }
 
-    var heldBytes: Int { jobs.reduce(0) { $0 + Self.jobBytes + $1.runs.heldBytes } }
+    var heldBytes: Int {
+        scripts.reduce(0) { $1.script.jobs.reduce($0) { $0 + Self.jobBytes + $1.runs.heldBytes } }
+    }
 
-    /// The subject of a run's failures and durations.
-    func subject(script: UInt64, host: UInt64) -> UInt64 {
-        switch plan.rule.grouping {
-        case .whole: 0
-        case .script: script
-        case .host: host
+    /// The runs without a stop, each with its `subject(of:)`.
+    var openRuns: [(id: UInt64, subject: UInt64)] {
+        scripts.map(\.script).filter { !$0.isStandIn }.flatMap { script in
+            script.hosts.flatMap { script.jobs[$0].runs.open.map { ($0.id, subject(of: $0)) } }
         }
     }
 
-    /// The jobs that a run belongs to. They are made if they are new.
+    /// What tells the job that has a run from the others.
+    func subject(of run: TrackedRun) -> UInt64 { plan.rule.grouping == .whole ? 0 : run.host }
+
+    /// The scripts that get the runs of a host. The first is their own, and is made if it is new.
     private mutating func offsets(script: UInt64, host: UInt64, zone: () -> ZoneRules?) -> [Int] {
-        let isSplit: Bool = plan.rule.grouping == .script
-        let main: UInt64 = subject(script: script, host: host)
-        var found: [Int] = [
-            offset(of: main, isSplit ? .results : [.results, .schedule], zone: zone)
-        ]
-        if isSplit, plan.rule.schedule != .none {
-            let duties: MonitoredJob.Duties =
-                plan.judgesHostFailures ? [.schedule, .host] : .schedule
-            found.append(offset(of: host, duties, zone: zone))
-            if plan.judgesHostFailures {
-                hostFailures[script, default: HostFailures(script: found[0])].add(host: found[1])
-            }
+        guard plan.rule.grouping != .whole else { return [0] }
+        let offset: Int = offsets[script] ?? scripts.count
+        if offset == scripts.count {
+            let runs = JobRuns(keepsHistory: plan.keepsHistory, failures: Int(plan.rule.failures))
+            scripts.append(MonitoredScript(ScriptJobs(mark: script, zone: zone(), runs: runs)))
+            (offsets[script], wakeAt) = (offset, .absent)
         }
-        if plan.rule.grouping != .whole, plan.hasExplicitSchedule { found.append(0) }
-        return found
-    }
-
-    private mutating func offset(
-        of subject: UInt64, _ duties: MonitoredJob.Duties, zone: () -> ZoneRules?
-    ) -> Int {
-        let offset: Int = offsets[subject] ?? jobs.count
-        guard offset == jobs.count || jobs[offset].duties.isEmpty else { return offset }
-        let job = MonitoredJob(subject: subject, duties: duties, zone: zone(), plan)
-        if offset == jobs.count { jobs.append(job) } else { jobs[offset] = job }
-        offsets[subject] = offset
-        wakeAt = .absent
-        return offset
+        offsets[host] = offset
+        return plan.statedSchedule == nil ? [offset] : [offset, 0]
     }
 
     // MARK: Loading
@@ -93,35 +85,49 @@ struct MonitorState: Sendable {
     mutating func load(
         _ history: ScriptHistory, of loaded: LoadedRuns, _ environment: MonitorEnvironment
     ) -> Int {
-        var work: Int = history.hosts.count
-        for host in history.hosts where plan.mayAccept(history.key, host: host.hostName) {
-            let runs: [CountedRun] = host.runs
-            let script: UInt64 = history.key.mark()
-            let mark: UInt64 = history.key.mark(host: host.hostName)
-            let found: [Int] = offsets(script: script, host: mark) {
+        let selected = history.hosts.filter { plan.mayAccept(history.key, host: $0.hostName) }
+        guard !selected.isEmpty else { return history.hosts.count }
+        let script: UInt64 = history.key.mark()
+        let hosts = selected.map { (mark: history.key.mark(host: $0.hostName), runs: $0.runs) }
+        let machines: [UInt64] = selected.map { TrackedRun.id(of: $0.hostName.span) }
+        var found: [Int] = []
+        for host in hosts {
+            found = offsets(script: script, host: host.mark) {
                 environment.zone(ofApplication: history.key.application)
             }
-            for offset in found {
-                jobs[offset].runs.load(runs, host: mark) { run in
-                    let open: LoadedRuns.OpenRun? = loaded.openRuns[run.sequence]
-                    return TrackedRun(
-                        counted: run, id: open?.id ?? 0, script: script, host: mark,
-                        recordedAt: open?.recordedAt ?? run.startedAt,
-                        nextDue: run == host.runs.last ? host.nextDue : nil,
-                        suppressedAt: loaded.suppressed[run.sequence],
-                        reportedAt: loaded.reported[run.sequence])
-                }
-                work +=
-                    256 + (runs.count + (jobs[offset].runs.history?.hosts[0]?.count ?? 0)) / 4
+        }
+        var work: Int = history.hosts.count
+        for offset in found {
+            scripts[offset].load(hosts) { host, run in
+                let open: LoadedRuns.OpenRun? = loaded.openRuns[run.sequence]
+                return TrackedRun(
+                    counted: run, id: open?.id ?? 0, script: script, host: hosts[host].mark,
+                    machine: machines[host], recordedAt: open?.recordedAt ?? run.startedAt,
+                    nextDue: loaded.dueTimes[run.sequence] ?? selected[host].nextDue(of: run),
+                    suppressedAt: loaded.suppressed[run.sequence],
+                    reportedAt: loaded.reported[run.sequence])
             }
+            let merged: Int = scripts[offset].script.jobs[0].runs.history?.count ?? 0
+            work += hosts.reduce(0) { $0 + 256 + ($1.runs.count + merged) / 4 }
         }
         return work
     }
 
-    /// Gives each open incident a job, so that those without runs are closed.
-    mutating func adopt(subjects: [UInt64]) {
-        for subject in subjects where offsets[subject] == nil {
-            _ = offset(of: subject, []) { nil }
+    /// Takes over its open incidents, and the watches of the state that it replaces.
+    mutating func adopt(_ incidents: [(IncidentKey, IncidentCause)], replacing old: MonitorState?) {
+        for (key, cause) in incidents {
+            guard let offset = offsets[key.subject] else {
+                orphans.append(key)
+                continue
+            }
+            scripts[offset].adopt(key, cause)
+        }
+        for mark in old?.scripts.flatMap(\.expectedMarks) ?? [] {
+            if let offset = offsets[mark], scripts[offset].inheritWatch(of: mark) { continue }
+            let key = IncidentKey(monitor: id, problem: .overdue, subject: mark)
+            // Under a stated schedule the monitor itself waits for a run once no script is left.
+            let isStillWatched: Bool = plan.statedSchedule != nil && scripts.count == 1
+            if !isStillWatched, !orphans.contains(key) { orphans.append(key) }
         }
     }
 
@@ -137,49 +143,32 @@ struct MonitorState: Sendable {
         let found: [Int] = offsets(script: run.script, host: run.host) {
             environment.zone(ofApplication: selected.application)
         }
-        let moment: JobMoment = moment(time, book)
-        let isQuiet: Bool = time.logged <= quietThrough
-        var work: Int = selected.isFirstRevision ? 0 : lookForFormerJob(of: run, besides: found)
-        if !isQuiet, hostFailures[run.script]?.isSettled == false {
-            work += judgeHosts(of: run.script, moment, after: nil, &journal)
-            hostFailures[run.script]?.add(host: found[1])
-        }
+        let moment: JobMoment? = time.logged > quietThrough ? moment(time, book) : nil
+        if let moment { closeOrphans(moment, &journal) }
+        var work: Int = selected.isFirstRevision ? 0 : lookForFormerJob(of: run, own: found[0])
         for offset in found {
-            if isQuiet {
-                jobs[offset].store(run, isFirstRevision: selected.isFirstRevision)
-                work += 16
-            } else {
-                work += jobs[offset].apply(
-                    run, isFirstRevision: selected.isFirstRevision, moment, &journal)
-                wakeAt = min(wakeAt, jobs[offset].wakeAt)
+            work += scripts[offset].apply(
+                run, isFirstRevision: selected.isFirstRevision, moment, &journal)
+            wakeAt = min(wakeAt, scripts[offset].wakeAt)
+        }
+        hasNewCoverage = true
+        return work
+    }
+
+    /// Sets `hasRenamedRun` if the run is new to its own job, and another has it. Returns its work.
+    private mutating func lookForFormerJob(of run: TrackedRun, own: Int) -> Int {
+        let place: Int? = scripts[own].script.place(ofHost: run.host)
+        guard place.flatMap({ scripts[own].script.jobs[$0].runs.earlierRevision(of: run) }) == nil
+        else { return 0 }
+        for offset in scripts.indices where !scripts[offset].script.isStandIn {
+            let script: ScriptJobs = scripts[offset].script
+            if script.hosts.contains(where: {
+                (offset != own || $0 != place) && script.jobs[$0].runs.mayHaveRevision(of: run)
+            }) {
+                hasRenamedRun = true
             }
         }
-        return work + (isQuiet ? 0 : judgeHosts(of: run.script, moment, after: run, &journal))
-    }
-
-    /// Sets `hasRenamedRun` if the run is new to one of `own`, and another job has it. Returns its work.
-    private mutating func lookForFormerJob(of run: TrackedRun, besides own: [Int]) -> Int {
-        guard own.contains(where: { jobs[$0].runs.earlierRevision(of: run) == nil }) else {
-            return 0
-        }
-        if jobs.indices.contains(where: {
-            !own.contains($0) && jobs[$0].runs.mayHaveRevision(of: run)
-        }) {
-            hasRenamedRun = true
-        }
-        return jobs.count / 4
-    }
-
-    /// Returns its work.
-    private mutating func judgeHosts(
-        of script: UInt64, _ moment: JobMoment, after run: TrackedRun?,
-        _ journal: inout IncidentJournal
-    ) -> Int {
-        guard var failures = hostFailures[script] else { return 0 }
-        let work: Int = failures.judge(&jobs, moment, after: run, &journal)
-        hostFailures[script] = failures
-        wakeAt = min(wakeAt, failures.wakeAt(among: jobs))
-        return work
+        return offsets.count / 8
     }
 
     /// A further revision has taken an open run out of the job.
@@ -188,17 +177,14 @@ struct MonitorState: Sendable {
         _ journal: inout IncidentJournal
     ) {
         guard let offset = offsets[subject] else { return }
-        guard time.logged > quietThrough else { return jobs[offset].drop(id: run.id) }
-        let moment: JobMoment = moment(time, book)
-        _ = jobs[offset].judge(moment, &journal)
-        jobs[offset].drop(id: run.id)
-        _ = jobs[offset].judge(moment, after: run.isOpen ? nil : run, &journal)
-        wakeAt = min(wakeAt, jobs[offset].wakeAt)
+        let moment: JobMoment? = time.logged > quietThrough ? moment(time, book) : nil
+        scripts[offset].drop(run, host: subject, moment, &journal)
+        wakeAt = min(wakeAt, scripts[offset].wakeAt)
     }
 
     // MARK: The clock
 
-    /// Judges the jobs from `start` on that are due, or all of them. Returns where to continue when
+    /// Judges the scripts from `start` on that are due, or all of them. Returns where to continue when
     /// `work` is used up, and nil at the end.
     mutating func judge(
         from start: Int, all: Bool, _ time: EvaluationTime, _ book: MonitorBook,
@@ -206,23 +192,48 @@ struct MonitorState: Sendable {
     ) -> Int? {
         if start == 0 {
             guard all || wakeAt <= time.now else { return nil }
-            wakeAt = Timestamp(microseconds: .max)
+            wakeAt = .never
         }
         let moment: JobMoment = moment(time, book)
-        for offset in start..<jobs.count {
+        closeOrphans(moment, &journal)
+        hasNewCoverage = true
+        for offset in start..<scripts.count {
             guard work > 0 || offset == start else { return offset }
-            if all || jobs[offset].wakeAt <= time.now {
-                work -= jobs[offset].judge(moment, &journal)
-                work -= judgeHosts(of: jobs[offset].subject, moment, after: nil, &journal)
-            }
+            let isFinished: Bool = scripts[offset].judge(all: all, moment, &journal, work: &work)
             work -= 1
-            wakeAt = min(wakeAt, jobs[offset].wakeAt)
+            wakeAt = min(wakeAt, scripts[offset].wakeAt)
+            guard isFinished else { return offset }
         }
         return nil
     }
 
+    private mutating func closeOrphans(_ moment: JobMoment, _ journal: inout IncidentJournal) {
+        for key in orphans {
+            guard let incident = journal[key] else {
+                journal.endWatch(key, run: nil, moment.time)
+                continue
+            }
+            let isOfOldRule: Bool = incident.isOlder(than: changedAt)
+            journal.close(key, isOfOldRule ? .monitorChanged : .withdrawn, of: nil, moment.time)
+        }
+        if !orphans.isEmpty { orphans = [] }
+    }
+
+    /// What it watches, as of when its jobs were last judged.
+    func coverage(_ time: EvaluationTime, _ book: MonitorBook) -> MonitorCoverage {
+        var coverage = MonitorCoverage()
+        let endOfOutage: Timestamp = moment(time, book).endOfOutage
+        for script in scripts where !script.script.isStandIn || scripts.count == 1 {
+            script.add(to: &coverage, now: time.now, endOfOutage: endOfOutage)
+        }
+        if plan.rule.schedule == .none { (coverage.scheduled, coverage.unscheduled) = (0, 0) }
+        return coverage
+    }
+
     private func moment(_ time: EvaluationTime, _ book: MonitorBook) -> JobMoment {
         JobMoment(
-            monitor: id, plan: plan, changedAt: changedAt, isNew: isNew, time: time, book: book)
+            monitor: id,
+            criteria: JobCriteria(plan: plan, since: changedAt, now: time.now, book: book),
+            isNew: isNew, time: time)
     }
 }

@@ -41,7 +41,7 @@ package struct HistoryReader: Sendable {
     private var until: Sequence?
     private var end: Sequence?
     private var series: SeriesCollection
-    /// The last run of each series, and whether it mentions `next_due`.
+    /// The last runs of each series, and whether they mention `next_due`.
     private var lastRuns: [Sequence: Bool] = [:]
     private var lookup: RunLookup = .init([])
     /// Why it is over without a result.
@@ -198,10 +198,11 @@ package struct HistoryReader: Sendable {
     private mutating func findAnnouncements() {
         selection.periods = []
         for one in series.all {
-            guard let last = one.runs.last else { continue }
-            lastRuns[last.sequence] = false
+            let runs: ArraySlice<CountedRun> = one.runs.suffix(HistoryWindow.announcingRuns)
+            guard let first = runs.first, let last = runs.last else { continue }
+            for run in runs { lastRuns[run.sequence] = false }
             let starts: Range<Timestamp> =
-                last.startedAt..<last.startedAt.advanced(byMicroseconds: 1)
+                first.startedAt..<last.startedAt.advanced(byMicroseconds: 1)
             selection.periods.append(.init(series: one.key, starts: starts))
         }
         guard lastRuns.count > Self.fewRecords, let first = lastRuns.keys.min() else {
@@ -229,11 +230,13 @@ package struct HistoryReader: Sendable {
             if series.all[index].oldestKept != nil, excess == 0 { isComplete = false }
             series.all[index].runs.removeFirst(excess)
             let one: SeriesCollection.Series = series.all[index]
-            guard let last = one.runs.last else { continue }
+            guard !one.runs.isEmpty else { continue }
+            let announcer: RunRecord? = one.runs.suffix(HistoryWindow.announcingRuns)
+                .compactMap { lookup[$0.sequence] }.last { $0.nextDue != nil }
             hosts[one.script, default: []].append(
                 HostHistory(
-                    hostName: one.hostName, runs: one.runs, nextDue: lookup[last.sequence]?.nextDue)
-            )
+                    hostName: one.hostName, runs: one.runs, nextDue: announcer?.nextDue,
+                    announcedAt: announcer?.run.startedAt))
         }
         histories = hosts.map { key, list in
             ScriptHistory(

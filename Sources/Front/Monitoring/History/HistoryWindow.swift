@@ -7,6 +7,8 @@ package struct HistoryWindow: Equatable, Sendable {
     /// What problems are judged by: five weeks, and a day for clock changes.
     package static let standardDays: Int = 36
     package static let leastRuns: Int = 40
+    /// The last runs among which an announced `next_due` counts. Runs by hand announce none.
+    static let announcingRuns: Int = 5
     /// Empty dates become the year 1 or 1970. So earlier starts than 1971 are taken for mistakes.
     private static let earliestStart: Timestamp = .init(microseconds: 365 * 86_400_000_000)
     /// So are starts further ahead of now than any wrong time zone can put them.

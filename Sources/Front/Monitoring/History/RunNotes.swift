@@ -40,13 +40,31 @@ struct RunNotes {
         self.notes = notes
     }
 
+    /// The last lines of a job's `output`, which tell why it ended. Without any, the beginning of the notes.
     var excerpt: String {
+        if let output = notes.last.flatMap(output) {
+            guard output.utf8.count > Self.excerptBytes else { return output }
+            let end = Array(output.utf8.suffix(Self.excerptBytes))
+            let start: Int? = end.firstIndex(of: 0x0A) ?? end.firstIndex { $0 & 0xC0 != 0x80 }
+            return "…" + String(decoding: end[(start ?? 0)...], as: UTF8.self)
+        }
         var lines: String = ""
         for note in notes {
             guard lines.utf8.count <= Self.excerptBytes else { break }
             lines += (lines.isEmpty ? "" : "\n") + text(of: note)
         }
         return Self.cut(lines, to: Self.excerptBytes)
+    }
+
+    /// Without the blank lines at its end; nil if nothing else is there.
+    private func output(of note: Int) -> String? {
+        let bytes: [UInt8] = bytes
+        guard document.kind(note) == .object,
+            let value = document.member("output", of: note, in: bytes.span),
+            let text = document.string(value, from: bytes.span),
+            let last = text.lastIndex(where: { !$0.isWhitespace })
+        else { return nil }
+        return String(text[...last])
     }
 
     /// The last announced time that is after `start`.
@@ -69,15 +87,21 @@ struct RunNotes {
         return nil
     }
 
-    /// A string's text; of an object its errors and messages, or without any all of it.
-    func failureMessage(note index: Int) -> String {
+    /// Why a note says that its run failed. `reason`: a string's text, or an object's errors and messages.
+    /// `message`: the same with the last line of output, or else all of the note.
+    func failure(note index: Int) -> (reason: String?, message: String) {
         guard notes.indices.contains(index) else {
-            return Self.cut(String(decoding: bytes, as: UTF8.self), to: Self.messageBytes)
+            return (nil, Self.cut(String(decoding: bytes, as: UTF8.self), to: Self.messageBytes))
         }
         let note: Int = notes[index]
-        let parts: [String] = document.kind(note) == .object ? failureParts(of: note) : []
-        let message: String = parts.isEmpty ? text(of: note) : parts.joined(separator: ": ")
-        return Self.cut(message, to: Self.messageBytes)
+        let parts: [String] =
+            document.kind(note) == .object ? failureParts(of: note) : [text(of: note)]
+        let line: Substring? = output(of: note)?.split(whereSeparator: \.isNewline).last
+        let all: [String] = parts + (line.map { [String($0)] } ?? [])
+        func joined(_ parts: [String]) -> String? {
+            parts.isEmpty ? nil : Self.cut(parts.joined(separator: ": "), to: Self.messageBytes)
+        }
+        return (joined(parts), joined(all) ?? Self.cut(text(of: note), to: Self.messageBytes))
     }
 
     /// Such as "error 301" and "Record is in use".
@@ -100,6 +124,10 @@ struct RunNotes {
             } else {
                 errors.append("\(name) \(value)")
             }
+        }
+        // "exit_code 3" adds nothing to "exited with code 3".
+        errors.removeAll { error in
+            messages.contains { error.hasPrefix("exit_") && $0.hasSuffix(error.dropFirst(5)) }
         }
         return errors + messages
     }

@@ -14,7 +14,9 @@ package struct RunRecord: Equatable, Sendable {
     package let nextDue: Timestamp?
     /// The note or the members that made it fail; nil unless it failed. May have control characters.
     package let failureMessage: String?
-    /// The beginning of its notes, one a line. May have control characters.
+    /// Only its error and message, if it names any.
+    package let failureReason: String?
+    /// The end of its output, or the beginning of its notes, one a line. May have control characters.
     package let notesExcerpt: String
 
     package init(_ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence) {
@@ -31,15 +33,15 @@ package struct RunRecord: Equatable, Sendable {
             isFailed: decision.outcome == .failed)
         outcome = decision.outcome
         nextDue = notes.nextDue(after: record.startedAt)
-        failureMessage =
-            decision.outcome == .failed
-            ? notes.failureMessage(note: decision.reason?.note ?? 0) : nil
+        let failure =
+            decision.outcome == .failed ? notes.failure(note: decision.reason?.note ?? 0) : nil
+        (failureReason, failureMessage) = (failure?.reason, failure?.message)
         notesExcerpt = notes.excerpt
     }
 
     var heldBytes: Int {
         let names: Int = key.application.count + key.fileName.count + key.scriptName.count
-        let texts: Int = notesExcerpt.utf8.count + (failureMessage?.utf8.count ?? 0)
+        let texts: Int = notesExcerpt.utf8.count + 2 * (failureMessage?.utf8.count ?? 0)
         return 400 + names + hostName.count + uniqueID.count + texts
     }
 }

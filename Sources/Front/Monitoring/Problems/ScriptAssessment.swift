@@ -1,165 +1,203 @@
+package import Ledger
 import PeerWire
 package import Records
 package import Times
 
 // Invariants:
+// - its findings are the states of the script's jobs, as a monitor of all scripts has them, and the open
+//   incidents of all other monitors
 // - runs that start after `now` neither cause nor hide a problem
-// - findings are in the order of `ScriptProblem`, then of hosts and starts
 
-/// What is wrong with a script at one moment, judged by its own history.
+/// What is wrong with a script at one moment.
 package struct ScriptAssessment: Sendable {
-    /// A run counts if it starts so long after `now` at most, because hosts' clocks differ a little.
-    private static let clockSkewMicroseconds: Int = 60_000_000
-
-    /// Dismissals are the caller's business. `hung`: one for each open run; `overdue`: one for each host.
-    package var findings: [Finding] = []
-    /// One for each of the history's hosts.
-    package var schedules: [ObservedSchedule?]
-    /// Of the finished runs of the last 35 days, or of the last 40 runs if those are fewer.
-    package var medianMicroseconds: UInt64?
-    package var p95Microseconds: UInt64?
-    /// nil if too few runs have finished, or many never send a stop.
-    package var hungAfterMicroseconds: UInt64?
-
-    package init(_ history: ScriptHistory, zone: ZoneRules, now: Timestamp) {
-        let end: Timestamp = now.advanced(byMicroseconds: Self.clockSkewMicroseconds)
-        let runs: [ArraySlice<CountedRun>] = history.hosts.map {
-            $0.runs[...].started(from: .absent, before: end)
-        }
-        let durations = UsualDurations(runs, now: now)
-        schedules = runs.map { ObservedSchedule($0, zone: zone) }
-        (medianMicroseconds, p95Microseconds) = (durations.median, durations.p95)
-        hungAfterMicroseconds = durations.hungAfter
-        let checks = ProblemChecks(
-            hosts: history.hosts, runs: runs, schedules: schedules, durations: durations, now: now)
-        findings =
-            checks.failing() + runs.indices.compactMap(checks.overdue)
-            + runs.indices.flatMap(checks.hung)
-        if let slower = checks.slower() { findings.append(slower) }
+    /// When the runs of a job are expected.
+    package struct Schedule: Sendable {
+        /// Of the last run.
+        package let hostName: [UInt8]
+        package let expectation: Expectation
+        package let summary: String
+        /// Also beside an announced time.
+        package let observed: ObservedSchedule?
+        package let graceSeconds: Int
+        /// It is in the past if the job is overdue.
+        package let nextDue: Timestamp
+        /// Whether somebody has ended the watch.
+        package let isRetired: Bool
     }
-}
 
-/// The four checks. Hosts are named by their indexes.
-private struct ProblemChecks {
-    let hosts: [HostHistory]
-    /// Without those in the future.
-    let runs: [ArraySlice<CountedRun>]
-    let schedules: [ObservedSchedule?]
-    let durations: UsualDurations
-    let now: Timestamp
+    /// In no order. `hung`: one for each open run.
+    package private(set) var findings: [Finding] = []
+    /// One for each of the history's hosts.
+    package private(set) var schedules: [Schedule?] = []
+    /// Set if a schedule shows only across the hosts.
+    package private(set) var sharedSchedule: Schedule?
+    /// Of the finished runs of the last 35 days, or of the last 40 runs if those are fewer.
+    package var medianMicroseconds: UInt64? { script.jobs[0].baseline.durations?.median }
+    package var p95Microseconds: UInt64? { script.jobs[0].baseline.durations?.p95 }
 
-    /// The script's last finished run failed, or that of a host with a schedule.
-    func failing() -> [Finding] {
-        let streaks: [[CountedRun]] = runs.map { (runs: ArraySlice<CountedRun>) -> [CountedRun] in
-            runs[(runs.lastIndex(where: \.hasSucceeded).map { $0 + 1 } ?? runs.startIndex)...]
-                .filter(\.isFailed)
+    private let history: ScriptHistory
+    private var script: ScriptJobs
+
+    /// `zone`: nil if it is unknown. `incidents`: open and dismissed ones, by the marks of scripts and hosts.
+    package init(
+        _ history: ScriptHistory, zone: ZoneRules?, now: Timestamp, book: MonitorBook = .init(),
+        incidents: [UInt64: [Incident]] = [:]
+    ) {
+        self.history = history
+        script = Self.jobs(of: history, zone: zone, now: now)
+        let criteria = JobCriteria(plan: .allScripts, since: .absent, now: now, book: book)
+        for place in script.jobs.indices.reversed() {
+            _ = script.update(place, needsFreshBaseline: true, criteria)
         }
-        guard streaks.contains(where: { !$0.isEmpty }) else { return [] }
-        let lastSuccess: CountedRun? = runs.compactMap { $0.last(where: \.hasSucceeded) }.max {
-            $0.precedes($1)
-        }
-        var findings: [Finding] = []
-        // The failures of all other hosts since the script last succeeded anywhere.
-        var others: [(host: Int, run: CountedRun)] = []
-        for (host, streak) in streaks.enumerated() where !streak.isEmpty {
-            if schedules[host] != nil || announcedDue(host) != nil {
-                findings += failure(streak, on: host)
-            } else {
-                others += streak.filter { lastSuccess?.precedes($0) ?? true }.map { (host, $0) }
+        schedules = script.hosts.map(schedule)
+        if script.hasSeveralHosts { sharedSchedule = schedule(of: 0) }
+        for place in script.jobs.indices { addFindings(of: place, criteria) }
+        guard !incidents.isEmpty else { return }
+        for place in script.hosts {
+            for incident in incidents[script.jobs[place].mark] ?? [] {
+                add(incident, host: place, criteria)
             }
         }
-        others.sort { $0.run.precedes($1.run) }
-        return findings + (others.last.map { failure(others.map(\.run), on: $0.host) } ?? [])
+        for incident in incidents[script.mark] ?? [] { add(incident, host: nil, criteria) }
     }
 
-    private func failure(_ streak: [CountedRun], on host: Int) -> [Finding] {
-        guard let first = streak.first, let newest = streak.map(\.sequence).max() else { return [] }
-        var cause: IncidentCause = cause(first)
-        cause.count = UInt32(clamping: streak.count)
-        return [finding(.failing, host, since: first.startedAt, cause, newest: newest)]
+    private static func jobs(of history: ScriptHistory, zone: ZoneRules?, now: Timestamp)
+        -> ScriptJobs
+    {
+        let (mark, end) = (history.key.mark(), now.advanced(byMicroseconds: ScriptJobs.clockSkew))
+        let hosts = history.hosts.map { (host: HostHistory) -> (mark: UInt64, runs: [CountedRun]) in
+            let past = host.runs[...].started(from: .absent, before: end)
+            return (
+                history.key.mark(host: host.hostName),
+                past.count == host.runs.count ? host.runs : Array(past)
+            )
+        }
+        // All failures in a row are counted, however many they are.
+        let streak: Int = hosts.reduce(1) { sum, host in
+            sum + host.runs.reversed().prefix { !$0.hasSucceeded }.count(where: \.isFailed)
+        }
+        var script = ScriptJobs(
+            mark: mark, zone: zone, runs: JobRuns(keepsHistory: true, failures: streak))
+        script.load(hosts) { offset, run in
+            TrackedRun(
+                counted: run, script: mark, host: hosts[offset].mark, recordedAt: run.startedAt,
+                nextDue: history.hosts[offset].nextDue(of: run))
+        }
+        return script
     }
 
-    func overdue(_ host: Int) -> Finding? {
-        let (schedule, announced): (ObservedSchedule?, Timestamp?) = (
-            schedules[host], announcedDue(host)
+    private func hostName(_ mark: UInt64) -> [UInt8] {
+        history.hosts[(script.place(ofHost: mark) ?? 0) - script.hosts.lowerBound].hostName
+    }
+
+    private func schedule(of place: Int) -> Schedule? {
+        guard let expected = script.jobs[place].expected, let last = expected.lastRun else {
+            return nil
+        }
+        var observed: ObservedSchedule?
+        if case .observed(let found)? = script.jobs[place].baseline.schedule?.times {
+            observed = found
+        }
+        var summary: String = observed?.summary ?? "as its runs announce"
+        if case .loose(let loose) = expected.all.schedule.times {
+            summary = "about " + ScheduleWording.every(roughly: loose.gapSeconds)
+        }
+        return Schedule(
+            hostName: hostName(last.host), expectation: expected.all.schedule.expectation,
+            summary: summary, observed: observed,
+            graceSeconds: expected.all.schedule.grace / MonitorPeriod.second,
+            nextDue: (expected.missed ?? expected.all).first, isRetired: expected.missed == nil)
+    }
+
+    // MARK: Findings
+
+    private mutating func addFindings(of place: Int, _ criteria: JobCriteria) {
+        let state: JobState = script.state(of: place, criteria)
+        let (usual, isShared) = (medianMicroseconds ?? 0, place == 0 && script.hasSeveralHosts)
+        func finding(
+            _ problem: ScriptProblem, since: Timestamp, _ run: TrackedRun, first: TrackedRun? = nil,
+            _ complete: (inout IncidentCause) -> Void
+        ) -> Finding {
+            var cause = IncidentCause(run: (first ?? run).sequence)
+            cause.usualMicroseconds = usual
+            complete(&cause)
+            return Finding(
+                problem: problem, hostName: hostName(run.host), since: since, cause: cause,
+                newestRun: run.sequence, isShared: isShared,
+                dismissal: criteria.dismissal(problem, run)?.scope)
+        }
+        var found: [Finding] = []
+        if let first = state.failures.first, let newest = state.newestFailure {
+            found.append(
+                finding(.failing, since: first.start, newest, first: first) {
+                    $0.count = UInt32(clamping: state.failures.count)
+                })
+        }
+        if let expected = state.expected, let last = expected.lastRun {
+            let isOverdue: Bool = state.overdueAt.map { $0 <= criteria.now } ?? false
+            let missed: MissedRuns = isOverdue ? expected.missed ?? expected.all : expected.all
+            if isOverdue || expected.dismissal != nil && missed.first <= criteria.now {
+                var overdue: Finding = finding(.overdue, since: missed.first, last) {
+                    ($0.dueAt, $0.count) = (missed.first, Self.count(missed, now: criteria.now))
+                }
+                overdue.dismissal = isOverdue ? nil : expected.dismissal
+                overdue.expectation = missed.schedule.expectation
+                found.append(overdue)
+            }
+        }
+        for open in state.open where open.deadline <= criteria.now {
+            found.append(
+                finding(.hung, since: open.run.start, open.run) {
+                    $0.limitMicroseconds = open.limit
+                })
+        }
+        findings += found
+        guard let trend = script.jobs[place].baseline.trend, let run = trend.cause.run else {
+            return
+        }
+        let host: UInt64 = script.jobs[script.hosts.lowerBound + trend.host].mark
+        findings.append(
+            Finding(
+                problem: .slower, hostName: hostName(host), since: trend.since, cause: trend.cause,
+                newestRun: run, isShared: true,
+                dismissal: criteria.dismissal(.slower, script: script.mark, host: host, run: run)?
+                    .scope))
+    }
+
+    private static func count(_ missed: MissedRuns, now: Timestamp) -> UInt32 {
+        guard case .observed(let schedule) = missed.schedule.times else { return 1 }
+        let end: Timestamp = now.advanced(byMicroseconds: -missed.schedule.grace)
+        return UInt32(clamping: schedule.count(from: missed.first, through: max(end, missed.first)))
+    }
+
+    /// Adds an incident to the finding about its job, or makes one. `host`: the place of its host's job.
+    private mutating func add(_ incident: Incident, host: Int?, _ criteria: JobCriteria) {
+        let (problem, runs): (ScriptProblem, JobRuns) = (
+            incident.key.problem, script.jobs[host ?? 0].runs
         )
-        guard let last = runs[host].last else { return nil }
-        let previous: CountedRun = announced == nil ? schedule?.abandonedAfter ?? last : last
-        guard let due = announced ?? schedule?.nextDue(afterRunAt: previous.startedAt) else {
-            return nil
+        let limit = Int(clamping: incident.cause.limitMicroseconds)
+        // A dismissal has to reach the newest run that keeps the incident open.
+        let hanging: TrackedRun? = runs.open.last {
+            problem == .hung && $0.start.advanced(byMicroseconds: limit) <= criteria.now
         }
-        let grace: Int = (schedule?.graceSeconds ?? PatternFit.leastGraceSeconds) * 1_000_000
-        guard now > due.advanced(byMicroseconds: grace) else { return nil }
-        // The scheduler may be waiting for a run that is long, but does not hang yet.
-        if announced == nil, last.isOpen, let limit = hungLimit(host), age(of: last) <= limit {
-            return nil
+        guard let run = hanging ?? runs.newest else { return }
+        let dismissal: DismissalScope? = criteria.dismissal(problem, run).flatMap {
+            $0.time >= incident.cause.dueAt ?? .absent ? $0.scope : nil
         }
-        var cause: IncidentCause = cause(previous)
-        cause.dueAt = due
-        let missed: Int? =
-            announced == nil
-            ? schedule?.count(from: due, through: now.advanced(byMicroseconds: -grace)) : nil
-        cause.count = UInt32(clamping: missed ?? 1)
-        return finding(.overdue, host, since: due, cause, newest: previous.sequence)
-    }
-
-    /// The `next_due` of the host's last run, unless that run is in the future or names no later time.
-    private func announcedDue(_ host: Int) -> Timestamp? {
-        guard let due = hosts[host].nextDue, let last = runs[host].last,
-            runs[host].endIndex == hosts[host].runs.endIndex, due > last.startedAt
-        else { return nil }
-        return due
-    }
-
-    func hung(_ host: Int) -> [Finding] {
-        guard let least = durations.hungAfter else { return [] }
-        let open: [CountedRun] = runs[host].started(from: now.daysBefore(RunTimes.days))
-            .filter { $0.isOpen && age(of: $0) > least }
-        guard !open.isEmpty, let limit = hungLimit(host) else { return [] }
-        return open.filter { age(of: $0) > limit }.map { (run: CountedRun) -> Finding in
-            var cause: IncidentCause = cause(run)
-            cause.limitMicroseconds = limit
-            return finding(.hung, host, since: run.startedAt, cause, newest: run.sequence)
+        guard incident.closure == nil || dismissal != nil else { return }
+        let (name, isPooled) = (
+            hostName(run.host), script.owner(ofHost: run.host, .allScripts) == 0
+        )
+        if let offset = findings.firstIndex(where: {
+            $0.problem == problem && ($0.dismissal == nil) == (dismissal == nil)
+                && (host == nil || $0.isShared && isPooled || $0.hostName == name)
+        }) {
+            return findings[offset].incidents.append(incident)
         }
-    }
-
-    /// The script's limit, or the host's own if its runs take longer. nil for a host that sends no stops.
-    private func hungLimit(_ host: Int) -> UInt64? {
-        guard let limit = durations.hungAfter, runs.count > 1 else { return durations.hungAfter }
-        let own: UInt64? = UsualDurations([runs[host]], now: now).hungAfter
-        if own == nil, runs[host].count(where: \.isOpen) >= UsualDurations.leastRuns { return nil }
-        return max(limit, own ?? 0)
-    }
-
-    private func age(of run: CountedRun) -> UInt64 {
-        now > run.startedAt ? UInt64(truncatingIfNeeded: now.microseconds &- run.start) : 0
-    }
-
-    func slower() -> Finding? {
-        guard let slowdown = Slowdown(runs, now: now) else { return nil }
-        var all: [CountedRun] = slowdown.hosts.flatMap { runs[$0] }
-        if slowdown.hosts.count > 1 { all.sort { $0.precedes($1) } }
-        guard let first = slowdown.firstRun(among: all),
-            let newest = all.last(where: slowdown.isSlow),
-            let host = slowdown.hosts.first(where: { runs[$0].contains(newest) })
-        else { return nil }
-        var cause: IncidentCause = cause(newest)
-        (cause.usualMicroseconds, cause.recentMicroseconds) = (slowdown.usual, slowdown.recent)
-        return finding(.slower, host, since: first.startedAt, cause, newest: newest.sequence)
-    }
-
-    private func cause(_ run: CountedRun) -> IncidentCause {
-        var cause = IncidentCause(run: run.sequence)
-        cause.usualMicroseconds = durations.median ?? 0
-        return cause
-    }
-
-    private func finding(
-        _ problem: ScriptProblem, _ host: Int, since: Timestamp, _ cause: IncidentCause,
-        newest: Sequence
-    ) -> Finding {
-        Finding(
-            problem: problem, hostName: hosts[host].hostName, since: since, cause: cause,
-            newestRun: newest)
+        findings.append(
+            Finding(
+                problem: problem, hostName: name, since: incident.cause.dueAt ?? incident.openedAt,
+                cause: incident.cause, newestRun: run.sequence, isShared: host == nil,
+                dismissal: dismissal, incidents: [incident], isOfMonitor: true))
     }
 }

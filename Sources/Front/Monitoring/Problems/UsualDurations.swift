@@ -3,7 +3,7 @@ import Records
 
 /// How long runs take, and after how long an open one hangs.
 struct UsualDurations {
-    /// Finished runs below which no run counts as hung.
+    /// Finished runs below which no limit is learned.
     static let leastRuns: Int = 5
     private static let hungFactor: UInt64 = 3
     private static let hungMarginMicroseconds: UInt64 = 600_000_000
@@ -12,6 +12,10 @@ struct UsualDurations {
     let median: UInt64?
     let p95: UInt64?
     let hungAfter: UInt64?
+    /// Of all runs.
+    let count: Int
+    /// False if runs often send no stop.
+    let mayHang: Bool
 
     /// Of the runs of the last 35 days, or the last 40 if those are fewer. `hosts` have no future runs.
     init(_ hosts: [ArraySlice<CountedRun>], now: Timestamp) {
@@ -42,6 +46,8 @@ struct UsualDurations {
         let total: Int = recent.reduce(0) { $0 + $1.count }
         let sendsStops: Bool =
             (stopsLost < 4 || stopsLost * 6 < finished.count) && finished.count * 3 >= total
+        count = total
+        mayHang = sendsStops || recent.reduce(0) { $0 + $1.count(where: \.isOpen) } <= 2
         guard let p95, finished.count >= Self.leastRuns, sendsStops else {
             hungAfter = nil
             return

@@ -44,9 +44,14 @@ package struct ObservedSchedule: Equatable, Sendable {
             times.count >= Attendance.leastHits, !Self.hasJustResumed(times),
             let fit = Self.lastingFit(times, zone: zone)
         else { return nil }
-        (pattern, graceSeconds, lastStart) = (fit.pattern, fit.graceSeconds, times.last)
+        (pattern, lastStart) = (fit.pattern, times.last)
+        graceSeconds = max(fit.graceSeconds, PatternFit.grace(period: pattern.period))
         abandonedAfter = fit.abandonedAfter.map(times.run)
         var due: Int? = fit.dueAfterLastRun ?? fit.pattern.nextDue(afterRunAt: times.last)
+        // A run shortly before a due time satisfies it.
+        if let next = due, next - times.last <= min(graceSeconds, pattern.period / 12) {
+            due = fit.pattern.nextDue(afterRunAt: times.last)
+        }
         // Schedulers skip the due times that pass while the previous run is still going.
         if let end = times.end(times.count - 1), let skipped = due, skipped <= end {
             due = fit.pattern.firstDue(after: end)

@@ -50,7 +50,8 @@ final class MonitorWorker: BackgroundWork {
         scheduler.advance(
             directory?.monitors ?? MonitorBook(),
             MonitorEnvironment(
-                applications: directory?.applications ?? [], zones: loop.core.state.zones),
+                applications: directory?.applications ?? [], zones: loop.core.state.zones,
+                rules: loop.core.state.logRules),
             logEnd: loop.core.state.logEnd, hasLeader: loop.cluster.leader != nil, at: time)
         if wasEvaluating != (scheduler.engine != nil) {
             loop.log.write(

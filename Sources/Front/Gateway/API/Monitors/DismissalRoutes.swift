@@ -4,57 +4,103 @@ import JSON
 import Ledger
 import Records
 
-/// Routes that hide a known problem of a script, and show it again.
+/// Routes that hide a known problem of a job or end its watch, and take that back.
 ///
-/// Commands and their records name the script by its mark, because no erasure would reach names there.
+/// Commands and their records name the job by its mark, because no erasure would reach names there.
 enum DismissalRoutes {
-    static let all: [Route] = [dismiss, undismiss]
+    static let all: [Route] = [dismiss, undismiss, retire, unretire]
+
+    /// A script, and perhaps one of its hosts.
+    private struct Subject: Sendable {
+        let key: ScriptKey
+        let hostName: [UInt8]?
+        let access: EventAccess
+
+        var mark: UInt64 { key.mark(host: hostName) }
+    }
 
     static let dismiss: Route = .init(
         [.post], "/v1/scripts/dismiss", summary: "Dismiss a script's problem until it occurs again",
         permission: ("scripts", "dismiss"), body: .parameters,
-        parameters: parameters + [.required(.sequence, .integer)], response: .json(schema)
+        parameters: dismissalParameters + [.required(.sequence, .integer)],
+        response: .json(.object([.required("dismissed", .flag)]))
     ) { request, bytes, state, _ throws(Refusal) in
-        let (script, problem): (UInt64, ScriptProblem) = try subject(&request, bytes, state)
+        let subject: Subject = try subject(&request, bytes, state)
+        let problem: ScriptProblem = try problem(&request.parameters)
         let sequence: Sequence = try newestRun(&request.parameters, bytes)
         if let check = PositionCheck.plan(
             for: sequence.advanced(by: 1), parameter: "sequence", state)
         {
             return check
         }
-        let dismissal = Dismissal(script: script, problem: problem, through: sequence)
-        return .command(
-            request.command(
-                .directory(.monitor(.dismiss(dismissal))), auditedAs: "scripts/dismiss",
-                subject: text(ofMark: script), details: details(problem, sequence), bytes,
-                then: result(isDismissed: true)))
+        let dismissal = Dismissal(script: subject.mark, problem: problem, through: sequence)
+        return plan(
+            .dismiss(dismissal), "dismiss", subject, problem, by: request.credential,
+            request.commandID(bytes), result: #"{"dismissed":true}"#)
     }
 
     static let undismiss: Route = .init(
         [.post], "/v1/scripts/undismiss", summary: "Show a dismissed problem of a script again",
-        permission: ("scripts", "dismiss"), body: .parameters, parameters: parameters,
-        response: .json(schema)
+        permission: ("scripts", "dismiss"), body: .parameters, parameters: dismissalParameters,
+        response: .json(.object([.required("dismissed", .flag)]))
     ) { request, bytes, state, _ throws(Refusal) in
-        let (script, problem): (UInt64, ScriptProblem) = try subject(&request, bytes, state)
-        return .command(
-            request.command(
-                .directory(.monitor(.undismiss(script: script, problem))),
-                auditedAs: "scripts/undismiss", subject: text(ofMark: script),
-                details: details(problem, nil), bytes, then: result(isDismissed: false)))
+        let subject: Subject = try subject(&request, bytes, state)
+        let problem: ScriptProblem = try problem(&request.parameters)
+        return plan(
+            .undismiss(script: subject.mark, problem), "undismiss", subject, problem,
+            by: request.credential, request.commandID(bytes), result: #"{"dismissed":false}"#)
     }
 
-    private static let schema: Schema = .object([.required("dismissed", .flag)])
+    static let retire: Route = .init(
+        [.post], "/v1/scripts/retire",
+        summary: "Stop watching a script on one host until it runs there again",
+        permission: ("scripts", "dismiss"), body: .parameters, parameters: jobParameters,
+        response: .json(.object([.required("retired", .flag)])), extraStatuses: [404]
+    ) { request, bytes, state, _ throws(Refusal) in
+        let subject: Subject = try subject(&request, bytes, state)
+        var filter = EventFilter()
+        filter.reach = subject.access.reach
+        filter.values = [AttributeValue(.application, subject.key.application)]
+        (filter.fileName, filter.scriptName) = (subject.key.fileName, subject.key.scriptName)
+        filter.hostName = subject.hostName
+        let (credential, id) = (request.credential, request.commandID(bytes))
+        return .readLog(
+            JobRetirement(access: subject.access, filter: filter) { (run: Sequence) in
+                let mark: UInt64 = Dismissal.retirementMark(of: subject.mark)
+                return plan(
+                    .dismiss(Dismissal(script: mark, problem: .overdue, through: run)), "retire",
+                    subject, nil, by: credential, id, result: #"{"retired":true}"#)
+            })
+    }
+
+    static let unretire: Route = .init(
+        [.post], "/v1/scripts/unretire", summary: "Watch a retired job again",
+        permission: ("scripts", "dismiss"), body: .parameters, parameters: jobParameters,
+        response: .json(.object([.required("retired", .flag)]))
+    ) { request, bytes, state, _ throws(Refusal) in
+        let subject: Subject = try subject(&request, bytes, state)
+        return plan(
+            .undismiss(script: Dismissal.retirementMark(of: subject.mark), .overdue), "unretire",
+            subject, nil, by: request.credential, request.commandID(bytes),
+            result: #"{"retired":false}"#)
+    }
 
     /// Events that an administrator's token wrote may have no application.
-    private static let parameters: [RouteParameter] = [
-        .optional(.application, .slug), .required(.fileName, .text(Limits.shortStringBytes)),
-        .required(.scriptName, .text(Limits.shortStringBytes)), .required(.problem, .slug),
+    private static let scriptParameters: [RouteParameter] = [
+        .optional(.application, .slug), .required(.fileName, .text(Limits.longStringBytes)),
+        .required(.scriptName, .text(Limits.longStringBytes)),
     ]
+    private static let dismissalParameters: [RouteParameter] =
+        scriptParameters + [
+            .optional(.hostName, .text(Limits.shortStringBytes)), .required(.problem, .slug),
+        ]
+    private static let jobParameters: [RouteParameter] =
+        scriptParameters + [.required(.hostName, .text(Limits.shortStringBytes))]
 
-    /// The script's mark and the problem. Refuses a script beyond the caller's reach.
+    /// Refuses a script beyond the caller's reach.
     private static func subject(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
-    ) throws(Refusal) -> (UInt64, ScriptProblem) {
+    ) throws(Refusal) -> Subject {
         try MonitorRoutes.requireMonitors(state)
         let access = try EventAccess(request.credential, to: .index, state)
         try request.readKnownMembers(bytes)
@@ -63,12 +109,8 @@ enum DismissalRoutes {
             application: Array(application.utf8),
             fileName: Array((request.parameters.text(.fileName) ?? "").utf8),
             scriptName: Array((request.parameters.text(.scriptName) ?? "").utf8))
-        let slug: String? = request.parameters.text(.problem)
+        let hostName: [UInt8]? = request.parameters.text(.hostName).map { Array($0.utf8) }
         try request.parameters.validate()
-        guard let problem = ScriptProblem.allCases.first(where: { $0.slug == slug }) else {
-            let slugs: String = ScriptProblem.allCases.map(\.slug).joined(separator: ", ")
-            throw Refusal.judging([ParameterFault("problem", .unrecognized, slugs)])
-        }
         let reachesAll: Bool =
             access.reach.auditEvents == .all
             && request.credential.authority.reach("scripts", "dismiss") == .all
@@ -77,7 +119,19 @@ enum DismissalRoutes {
             throw Refusal(
                 .permissionDenied, "You may dismiss only the problems of your own application.")
         }
-        return (key.mark(), problem)
+        return Subject(key: key, hostName: hostName, access: access)
+    }
+
+    private static func problem(_ parameters: inout ParameterReader) throws(Refusal)
+        -> ScriptProblem
+    {
+        let slug: String? = parameters.text(.problem)
+        try parameters.validate()
+        guard let problem = ScriptProblem.allCases.first(where: { $0.slug == slug }) else {
+            let slugs: String = ScriptProblem.allCases.map(\.slug).joined(separator: ", ")
+            throw Refusal.judging([ParameterFault("problem", .unrecognized, slugs)])
+        }
+        return problem
     }
 
     private static func newestRun(
@@ -97,16 +151,26 @@ enum DismissalRoutes {
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 
-    private static func details(_ problem: ScriptProblem, _ sequence: Sequence?) -> [UInt8] {
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        object.member("problem", problem.slug, to: &output)
-        if let sequence { object.member("sequence", sequence.value, to: &output) }
-        object.close(to: &output)
-        return output
-    }
-
-    private static func result(isDismissed: Bool) -> RequestPlan {
-        .respond(.json(Array("{\"dismissed\":\(isDismissed)}".utf8)))
+    private static func plan(
+        _ change: MonitorChange, _ verb: String, _ subject: Subject, _ problem: ScriptProblem?,
+        by credential: Credential, _ id: Identifier, result: String
+    ) -> RequestPlan {
+        var details: [UInt8] = []
+        var object = JSONObjectWriter(to: &details)
+        if let problem { object.member("problem", problem.slug, to: &details) }
+        if case .dismiss(let dismissal) = change {
+            object.member("sequence", dismissal.through.value, to: &details)
+        }
+        if subject.hostName != nil {
+            object.member("job", text(ofMark: subject.mark), to: &details)
+        }
+        object.close(to: &details)
+        return .command(
+            CommandPlan(
+                command: DirectoryCommand(
+                    request: id, author: credential.id, change: .directory(.monitor(change))),
+                record: AuditRecord.encode(
+                    "scripts/\(verb)", text(ofMark: subject.key.mark()), details, by: credential),
+                surface: .native, then: .respond(.json(Array(result.utf8)))))
     }
 }

@@ -1,3 +1,4 @@
+import Bytes
 import JSON
 import Ledger
 import Monitoring
@@ -23,7 +24,15 @@ struct MonitorJSON {
         .required("changed_at", .time), .optional("muted_until", .time),
         .required("open_incidents", .integer()), .optional("time_zone_in_effect", .text()),
         .optional("next_due", .array(.time)), .optional("error", .text()),
+        .optional("watches", coverageSchema),
     ])
+
+    static let coverageSchema: Schema = .named(
+        "MonitorCoverage",
+        .object([
+            .required("scheduled", .integer()), .required("unscheduled", .integer()),
+            .optional("summary", .text()), .optional("waits_until", .time),
+        ]))
 
     static let listSchema: Schema = .object([
         .required("monitors", .array(schema)), .required("evaluated", .flag),
@@ -71,7 +80,34 @@ struct MonitorJSON {
         }
         object.member("open_incidents", openCounts[row.id] ?? 0, to: &output)
         appendDueTimes(of: row.definition.rule, in: &object, to: &output)
+        if let coverage = row.coverage { Self.append(coverage, now: now, in: &object, to: &output) }
         if let error = fault(in: row.definition.rule) { object.member("error", error, to: &output) }
+        object.close(to: &output)
+    }
+
+    /// Appends the member `watches`.
+    static func append(
+        _ coverage: MonitorCoverage, now: Timestamp, in parent: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
+        parent.name("watches", to: &output)
+        var object = JSONObjectWriter(to: &output)
+        object.member("scheduled", UInt64(coverage.scheduled), to: &output)
+        object.member("unscheduled", UInt64(coverage.unscheduled), to: &output)
+        let (watched, others) = (Int(coverage.scheduled), Int(coverage.unscheduled))
+        let lack: String = "\(others == 1 ? "has" : "have") no schedule yet"
+        if watched > 0 {
+            let summary: String =
+                "missed runs of \(Counted.text(watched, "job"))"
+                + (others > 0 ? "; \(others) more \(lack)" : "")
+            object.member("summary", summary, to: &output)
+        } else if others > 0 {
+            object.member(
+                "summary", "no missed runs: \(Counted.text(others, "job")) \(lack)", to: &output)
+        }
+        if let end = coverage.waitsUntil, now < end {
+            object.member("waits_until", RFC3339.text(end), to: &output)
+        }
         object.close(to: &output)
     }
 

@@ -22,7 +22,7 @@ struct MonitorPreview: SliceReport {
                     .required("at", .time),
                     .optional("script_name", .text()), .optional("host_name", .text()),
                 ]))),
-        .required("complete", .flag),
+        .required("complete", .flag), .required("watches", MonitorJSON.coverageSchema),
     ])
 
     private var rehearsal: MonitorRehearsal
@@ -62,6 +62,7 @@ struct MonitorPreview: SliceReport {
         counts.close(to: &body)
         object.name("examples", to: &body)
         appendExamples(to: &body)
+        MonitorJSON.append(rehearsal.coverage, now: .absent, in: &object, to: &body)
         object.member("complete", rehearsal.isComplete, to: &body)
         object.close(to: &body)
         return .json(body)

@@ -168,7 +168,8 @@ package struct Replay: LogReader {
         isAsking = false
         guard slice.head.outcome == .found else {
             let location = String(decoding: slice.rows, as: UTF8.self)
-            actions.append(.log(isError: true, "a replay met damage", fields: [("where", location)]))
+            actions.append(
+                .log(isError: true, "a replay met damage", fields: [("where", location)]))
             return retry(or: Refusal(damage: slice.rows), context, &actions)
         }
         stalledSince = nil
@@ -178,7 +179,8 @@ package struct Replay: LogReader {
         if phase == .streaming, output.form.isBare, cursor.isOvertaken(by: slice.head) {
             // Only a header can tell it, which it gets when it continues.
             let message = "broke off a replay: events expired before it sent them"
-actions.append(.log(isError: false, message, fields: [("sequence", "\(cursor.range.from)")]))
+            actions.append(
+                .log(isError: false, message, fields: [("sequence", "\(cursor.range.from)")]))
             return fail(Refusal(.notReady), &actions)
         }
         sliceSize.note(logEnd: slice.head.end, isDrained: isDrained, now: context.time.now)
@@ -252,7 +254,7 @@ actions.append(.log(isError: false, message, fields: [("sequence", "\(cursor.ran
         actions.append(.countReplayed(bytes: named.count))
         if let unproven = output.write(named, now: now, &actions) {
             let message = "broke off a tar export: an event was removed while it ran"
-actions.append(.log(isError: false, message, fields: [("sequence", "\(unproven)")]))
+            actions.append(.log(isError: false, message, fields: [("sequence", "\(unproven)")]))
             return fail(Refusal(.notReady), &actions)
         }
         if cursor.isFinished || output.form.isOver(isAtEnd: head.next >= head.end, now: now) {

@@ -11,6 +11,21 @@ enum FindingText {
             finding.hostName.isEmpty ? "" : " on \(ScriptJSON.text(finding.hostName))"
         let usual: String = DurationText.text(microseconds: cause.usualMicroseconds)
         switch finding.problem {
+        case _ where finding.isOfMonitor:
+            let what: String =
+                switch finding.problem {
+                case .failing: "failed" + (failureMessage.map { ": \($0)" } ?? ".")
+                case .overdue: "did not start on time."
+                case .hung: "had not stopped in time."
+                case .slower: "took too long."
+                }
+            let monitor: String = finding.incidents.first?.monitorName ?? ""
+            return
+                "The monitor \(monitor) has reported that a run\(finding.isShared ? "" : host) \(what)"
+        case .overdue where finding.expectation == .loose:
+            return
+                "No run\(finding.isShared ? "" : host) has been recorded for much longer than usual. One was due "
+                + "\(age(of: finding.since, now: now)) ago."
         case .failing:
             let failed: String =
                 cause.count > 1
@@ -21,6 +36,7 @@ enum FindingText {
             return "\(failed): \(failureMessage)"
         case .overdue:
             let late: String = age(of: cause.dueAt ?? finding.since, now: now)
+            let host: String = finding.isShared ? "" : host
             return cause.count > 1
                 ? "\(cause.count) runs\(host) have not been recorded. The first was due \(late) ago."
                 : "A run\(host) has not been recorded. It was due \(late) ago."

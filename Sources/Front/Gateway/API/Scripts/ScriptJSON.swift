@@ -2,6 +2,7 @@ import JSON
 import Monitoring
 import PeerWire
 import Records
+import Times
 
 /// Writes the row of a script, and the objects in it.
 struct ScriptJSON {
@@ -10,13 +11,16 @@ struct ScriptJSON {
 
     private static let problemSchema: Schema = .words(ScriptProblem.allCases.map(\.slug))
 
+    private static let expectationSchema: Schema = .words(Expectation.allCases.map(\.rawValue))
+
     static let scheduleSchema: Schema = .named(
         "ObservedSchedule",
         .object([
             .required("summary", .text()), .optional("cron", .text()),
             .optional("interval_seconds", .integer()), .required("time_zone", .text()),
             .required("grace_seconds", .integer()), .optional("next_due", .time),
-            .required("host_name", .text()),
+            .required("host_name", .text()), .required("expectation", expectationSchema),
+            .optional("retired", .flag),
         ]))
 
     private static let findingSchema: Schema = .named(
@@ -27,7 +31,9 @@ struct ScriptJSON {
             .required("sequence", .integer()), .optional("unique_id", .text()),
             .optional("due_at", .time), .optional("count", .integer()),
             .optional("usual_seconds", .number), .optional("recent_seconds", .number),
-            .optional("limit_seconds", .number),
+            .optional("limit_seconds", .number), .optional("expectation", expectationSchema),
+            .required("scope", .words(DismissalScope.allCases.map(\.rawValue))),
+            .optional("incidents", .array(.integer())), .optional("monitor", .text()),
         ]))
 
     static let rowSchema: Schema = .named(
@@ -69,7 +75,7 @@ struct ScriptJSON {
         }
         object.duration("median_seconds", script.medianMicroseconds, to: &output)
         object.duration("p95_seconds", script.p95Microseconds, to: &output)
-        Self.append(script.schedule, in: &object, to: &output)
+        Self.append(script.schedule, zoneName: script.zoneName, in: &object, to: &output)
         let scheduleCount: Int = script.schedules.count(where: { $0 != nil })
         if scheduleCount > 0 { object.member("schedule_count", UInt64(scheduleCount), to: &output) }
         object.member(
@@ -89,20 +95,25 @@ struct ScriptJSON {
 
     /// Appends the member `schedule`, if there is one.
     static func append(
-        _ schedule: ScriptSummary.Schedule?, in parent: inout JSONObjectWriter,
+        _ schedule: ScriptSummary.Schedule?, zoneName: String, in parent: inout JSONObjectWriter,
         to output: inout [UInt8]
     ) {
         guard let schedule else { return }
         parent.name("schedule", to: &output)
         var object = JSONObjectWriter(to: &output)
-        object.member("summary", schedule.observed.summary, to: &output)
-        if let cron = schedule.observed.cron { object.member("cron", cron, to: &output) }
-        if let interval = schedule.observed.intervalSeconds {
+        object.member("summary", schedule.summary, to: &output)
+        if let cron = schedule.observed?.cron { object.member("cron", cron, to: &output) }
+        if let interval = schedule.observed?.intervalSeconds {
             object.member("interval_seconds", Int64(interval), to: &output)
         }
-        object.member("time_zone", schedule.zoneName, to: &output)
-        object.member("grace_seconds", Int64(schedule.observed.graceSeconds), to: &output)
-        if let due = schedule.nextDue { object.member("next_due", RFC3339.text(due), to: &output) }
+        object.member(
+            "time_zone", schedule.observed?.followsUTC == true ? "UTC" : zoneName, to: &output)
+        object.member("grace_seconds", Int64(schedule.graceSeconds), to: &output)
+        if CivilTime.writable.contains(schedule.nextDue) {
+            object.member("next_due", RFC3339.text(schedule.nextDue), to: &output)
+        }
+        object.member("expectation", schedule.expectation.rawValue, to: &output)
+        if schedule.isRetired { object.member("retired", true, to: &output) }
         object.member("host_name", text(schedule.hostName), to: &output)
         object.close(to: &output)
     }
@@ -128,6 +139,19 @@ struct ScriptJSON {
         ]
         for (name, duration) in durations where duration > 0 {
             object.duration(name, duration, to: &output)
+        }
+        if let expectation = finding.expectation {
+            object.member("expectation", expectation.rawValue, to: &output)
+        }
+        // The host of a slowdown changes with each slow run.
+        let scope: DismissalScope =
+            finding.dismissal ?? (cause.recentMicroseconds > 0 ? .script : .host)
+        object.member("scope", scope.rawValue, to: &output)
+        if let incident = finding.incidents.first {
+            object.list("incidents", finding.incidents, to: &output) {
+                JSONWriter.append($0.id, to: &$1)
+            }
+            if finding.isOfMonitor { object.member("monitor", incident.monitorName, to: &output) }
         }
         object.close(to: &output)
     }

@@ -24,7 +24,7 @@ struct ScriptList: ScriptView {
         .optional("next_offset", .integer()), .required("counts", countsSchema),
         .required("time_zone", .text()), .required("days", .array(.object(ScriptDays.Day.members))),
         .required("scripts", .array(ScriptJSON.rowSchema)),
-        .optional("expired", ExpiryHorizon.schema),
+        .optional("other_incidents", .integer()), .optional("expired", ExpiryHorizon.schema),
     ])
 
     private let options: Options
@@ -89,6 +89,9 @@ struct ScriptList: ScriptView {
         }
         object.name("counts", to: &body)
         appendCounts(to: &body)
+        if reading.unplacedIncidents > 0 {
+            object.member("other_incidents", UInt64(reading.unplacedIncidents), to: &body)
+        }
         object.member("time_zone", days.zoneName, to: &body)
         object.list("days", days.all, to: &body) { day, output in
             var members = JSONObjectWriter(to: &output)

@@ -22,8 +22,8 @@ enum ScriptMetrics {
             { seconds($0.script.lastRun.run.startedAt) }
         ),
         (
-            "next_due_timestamp_seconds", "When the observed schedule expects the next run.",
-            { $0.script.schedule?.nextDue.map(seconds) }
+            "next_due_timestamp_seconds", "When the next run is expected.",
+            { $0.script.schedule.flatMap { $0.isRetired ? nil : seconds($0.nextDue) } }
         ),
         (
             "median_duration_seconds", "The median duration of recent runs.",

@@ -132,7 +132,8 @@ struct ScriptPage: ScriptView {
             let run = ScriptSummary.Run(hostName: host.hostName, run: last)
             writer.append(run, of: script.history.key, to: &output)
         }
-        ScriptJSON.append(script.schedules[index], in: &object, to: &output)
+        ScriptJSON.append(
+            script.schedules[index], zoneName: script.zoneName, in: &object, to: &output)
         object.close(to: &output)
     }
 

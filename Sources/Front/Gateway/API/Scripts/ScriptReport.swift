@@ -19,6 +19,8 @@ struct ScriptReading {
     /// False if a limit or the time has cut the histories.
     let isComplete: Bool
     let horizon: ExpiryHorizon?
+    /// `ScriptIncidents.unplacedCount`; 0 for a reader of one application.
+    let unplacedIncidents: Int
 }
 
 /// A response that is made of the histories of scripts, and the records of some of their runs.
@@ -29,13 +31,16 @@ protocol ScriptView: Sendable {
     func response(_ reading: ScriptReading, requestID: String) -> Response
 }
 
-/// Reads the histories of scripts, judges them, and then reads the records that its view asks for.
+/// Reads the histories of scripts and the runs that place incidents, judges the scripts, and then reads the
+/// records that its view asks for.
 struct ScriptReport<View: ScriptView>: SliceReport {
     private let context: ScriptContext
     private var view: View
     private var reader: HistoryReader
-    /// nil while the histories are read.
+    /// Both are nil while the histories are read.
+    private var incidents: ScriptIncidents?
     private var lookup: RunLookup?
+    private var isJudged: Bool = false
 
     init(_ view: View, _ context: ScriptContext) {
         self.view = view
@@ -55,23 +60,28 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     }
 
     mutating func take(_ slice: Slice, end: Sequence) {
-        guard lookup == nil else {
-            lookup?.take(slice)
-            return
-        }
-        reader.take(slice, end: end)
-        if reader.isOver { judge() }
+        if lookup == nil { reader.take(slice, end: end) } else { lookup?.take(slice) }
+        advance()
     }
 
     /// What was read is still judged and looked up: it is limited, and the response needs it.
     mutating func stop() {
         reader.stop()
-        if lookup == nil { judge() }
+        advance()
     }
 
-    private mutating func judge() {
-        let scripts = reader.histories.filter(view.shows).compactMap { ScriptSummary($0, context) }
-        lookup = RunLookup(view.take(scripts, context))
+    private mutating func advance() {
+        guard reader.isOver, !isJudged else { return }
+        var found = incidents ?? ScriptIncidents(context.directory?.monitors ?? MonitorBook())
+        let records: RunLookup = lookup ?? RunLookup(found.neededRuns)
+        defer { incidents = found }
+        lookup = records
+        guard records.isOver, records.failure == nil else { return }
+        found.place(by: records)
+        let scripts = reader.histories.filter(view.shows).compactMap {
+            ScriptSummary($0, context, incidents: found.byMark)
+        }
+        (lookup, isJudged) = (RunLookup(view.take(scripts, context)), true)
     }
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
@@ -80,7 +90,9 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         }
         let reading = ScriptReading(
             context: context, records: lookup ?? RunLookup([]), isComplete: reader.isComplete,
-            horizon: search.horizon)
+            horizon: search.horizon,
+            unplacedIncidents: search.access.reach.auditEvents == .all
+                ? incidents?.unplacedCount ?? 0 : 0)
         return view.response(reading, requestID: requestID)
     }
 }

@@ -12,14 +12,7 @@ struct ScriptSummary: Sendable {
         let run: CountedRun
     }
 
-    /// The observed schedule of one host.
-    struct Schedule: Sendable {
-        let hostName: [UInt8]
-        let observed: ObservedSchedule
-        let zoneName: String
-        /// It is in the past if the script is overdue.
-        let nextDue: Timestamp?
-    }
+    typealias Schedule = ScriptAssessment.Schedule
 
     /// Findings that are listed for each problem: those of the newest runs.
     private static let findingLimit: Int = 20
@@ -29,63 +22,41 @@ struct ScriptSummary: Sendable {
     let medianMicroseconds: UInt64?
     let p95Microseconds: UInt64?
     /// One for each host.
-    private(set) var schedules: [Schedule?] = []
+    let schedules: [Schedule?]
+    private let sharedSchedule: Schedule?
+    /// The application's.
+    let zoneName: String
     /// By problem, and then the newest run first.
     private(set) var findings: [Finding] = []
     private(set) var dismissed: [Finding] = []
     /// Findings that are not dismissed, and had no room in `findings`.
     private(set) var unlistedCount: Int = 0
-    /// Those whose `overdue` is dismissed.
-    private var retiredHosts: Set<[UInt8]> = []
     /// False if this gateway does not know the application's time zone. Then no schedule is judged.
     let knowsZone: Bool
 
     /// nil if the history has no run. It is judged by the standard window, however many days it has.
-    init?(_ history: ScriptHistory, _ context: ScriptContext) {
+    init?(_ history: ScriptHistory, _ context: ScriptContext, incidents: [UInt64: [Incident]]) {
         let lastRuns: [Run] = history.hosts.compactMap { host in
             host.runs.last.map { Run(hostName: host.hostName, run: $0) }
         }
         guard let last = lastRuns.max(by: { $0.run.precedes($1.run) }) else { return nil }
         let application = String(decoding: history.key.application, as: UTF8.self)
-        let zoneName: String = context.directory?.application(application)?.times.timeZone ?? "UTC"
+        zoneName = context.directory?.application(application)?.times.timeZone ?? "UTC"
         let zone: ZoneRules? = context.zones[zoneName]
         let assessment = ScriptAssessment(
-            HistoryWindow(now: context.now).part(of: history), zone: zone ?? .utc, now: context.now)
+            HistoryWindow(now: context.now).part(of: history), zone: zone, now: context.now,
+            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents)
         self.history = history
         lastRun = last
         medianMicroseconds = assessment.medianMicroseconds
         p95Microseconds = assessment.p95Microseconds
         knowsZone = zone != nil
-        for (host, observed) in zip(history.hosts, assessment.schedules) {
-            guard zone != nil, let observed, let start = host.runs.last?.startedAt else {
-                schedules.append(nil)
-                continue
-            }
-            schedules.append(
-                Schedule(
-                    hostName: host.hostName, observed: observed,
-                    zoneName: observed.followsUTC ? "UTC" : zoneName,
-                    nextDue: host.nextDue ?? observed.nextDue(afterRunAt: start)))
-        }
-        divide(assessment.findings.filter { zone != nil || $0.problem != .overdue }, context)
-    }
-
-    private mutating func divide(_ all: [Finding], _ context: ScriptContext) {
-        guard !all.isEmpty else { return }
-        let mark: UInt64 = history.key.mark()
-        for problem in ScriptProblem.allCases {
-            let dismissal: Dismissal? = context.directory?.monitors.dismissal(of: mark, problem)
-            let found: [Finding] = all.filter { $0.problem == problem }
+        (schedules, sharedSchedule) = (assessment.schedules, assessment.sharedSchedule)
+        for problem in ScriptProblem.allCases where !assessment.findings.isEmpty {
+            let found: [Finding] = assessment.findings.filter { $0.problem == problem }
                 .sorted { $0.newestRun > $1.newestRun }
-            var (open, covered): ([Finding], [Finding]) = ([], [])
-            for finding in found {
-                if dismissal?.covers(run: finding.newestRun, now: context.now) == true {
-                    covered.append(finding)
-                } else {
-                    open.append(finding)
-                }
-            }
-            if problem == .overdue { retiredHosts = Set(covered.map(\.hostName)) }
+            let open: [Finding] = found.filter { $0.dismissal == nil }
+            let covered: [Finding] = found.filter { $0.dismissal != nil }
             findings += open.prefix(Self.findingLimit)
             dismissed += covered.prefix(Self.findingLimit)
             unlistedCount += max(open.count - Self.findingLimit, 0)
@@ -104,12 +75,12 @@ struct ScriptSummary: Sendable {
         }
     }
 
-    /// The one that is due first. A host whose missed run was dismissed counts only if there is no other.
+    /// The one that is due first. That of a retired job counts only if there is no other.
     var schedule: Schedule? {
-        let all: [Schedule] = hostsByLastRun.compactMap { schedules[$0] }
-        let expected: [Schedule] = all.filter { !retiredHosts.contains($0.hostName) }
-        let never = Timestamp(microseconds: .max)
-        return expected.min { ($0.nextDue ?? never) < ($1.nextDue ?? never) } ?? all.first
+        let all: [Schedule] = (hostsByLastRun.map { schedules[$0] } + [sharedSchedule]).compactMap {
+            $0
+        }
+        return all.filter { !$0.isRetired }.min { $0.nextDue < $1.nextDue } ?? all.first
     }
 
     /// The runs whose records its row shows.
@@ -117,6 +88,7 @@ struct ScriptSummary: Sendable {
 
     /// Of failures the one that started last, which need not be the one that was recorded last.
     func shownRun(of finding: Finding) -> Sequence {
+        if finding.isOfMonitor { return finding.cause.run ?? finding.newestRun }
         guard finding.problem == .failing,
             let host = history.hosts.first(where: { $0.hostName == finding.hostName })
         else { return finding.newestRun }

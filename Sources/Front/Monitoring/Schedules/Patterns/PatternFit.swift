@@ -30,6 +30,15 @@ enum DuePattern: Equatable, Sendable {
         }
     }
 
+    /// The shortest time between two due times, or a day if that is less.
+    var period: Int {
+        switch self {
+        case .weekly(let pattern): WeeklySearch.closestGap(pattern.slots.map(\.time)) ?? 0
+        case .interval(let pattern): min(pattern.period, Seconds.day)
+        case .monthly: Seconds.day
+        }
+    }
+
     var wording: ScheduleWording {
         switch self {
         case .weekly(let pattern): ScheduleWording(pattern)
@@ -53,6 +62,11 @@ struct PatternFit {
     var abandonedAfter: Int?
     /// Whether the schedule may have changed, so that fewer runs may give a better pattern.
     var isOutdated: Bool = false
+
+    /// The default grace: a twelfth of the period in whole minutes, from 5 minutes to 2 hours.
+    static func grace(period: Int) -> Int {
+        min(max(period / 12 / 60 * 60, leastGraceSeconds), 2 * Seconds.hour)
+    }
 
     /// Three times the jitter beyond the usual delay, in whole minutes.
     static func grace(jitter: Int, delay: Int = 0) -> Int {

@@ -13,7 +13,7 @@ struct RunTimes {
 
     /// In ascending order, and not empty.
     let starts: [Int]
-    private let runs: ArraySlice<CountedRun>
+    let runs: ArraySlice<CountedRun>
 
     /// nil without runs in the years 1 to 9999.
     init?(_ all: ArraySlice<CountedRun>) {
@@ -35,6 +35,8 @@ struct RunTimes {
     var last: Int { starts[count - 1] }
 
     func run(_ index: Int) -> CountedRun { runs[runs.startIndex + index] }
+
+    func gap(before index: Int) -> Int { starts[index] - starts[index - 1] }
 
     /// nil while the run is open, and for a run of over a week, whose stop is probably a mistake.
     func end(_ index: Int) -> Int? {

@@ -106,6 +106,12 @@ struct ScheduleWording: Equatable, Sendable {
         return zip(values, values.dropFirst()).allSatisfy { $1 - $0 == step } ? step : nil
     }
 
+    static func every(roughly seconds: Int) -> String {
+        let unit: Int =
+            [Seconds.day, Seconds.hour, Seconds.minute].first { seconds * 8 >= $0 * 7 } ?? 1
+        return every((seconds + unit / 2) / unit * unit)
+    }
+
     private static func every(_ seconds: Int) -> String {
         let isOne: Bool = [Seconds.minute, Seconds.hour, Seconds.day, Seconds.week].contains(
             seconds)

@@ -61,11 +61,14 @@ struct WeeklySearch {
                 || !isShortened && hasRandomDelay(rows, attendance, jitter: jitter, couldBeHabit),
             explainsEnough(explained, rows: rows.count, jitter: jitter, hits: attendance.hits),
             !(isShortened && attendance.hits < 30 && earlierRunsKeepTheTimes(rows)),
-            let closest = Self.closestGap(rows), !isShortened || jitter <= max(45, closest / 10)
+            let closest = Self.closestGap(rows.map(\.time)),
+            !isShortened || jitter <= max(45, closest / 10)
         else { return nil }
+        let earliness: Int = max(
+            PatternFit.grace(jitter: jitter), PatternFit.grace(period: closest))
         let pattern = WeeklyPattern(
             slots: rows.map { WeeklyPattern.Slot(time: $0.time, days: $0.due) }, clock: clock,
-            rival: rival, earliness: min(PatternFit.grace(jitter: jitter), closest / 3),
+            rival: rival, earliness: min(earliness, closest / 3),
             followsUTC: followsUTC)
         let delay: Int = rows.reduce(0) { max($0, $1.delay) }
         // It may be a reliable person after all, who takes a day off. Hardly anybody works seven days a week.
@@ -153,11 +156,9 @@ struct WeeklySearch {
     }
 
     /// The shortest time between two times of day; nil if two were rounded to the same minute.
-    private static func closestGap(_ rows: [SlotTable.Row]) -> Int? {
-        let overnight: Int = rows[0].time + Seconds.day - rows[rows.count - 1].time
-        let closest: Int = zip(rows, rows.dropFirst()).reduce(overnight) {
-            min($0, $1.1.time - $1.0.time)
-        }
+    static func closestGap(_ times: [Int]) -> Int? {
+        let overnight: Int = times[0] + Seconds.day - times[times.count - 1]
+        let closest: Int = zip(times, times.dropFirst()).reduce(overnight) { min($0, $1.1 - $1.0) }
         return closest > 0 ? closest : nil
     }
 

@@ -16,6 +16,8 @@ struct TrackedRun: Equatable, Sendable {
     var script: UInt64
     /// `ScriptKey.mark` with the host.
     var host: UInt64
+    /// A hash of the host's name alone.
+    var machine: UInt64 = 0
     /// When its first revision was recorded; its start if that is unknown.
     var recordedAt: Timestamp
     var nextDue: Timestamp?
@@ -70,23 +72,33 @@ extension CountedRun {
     }
 }
 
-/// The runs of one job that its monitor needs.
+/// The runs of one job that decide its state.
 struct JobRuns: Sendable {
     /// Open runs that are kept. Beyond it the second oldest goes, so that the oldest is still watched.
     static let openLimit: Int = 256
     /// Results that are kept, unless the monitor counts more failures in a row.
     static let resultLimit: Int = 64
+    /// Runs of the history. Beyond it the oldest go.
+    private static let historyLimit: Int = 65_536
 
     /// Runs that have ended or failed.
     private(set) var results: [TrackedRun] = []
     private(set) var open: [TrackedRun] = []
-    /// nil if the job has nothing to learn.
-    var history: JobHistory?
+    /// All recent runs, from which durations and schedules are learned; nil if there is nothing to learn.
+    private(set) var history: [CountedRun]?
     private let resultLimit: Int
 
-    init(history: JobHistory?, failures: Int) {
-        self.history = history
+    init(keepsHistory: Bool, failures: Int) {
+        history = keepsHistory ? [] : nil
         resultLimit = max(Self.resultLimit, failures)
+    }
+
+    var emptied: JobRuns { JobRuns(keepsHistory: history != nil, failures: resultLimit) }
+
+    var withoutHistory: JobRuns {
+        var runs: JobRuns = self
+        runs.history = nil
+        return runs
     }
 
     /// The run that started last.
@@ -98,6 +110,22 @@ struct JobRuns: Sendable {
     }
 
     var lastStopped: TrackedRun? { results.last { $0.counted.hasStopped } }
+
+    var lastSuccess: TrackedRun? { results.last { $0.counted.hasSucceeded } }
+
+    /// The newest run that has announced a due time, if it is among the last few.
+    var announcer: TrackedRun? {
+        let count: Int = HistoryWindow.announcingRuns
+        guard
+            (results.suffix(count).contains { $0.nextDue != nil })
+                || (open.suffix(count).contains { $0.nextDue != nil })
+        else { return nil }
+        let last = results.suffix(count) + open.suffix(count).filter { !$0.hasResult }
+        return Self.sorted(Array(last)).suffix(count).last { $0.nextDue ?? .absent > $0.start }
+    }
+
+    /// False if its runs usually report only their starts.
+    var usuallyStops: Bool { open.count <= max(2, results.count) }
 
     /// The failed runs that no success has followed. A success follows those that started before it,
     /// except one that both ended and was recorded after it.
@@ -131,13 +159,13 @@ struct JobRuns: Sendable {
 
     var heldBytes: Int {
         (results.capacity + open.capacity) * MemoryLayout<TrackedRun>.stride
-            + (history?.heldBytes ?? 0)
+            + (history?.capacity ?? 0) * MemoryLayout<CountedRun>.stride
     }
 
     // MARK: Loading
 
     /// Adds the runs of one host, in ascending order. `describe` completes those that are kept.
-    mutating func load(_ runs: [CountedRun], host: UInt64, describe: (CountedRun) -> TrackedRun) {
+    mutating func load(_ runs: [CountedRun], describe: (CountedRun) -> TrackedRun) {
         var (finished, running): ([TrackedRun], [TrackedRun]) = ([], [])
         for run in runs.reversed() {
             let isOpen: Bool = run.duration == CountedRun.running
@@ -148,10 +176,28 @@ struct JobRuns: Sendable {
             if running.count == Self.openLimit { running.removeLast() }
             running.append(describe(run))
         }
-        results = Array(Self.sorted(results + finished).suffix(resultLimit))
+        add(results: finished.reversed(), open: running.reversed())
+        guard let known = history else { return }
+        history = known.isEmpty ? runs : (known + runs).sorted { $0.precedes($1) }
+    }
+
+    /// Adds what the hosts of a script have loaded.
+    mutating func load(from hosts: [JobRuns]) {
+        add(results: hosts.flatMap(\.results), open: hosts.flatMap(\.open))
+    }
+
+    private mutating func add(results finished: [TrackedRun], open running: [TrackedRun]) {
+        results = Self.sorted(results + finished)
+        if results.count > resultLimit { results = Array(results.suffix(resultLimit)) }
         open = Self.sorted(open + running)
         if open.count > Self.openLimit { open.removeSubrange(1...(open.count - Self.openLimit)) }
-        history?.load(runs, host: host)
+    }
+
+    /// Drops what loading the history now would not read. Returns how many runs that are.
+    mutating func trimHistory(now: Timestamp) -> Int {
+        let excess: Int = HistoryWindow(now: now).excess(of: history ?? [])
+        if excess > 0 { history?.removeFirst(excess) }
+        return excess
     }
 
     private static func sorted(_ runs: [TrackedRun]) -> [TrackedRun] {
@@ -159,6 +205,29 @@ struct JobRuns: Sendable {
     }
 
     // MARK: Following
+
+    /// Applies a revision, and returns the one that it replaces.
+    mutating func store(_ new: TrackedRun, isFirstRevision: Bool) -> TrackedRun? {
+        var run: TrackedRun = new
+        let earlier: TrackedRun? = isFirstRevision ? nil : earlierRevision(of: run)
+        if run.isOpen, !isFirstRevision {
+            // A start that arrives after its stop.
+            let hasEnded: Bool =
+                earlier.map { $0.counted.outlasts(openRevision: run.counted) }
+                ?? mayHaveForgotten(start: run.start)
+            if hasEnded { return earlier }
+        }
+        if let earlier {
+            run.recordedAt = earlier.recordedAt
+            remove(earlier)
+        }
+        insert(run)
+        return earlier
+    }
+
+    mutating func drop(id: UInt64) {
+        if let run = open.last(where: { $0.id == id }) { remove(run) }
+    }
 
     /// The run that a further revision replaces.
     func earlierRevision(of run: TrackedRun) -> TrackedRun? {
@@ -180,17 +249,20 @@ struct JobRuns: Sendable {
     }
 
     /// Whether a run that started then may have stopped, and been dropped from `results` since.
-    func mayHaveForgotten(start: Timestamp) -> Bool {
+    private func mayHaveForgotten(start: Timestamp) -> Bool {
         results.count >= resultLimit && start <= results[0].start
     }
 
-    mutating func remove(_ run: TrackedRun) {
+    private mutating func remove(_ run: TrackedRun) {
         open.removeAll { $0.sequence == run.sequence }
         results.removeAll { $0.sequence == run.sequence }
-        history?.remove(run)
+        guard let offset = history?.firstIndex(whereRising: { !$0.precedes(run.counted) }),
+            history?.dropFirst(offset).first?.sequence == run.sequence
+        else { return }
+        history?.remove(at: offset)
     }
 
-    mutating func insert(_ run: TrackedRun) {
+    private mutating func insert(_ run: TrackedRun) {
         let isLater: (TrackedRun) -> Bool = { !$0.counted.precedes(run.counted) }
         if run.isOpen {
             open.insert(run, at: open.firstIndex(whereRising: isLater))
@@ -200,6 +272,10 @@ struct JobRuns: Sendable {
             results.insert(run, at: results.firstIndex(whereRising: isLater))
             if results.count > resultLimit { results.removeFirst() }
         }
-        history?.insert(run)
+        guard let offset = history?.firstIndex(whereRising: { !$0.precedes(run.counted) }) else {
+            return
+        }
+        history?.insert(run.counted, at: offset)
+        if history?.count ?? 0 > Self.historyLimit { history?.removeFirst(Self.historyLimit / 16) }
     }
 }

@@ -1,0 +1,55 @@
+import JSON
+import Linux
+import Records
+
+/// Says why a monitor that was just saved may report less than its maker expects. The monitor exists, so a
+/// check that fails is no error.
+struct MonitorWarnings {
+    private let arguments: Arguments
+    private let client: HTTPClient
+
+    init(_ arguments: Arguments) throws {
+        self.arguments = arguments
+        client = try HTTPClient(arguments)
+    }
+
+    func print(ofNew definition: [UInt8]) {
+        printTargets()
+        guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
+            return
+        }
+        let root: Int = preview.document.root
+        if preview.text("runs", root) == "0", preview.isTrue("complete", root),
+            arguments.value("query") != nil
+        {
+            Warnings.print(
+                "warning: the query matches no run of the last \(preview.text("days", root)) days: "
+                    + "compare it with `daybook scripts`")
+        } else if let watches = MonitorText(preview).watches {
+            StandardStream.output.write(Printable.text("It watches \(watches).") + "\n")
+        }
+    }
+
+    func printTargets() {
+        let targets: [String] = arguments.all("notify")
+        guard !targets.isEmpty, let known = ask(HTTPRequest(target: "/v1/targets")) else { return }
+        let root: Int = known.document.root
+        for target in targets {
+            guard let name = ChatTarget(target)?.name else {
+                if !known.isTrue("mail", root) {
+                    Warnings.print(
+                        "warning: this gateway has no mail server, so it cannot write to \(target)")
+                }
+                continue
+            }
+            guard !known.texts("targets", root).contains(name) else { continue }
+            Warnings.print(
+                "warning: this gateway has no file \(name) in --sink-secrets, so it cannot send to \(target)"
+            )
+        }
+    }
+
+    private func ask(_ request: HTTPRequest) -> JSONAnswer? {
+        try? JSONAnswer(try client.answer(to: request))
+    }
+}

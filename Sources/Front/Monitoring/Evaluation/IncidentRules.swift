@@ -1,0 +1,239 @@
+import Ledger
+import PeerWire
+import Records
+
+// Invariant: an incident stays open under weaker conditions than those that opened it, and all of them
+// follow from the job's runs and the incident. So another gateway that loads the job neither closes nor
+// repeats it.
+
+/// A revision that a job has just had.
+struct RunChange {
+    let run: TrackedRun
+    /// The revision that it replaces.
+    let earlier: TrackedRun?
+}
+
+/// When a job's state opens an incident, and when it ends one.
+struct IncidentRules {
+    enum Verdict {
+        case stays
+        case dismissed
+        /// `by`: the run that has ended the problem.
+        case over(by: TrackedRun?)
+    }
+
+    struct Opening {
+        let problem: ScriptProblem
+        let cause: IncidentCause
+        /// The mark of the host that has the problem; nil if the script as a whole has it.
+        let host: UInt64?
+        /// When the problem begins, and when it is reported.
+        var beginsAt: Timestamp = .absent
+        var opensAt: Timestamp = .absent
+    }
+
+    /// An event that is posted late is often followed by the next one: a stop, or a later run.
+    private static let followUp: Int = 30 * MonitorPeriod.second
+    /// Good runs in a row that end the incident of a job that keeps failing and recovering.
+    private static let steadyRuns: Int = 3
+
+    let job: JobState
+    let trend: IncidentCause?
+    let change: RunChange?
+    let moment: JobMoment
+    /// Whether this gateway has judged the script before.
+    let isSettled: Bool
+
+    private var criteria: JobCriteria { moment.criteria }
+    private var rule: MonitorRule { moment.plan.rule }
+
+    func isOfOldRule(_ incident: IncidentJournal.Entry) -> Bool {
+        !isSettled && incident.isOlder(than: criteria.since)
+    }
+
+    // MARK: Opening
+
+    var failing: Opening? {
+        guard job.failures.count >= Int(rule.failures), let newest = job.newestFailure,
+            !criteria.isDismissed(.failing, newest),
+            let news = job.failures.first(where: {
+                moment.isReportable($0) && !criteria.isDismissed(.failing, $0)
+            })
+        else { return nil }
+        let first = job.failures.first { rule.grouping == .whole || $0.host == news.host }
+        var cause = IncidentCause(run: first?.sequence)
+        cause.count = UInt32(clamping: job.failures.count)
+        return Opening(problem: .failing, cause: cause, host: news.host)
+    }
+
+    /// `advancedAt`: when the run that started last was recorded.
+    func overdue(advancedAt: Timestamp, host: UInt64?) -> Opening? {
+        guard rule.schedule != .none, let missed = job.expected?.missed,
+            let overdueAt = job.overdueAt
+        else { return nil }
+        let last: TrackedRun? = job.expected?.lastRun
+        if moment.plan.statedSchedule == nil {
+            // A history may have been imported, and just end there.
+            if moment.now > overdueAt.advanced(byMicroseconds: MonitorPeriod.retirement) {
+                return nil
+            }
+            let isLearned: Bool = missed.schedule.expectation != .stated
+            if isLearned, missed.first <= last?.suppressedAt ?? .absent { return nil }
+        }
+        var cause = IncidentCause(run: last?.sequence)
+        (cause.dueAt, cause.count) = (missed.first, UInt32(missed.count))
+        let pause: Int = min(missed.schedule.grace, Self.followUp)
+        return Opening(
+            problem: .overdue, cause: cause, host: host, beginsAt: overdueAt,
+            opensAt: max(overdueAt, advancedAt.advanced(byMicroseconds: pause), moment.endOfOutage))
+    }
+
+    var hung: Opening? {
+        job.open.lazy.filter { isReportable($0) && !criteria.isDismissed(.hung, $0.run) }
+            .map { (open: JobState.OpenRun) -> Opening in
+                var cause = IncidentCause(run: open.run.sequence)
+                cause.limitMicroseconds = open.limit
+                let recordedAt: Timestamp = open.run.recordedAt
+                let pause: Int = min(Int(clamping: open.limit), Self.followUp)
+                let opensAt: Timestamp = max(
+                    open.deadline, recordedAt.advanced(byMicroseconds: pause),
+                    recordedAt < moment.time.resumedAt ? moment.endOfOutage : .absent)
+                return Opening(
+                    problem: .hung, cause: cause, host: open.run.host, beginsAt: open.deadline,
+                    opensAt: opensAt)
+            }.min { max($0.opensAt, moment.now) < max($1.opensAt, moment.now) }
+    }
+
+    /// False for an imported run.
+    private func isReportable(_ open: JobState.OpenRun) -> Bool {
+        open.run.suppressedAt == nil
+            && open.run.recordedAt <= open.deadline.advanced(byMicroseconds: MonitorPeriod.recent)
+    }
+
+    /// `wasHung`: the job had an incident about a hanging run until now.
+    func slower(wasHung: Bool) -> Opening? {
+        let isFirstLook: Bool = !isSettled && moment.isNew
+        if let last = tooLong, moment.isReportable(last), !criteria.isDismissed(.slower, last) {
+            let isKnown: Bool =
+                change?.earlier.map {
+                    $0.counted.hasStopped || wasHung || criteria.isDismissed(.hung, $0)
+                } ?? false
+            if isFirstLook || !isKnown && change?.run.sequence == last.sequence {
+                var cause = IncidentCause(run: last.sequence)
+                cause.limitMicroseconds = moment.plan.maxMicroseconds
+                return Opening(problem: .slower, cause: cause, host: last.host)
+            }
+        }
+        guard let trend, let last = job.runs.lastStopped, !criteria.isDismissed(.slower, last),
+            isFirstLook || moment.isReportable(last)
+        else { return nil }
+        return Opening(
+            problem: .slower, cause: trend, host: rule.grouping == .host ? last.host : nil)
+    }
+
+    /// The last run that has stopped, if it took longer than the rule allows.
+    private var tooLong: TrackedRun? {
+        let limit: UInt64 = moment.plan.maxMicroseconds
+        return limit > 0 ? job.lastStopped.flatMap { $0.counted.duration > limit ? $0 : nil } : nil
+    }
+
+    // MARK: Ending
+
+    func review(_ problem: ScriptProblem, _ incident: IncidentJournal.Entry) -> Verdict {
+        // An incident was opened by the clock, which may be ahead of the events that are being read.
+        let now: Timestamp = max(isSettled ? moment.now : moment.time.wall, incident.openedAt)
+        return switch problem {
+        case .failing: reviewFailing(incident)
+        case .overdue: reviewOverdue(incident, now: now)
+        case .hung: reviewHung(incident, now: now)
+        case .slower: reviewSlower(incident.cause)
+        }
+    }
+
+    private func reviewFailing(_ incident: IncidentJournal.Entry) -> Verdict {
+        if let newest = job.newestFailure {
+            if isOfOldRule(incident), job.failures.count < Int(rule.failures) {
+                return .over(by: nil)
+            }
+            return criteria.isDismissed(.failing, newest) ? .dismissed : .stays
+        }
+        guard rule.failures > 0, let failure = lastFailureOfUnsteadyJob else {
+            return .over(by: change.flatMap { $0.run.counted.isFailed ? nil : $0.run })
+        }
+        if criteria.isDismissed(.failing, failure) { return .dismissed }
+        return moment.now < failure.end.advanced(byMicroseconds: MonitorPeriod.retirement)
+            ? .stays : .over(by: job.runs.lastSuccess)
+    }
+
+    /// Set if fewer than `steadyRuns` good runs have followed each of the job's last two streaks of
+    /// failures, which lie within a week.
+    private var lastFailureOfUnsteadyJob: TrackedRun? {
+        var rest = job.runs.results.filter { !$0.counted.isFailed || job.owns($0.host) }[...]
+        func take(failed: Bool) -> ArraySlice<TrackedRun> {
+            let count: Int = rest.reversed().prefix { $0.counted.isFailed == failed }.count
+            defer { rest = rest.dropLast(count) }
+            return rest.suffix(count)
+        }
+        let (good, streak) = (take(failed: false), take(failed: true))
+        let (between, earlier) = (take(failed: false), take(failed: true))
+        guard max(good.count, between.count) < Self.steadyRuns, earlier.count >= Int(rule.failures),
+            let first = streak.first, let before = earlier.last,
+            before.start.microseconds(until: first.start) <= MonitorPeriod.retirement
+        else { return nil }
+        return streak.last
+    }
+
+    private func reviewOverdue(_ incident: IncidentJournal.Entry, now: Timestamp) -> Verdict {
+        guard rule.schedule != .none else { return .over(by: nil) }
+        let dueAt: Timestamp = incident.cause.dueAt ?? .absent
+        if let expected = job.expected {
+            if expected.dismissal != nil, expected.missed.map({ $0.first > dueAt }) ?? true {
+                return .dismissed
+            }
+            if var missed = expected.missed {
+                if missed.first <= dueAt, !isOfOldRule(incident) { return .stays }
+                missed.count(upTo: Int(rule.misses), now: now)
+                if missed.deadline.map({ $0 <= now }) == true { return .stays }
+            }
+        }
+        // A further revision of a run that had ended, or of the last one before the miss, is no new run.
+        if let change,
+            change.earlier.map({ !$0.hasResult && $0.sequence != incident.cause.run })
+                ?? true, change.run.hasResult || !job.runs.usuallyStops
+        {
+            return .over(by: change.run)
+        }
+        // Only the result of the late run tells whether the job works.
+        guard let newest = job.runs.newest, !newest.hasResult, job.runs.usuallyStops,
+            newest.sequence != incident.cause.run, !isOfOldRule(incident)
+        else { return .over(by: nil) }
+        return criteria.isDismissed(.overdue, newest) ? .dismissed : .stays
+    }
+
+    /// The run that opened the incident keeps the limit of then, whatever is learned meanwhile.
+    private func reviewHung(_ incident: IncidentJournal.Entry, now: Timestamp) -> Verdict {
+        var hanging: [JobState.OpenRun] = job.open.filter { $0.deadline <= now }
+        if !incident.isOlder(than: criteria.since),
+            let run = job.runs.open.first(where: { $0.sequence == incident.cause.run })
+        {
+            let open = JobState.OpenRun(run: run, limit: incident.cause.limitMicroseconds)
+            if job.isWatched(open) { hanging.append(open) }
+        }
+        hanging.removeAll { !isReportable($0) }
+        guard !hanging.isEmpty else {
+            return .over(by: change.flatMap { $0.run.hasResult ? $0.run : nil })
+        }
+        return hanging.allSatisfy { criteria.isDismissed(.hung, $0.run) } ? .dismissed : .stays
+    }
+
+    private func reviewSlower(_ cause: IncidentCause) -> Verdict {
+        let isTrend: Bool = cause.recentMicroseconds > 0
+        if let last = isTrend ? trend.flatMap({ _ in job.runs.lastStopped }) : tooLong {
+            return criteria.isDismissed(.slower, last) ? .dismissed : .stays
+        }
+        // A slowdown also ends when the longer duration has become the usual one.
+        let middle: UInt64 = cause.usualMicroseconds / 2 + cause.recentMicroseconds / 2
+        let isQuick: Bool = !isTrend || job.runs.lastStopped?.counted.duration ?? 0 < middle
+        return .over(by: isQuick ? change?.run : nil)
+    }
+}

@@ -1,0 +1,74 @@
+import PeerWire
+import Records
+
+// Invariant: a dismissal covers no due time that was still to come when it was made, except by retiring
+// a job whose schedule was learned.
+
+/// When a job's next run is due, after what people have dismissed.
+struct ExpectedRuns: Sendable {
+    /// The run from which the due times count; nil if there never was one.
+    let lastRun: TrackedRun?
+    /// Whatever was dismissed.
+    let all: MissedRuns
+    /// Those that are not dismissed, counted as far as the rule needs; nil for a retired job.
+    private(set) var missed: MissedRuns?
+    /// Set if `all` begins with a dismissed due time.
+    private(set) var dismissal: DismissalScope?
+
+    /// By a monitor's schedule.
+    init?(stated schedule: JobSchedule, after run: TrackedRun?, _ criteria: JobCriteria) {
+        self.init(
+            MissedRuns(stated: schedule, lastStart: run?.start, since: criteria.since), after: run,
+            criteria)
+    }
+
+    /// By what the runs announce, or else by the schedule that was learned from them.
+    init?(_ runs: JobRuns, learned: JobSchedule?, _ criteria: JobCriteria) {
+        guard var last = runs.newest else { return nil }
+        var schedule: JobSchedule? = learned
+        if criteria.plan.rule.schedule == .observed, let announcer = runs.announcer,
+            let due = announcer.nextDue
+        {
+            let period: Int = announcer.start.microseconds(until: due)
+            var announced = JobSchedule(.every(microseconds: period))
+            let early: Int = min(announced.grace, period / 4)
+            announced.grace = criteria.plan.graceMicroseconds ?? announced.grace
+            // A run by hand leaves the announced time as it is.
+            if announcer.sequence == last.sequence || last.start.microseconds(until: due) > early {
+                self.init(MissedRuns(announced, first: due), after: last, criteria)
+                return
+            }
+            if schedule?.isGuess != false {
+                let loose = LooseSchedule(gapSeconds: period / MonitorPeriod.second)
+                schedule = JobSchedule(.loose(loose))
+            }
+        }
+        guard var schedule else { return nil }
+        schedule.grace = criteria.plan.graceMicroseconds ?? schedule.grace
+        // Extra runs do not stand in for a schedule that has stopped.
+        if case .observed(let observed) = schedule.times, let kept = observed.abandonedAfter {
+            last.counted = kept
+        }
+        let first: Timestamp? = schedule.due(afterRunAt: last.start)
+        self.init(MissedRuns(schedule, first: first), after: last, criteria)
+    }
+
+    private init?(_ all: MissedRuns?, after run: TrackedRun?, _ criteria: JobCriteria) {
+        guard let all else { return nil }
+        self.all = all
+        (lastRun, missed) = (run, all)
+        if let run, let (scope, time) = criteria.dismissal(.overdue, run) {
+            // Release 0.3.0 reported a miss after the least grace, and its dismissals still count.
+            let grace: Int = min(
+                all.schedule.grace, PatternFit.leastGraceSeconds * MonitorPeriod.second)
+            let covered: Timestamp = time.advanced(byMicroseconds: scope == .script ? -grace : 0)
+            if scope == .retirement || all.first <= covered {
+                dismissal = scope
+                let goesOn: Bool = scope != .retirement && all.schedule.expectation == .stated
+                let next: Timestamp? = all.schedule.due(after: covered, following: all.first)
+                missed = MissedRuns(all.schedule, first: goesOn ? next : nil)
+            }
+        }
+        missed?.count(upTo: Int(criteria.plan.rule.misses), now: criteria.now)
+    }
+}

@@ -1,0 +1,39 @@
+import Records
+
+/// The due times that follow a job's last run, counted as far as the clock has come.
+struct MissedRuns: Sendable {
+    let schedule: JobSchedule
+    let first: Timestamp
+    /// The newest due time that was counted; nil if the schedule has too few.
+    private(set) var last: Timestamp?
+    private(set) var count: Int = 1
+
+    init?(_ schedule: JobSchedule, first: Timestamp?) {
+        guard let first else { return nil }
+        self.schedule = schedule
+        self.first = first
+        last = first
+    }
+
+    /// By a monitor's schedule. No run is expected before `since`.
+    init?(stated schedule: JobSchedule, lastStart: Timestamp?, since: Timestamp) {
+        var due: Timestamp? = lastStart.flatMap(schedule.due(afterRunAt:))
+        if case .every = schedule.times, let known = due {
+            due = max(known, since)
+        } else if due ?? since <= since {
+            due = schedule.due(after: since, following: since)
+        }
+        self.init(schedule, first: due)
+    }
+
+    /// When the grace of the newest counted due time ends.
+    var deadline: Timestamp? { last?.advanced(byMicroseconds: schedule.grace) }
+
+    /// Counts up to `misses` due times. Afterwards `deadline <= now` means that so many were missed.
+    mutating func count(upTo misses: Int, now: Timestamp) {
+        while count < misses, let due = last, let deadline, deadline <= now {
+            count += 1
+            last = schedule.due(after: due, following: due)
+        }
+    }
+}

@@ -1,0 +1,254 @@
+import PeerWire
+import Records
+import Times
+
+// Invariants:
+// - a host with an expectation is a job of its own, and nothing about another host changes its state,
+//   unless it has replaced one host and been replaced by the next
+// - the other hosts form one job, whose problems a run on any host can end
+// - the script as a whole is expected to run only while no host is
+
+/// The runs of a script on one host, or on all its hosts.
+struct Job: Sendable {
+    enum Standing: Sendable {
+        /// It has no expectation of its own.
+        case pooled
+        /// It has come and gone, as containers do.
+        case replaced
+        case onTime
+        /// It is overdue or retired.
+        case stopped
+    }
+
+    /// That of its host; 0 for a monitor's only job. The job of all hosts has the script's.
+    var mark: UInt64
+    var runs: JobRuns
+    var baseline: JobBaseline = .init()
+    var expected: ExpectedRuns?
+    var standing: Standing = .pooled
+    var firstStart: Timestamp?
+
+    var hasExpectation: Bool { standing == .onTime || standing == .stopped }
+}
+
+/// The jobs of one script. With one host that is a single job. With more, the first job has the runs of
+/// all of them, and one for each host follows.
+///
+/// After a change of a host's runs `update` its job, and then the first.
+struct ScriptJobs: Sendable {
+    /// A run counts if it starts so long after now at most, because hosts' clocks differ a little.
+    static let clockSkew: Int = 60 * MonitorPeriod.second
+
+    let mark: UInt64
+    /// nil if this machine does not know it. Then no schedule is learned.
+    private let zone: ZoneRules?
+    /// It has all runs of a monitor, and is expected to run only while none of their scripts is.
+    let isStandIn: Bool
+    private(set) var jobs: [Job]
+    private var places: [UInt64: Int] = [:]
+    private var turnover: HostTurnover = .init()
+    private var onTimeCount: Int = 0
+    /// Only a later run shows that the script goes on without the hosts that have stopped.
+    private var stoppedAt: Timestamp = .absent
+    /// Whether the first job's baseline was learned with a schedule of the script as a whole.
+    private var hasLearnedWhole: Bool = false
+    private var runCount: Int = 0
+
+    init(mark: UInt64, zone: ZoneRules?, runs: JobRuns, isStandIn: Bool = false) {
+        self.mark = mark
+        self.zone = zone
+        self.isStandIn = isStandIn
+        jobs = [Job(mark: 0, runs: runs)]
+    }
+
+    var hasSeveralHosts: Bool { jobs.count > 1 }
+    /// The places of the hosts' jobs.
+    var hosts: Range<Int> { (hasSeveralHosts ? 1 : 0)..<jobs.count }
+
+    /// nil for an unknown host.
+    func place(ofHost host: UInt64) -> Int? { mark == 0 ? 0 : places[host] }
+
+    /// The place of the job whose problem it is if this host's runs have one.
+    func owner(ofHost host: UInt64, _ plan: MonitorPlan) -> Int {
+        guard hasSeveralHosts, let place = places[host] else { return 0 }
+        return jobs[place].hasExpectation || plan.rule.grouping == .host ? place : 0
+    }
+
+    // MARK: Runs
+
+    /// The place of a host's job, which is made if it is new.
+    mutating func add(host: UInt64) -> Int {
+        if let place = place(ofHost: host) { return place }
+        if places.isEmpty {
+            (jobs[0].mark, places[host]) = (host, 0)
+            return 0
+        }
+        if !hasSeveralHosts {
+            places[jobs[0].mark] = 1
+            jobs.append(jobs[0])
+            jobs[1].baseline.expire()
+            jobs[0] = Job(mark: mark, runs: jobs[0].runs.withoutHistory)
+        }
+        places[host] = jobs.count
+        jobs.append(Job(mark: host, runs: jobs[1].runs.emptied))
+        return jobs.count - 1
+    }
+
+    /// Adds the runs of hosts, each in ascending order. `describe` completes a run of the host at an offset.
+    mutating func load(
+        _ hosts: [(mark: UInt64, runs: [CountedRun])], describe: (Int, CountedRun) -> TrackedRun
+    ) {
+        let found: [Int] = hosts.map { add(host: $0.mark) }
+        for (offset, host) in hosts.enumerated() {
+            jobs[found[offset]].runs.load(host.runs) { describe(offset, $0) }
+            jobs[found[offset]].firstStart = host.runs.first?.startedAt
+            runCount += host.runs.count
+        }
+        if hasSeveralHosts { jobs[0].runs.load(from: found.map { jobs[$0].runs }) }
+        if mark != 0 { turnover = HostTurnover(self.hosts.compactMap { jobs[$0].life }) }
+    }
+
+    /// Applies a revision to the job at `place`, and returns the one that it replaces.
+    mutating func store(_ run: TrackedRun, at place: Int, isFirstRevision: Bool) -> TrackedRun? {
+        let life: ClosedRange<Timestamp>? = jobs[place].life
+        let earlier: TrackedRun? = jobs[place].runs.store(run, isFirstRevision: isFirstRevision)
+        jobs[place].firstStart = min(jobs[place].firstStart ?? run.start, run.start)
+        jobs[place].baseline.changeCount += 1
+        if mark != 0 { turnover.replace(life, by: jobs[place].life) }
+        if earlier == nil { runCount += 1 }
+        if place > 0 {
+            _ = jobs[0].runs.store(run, isFirstRevision: isFirstRevision)
+            jobs[0].baseline.changeCount += 1
+        }
+        return earlier
+    }
+
+    /// Forgets an open run whose newest revision belongs elsewhere.
+    mutating func drop(id: UInt64, at place: Int) {
+        for changed in Set([0, place]) { jobs[changed].runs.drop(id: id) }
+    }
+
+    // MARK: Expectations
+
+    /// Brings a job's expectation up to date, and returns the work, in runs that it has read.
+    /// `needsFreshBaseline`: even one changed run has to be learned from.
+    mutating func update(_ place: Int, needsFreshBaseline: Bool, _ criteria: JobCriteria) -> Int {
+        let isWhole: Bool = place == 0 && hasSeveralHosts
+        let wantsWhole: Bool = isWhole && isExpectedAsAWhole
+        let count: Int = isWhole ? runCount : jobs[place].runs.history?.count ?? 0
+        let baseline: JobBaseline = jobs[place].baseline
+        var work: Int = 16
+        if criteria.plan.keepsHistory, !isStandIn,
+            baseline.isOutdated(runCount: count, now: criteria.now)
+                || needsFreshBaseline && baseline.changeCount > 0 || wantsWhole && !hasLearnedWhole
+        {
+            if isWhole { learnWhole(criteria) } else { learn(host: place, criteria) }
+            work += 256 + 4 * count
+        }
+        let expected: ExpectedRuns? =
+            isWhole && !wantsWhole ? nil : expectedRuns(of: jobs[place], criteria)
+        jobs[place].expected = expected
+        if !isWhole { updateStanding(of: place, criteria) }
+        return work
+    }
+
+    var isExpectedAsAWhole: Bool {
+        onTimeCount == 0 && jobs[0].runs.newest.map { $0.start > stoppedAt } ?? false
+    }
+
+    private func expectedRuns(of job: Job, _ criteria: JobCriteria) -> ExpectedRuns? {
+        guard let stated = criteria.plan.statedSchedule else {
+            return ExpectedRuns(job.runs, learned: job.baseline.schedule, criteria)
+        }
+        let newest: TrackedRun? = job.runs.newest
+        if hasSeveralHosts, job.mark != mark, job.baseline.schedule == nil { return nil }
+        if criteria.plan.rule.grouping != .whole {
+            // Scripts and hosts that had stopped long before the monitor was made are not expected.
+            let due: Timestamp? = newest.flatMap { stated.due(afterRunAt: $0.start) }
+            let isActive: Bool =
+                due?.advanced(byMicroseconds: MonitorPeriod.retirement) ?? .absent >= criteria.since
+            guard isActive != isStandIn else { return nil }
+        }
+        return ExpectedRuns(stated: stated, after: newest, criteria)
+    }
+
+    private mutating func updateStanding(of place: Int, _ criteria: JobCriteria) {
+        let (old, now): (Job.Standing, Timestamp) = (jobs[place].standing, criteria.now)
+        var new: Job.Standing = .pooled
+        if let expected = jobs[place].expected {
+            new = expected.missed?.deadline ?? .absent > now ? .onTime : .stopped
+            if new == .stopped, let life = jobs[place].life {
+                let early = expected.all.first.advanced(
+                    byMicroseconds: -expected.all.schedule.grace)
+                if hasSeveralHosts, turnover.hasComeAndGone(life, expected.all) {
+                    (new, jobs[place].expected) = (.replaced, nil)
+                } else {
+                    stoppedAt = max(stoppedAt, early, life.upperBound)
+                }
+            }
+        }
+        let hadExpectation: Bool = jobs[place].hasExpectation
+        jobs[place].standing = new
+        onTimeCount += (new == .onTime ? 1 : 0) - (old == .onTime ? 1 : 0)
+        if hadExpectation != jobs[place].hasExpectation { hasLearnedWhole = false }
+    }
+
+    private func pastRuns(of place: Int, now: Timestamp) -> ArraySlice<CountedRun> {
+        (jobs[place].runs.history ?? [])[...].started(
+            from: .absent, before: now.advanced(byMicroseconds: Self.clockSkew))
+    }
+
+    private mutating func learn(host place: Int, _ criteria: JobCriteria) {
+        let plan: MonitorPlan = criteria.plan
+        runCount -= jobs[place].runs.trimHistory(now: criteria.now)
+        let runs: ArraySlice<CountedRun> = pastRuns(of: place, now: criteria.now)
+        let looksForTrend: Bool =
+            plan.rule.checks.contains(.slower) && (!hasSeveralHosts || plan.rule.grouping == .host)
+        var baseline = JobBaseline([runs], looksForTrend: looksForTrend, now: criteria.now)
+        if let stated = plan.statedSchedule {
+            if hasSeveralHosts, stated.isKept(by: runs) { baseline.schedule = stated }
+        } else if let zone, plan.rule.schedule == .observed || plan.learnsLimits || hasSeveralHosts
+        {
+            baseline.schedule = JobSchedule(learnedFrom: runs, zone: zone)
+        }
+        jobs[place].baseline = baseline
+    }
+
+    private mutating func learnWhole(_ criteria: JobCriteria) {
+        let plan: MonitorPlan = criteria.plan
+        let all: [ArraySlice<CountedRun>] = hosts.map { pastRuns(of: $0, now: criteria.now) }
+        let looksForTrend: Bool = plan.rule.checks.contains(.slower) && plan.rule.grouping != .host
+        jobs[0].baseline = JobBaseline(all, looksForTrend: looksForTrend, now: criteria.now)
+        hasLearnedWhole = isExpectedAsAWhole
+        guard hasLearnedWhole, plan.rule.schedule == .observed, let zone else { return }
+        let pooled = zip(hosts, all).filter { !jobs[$0.0].hasExpectation }.flatMap(\.1)
+        jobs[0].baseline.schedule = JobSchedule(
+            learnedFrom: pooled.sorted { $0.precedes($1) }[...], zone: zone)
+    }
+
+    // MARK: States
+
+    func state(of place: Int, _ criteria: JobCriteria) -> JobState {
+        let job: Job = jobs[place]
+        let owns: (UInt64) -> Bool = { !isStandIn && owner(ofHost: $0, criteria.plan) == place }
+        return JobState(job, owns: owns, durations: { usualDurations(of: job, on: $0) }, criteria)
+    }
+
+    /// A host that shares its job may take longer than the others, or send no stops.
+    private func usualDurations(of job: Job, on host: UInt64) -> [UsualDurations] {
+        guard let usual = job.baseline.durations else { return [] }
+        guard hasSeveralHosts, job.mark == mark,
+            let own = places[host].flatMap({ jobs[$0].baseline.durations }),
+            own.count >= UsualDurations.leastRuns
+        else { return [usual] }
+        return [usual, own]
+    }
+}
+
+extension Job {
+    /// From its first start to its last.
+    fileprivate var life: ClosedRange<Timestamp>? {
+        guard let firstStart, let last = runs.newest?.start else { return nil }
+        return min(firstStart, last)...last
+    }
+}

@@ -1,0 +1,95 @@
+import PeerWire
+import Records
+import Times
+
+extension JobSchedule {
+    /// What runs in ascending order let one expect: the schedule that they keep, one that they once kept,
+    /// or a guess. It depends on the runs and the zone only, not on the present time.
+    init?(learnedFrom runs: ArraySlice<CountedRun>, zone: ZoneRules) {
+        if let schedule = ObservedSchedule(runs, zone: zone) {
+            self.init(.observed(schedule))
+        } else if runs.count >= 3, let times = RunTimes(runs),
+            let found = FormerSchedule(times, zone: zone)?.dueTimes
+                ?? LooseSchedule(guessFrom: times, zone: zone).map(DueTimes.loose)
+        {
+            self.init(found)
+        } else {
+            return nil
+        }
+    }
+}
+
+/// The schedule that a job had before its latest runs, which no longer show one.
+private struct FormerSchedule {
+    /// A longer pause is a season, as between two month ends, and not an outage.
+    private static let longestOutage: Int = 2 * Seconds.week
+
+    private let times: RunTimes
+    private let schedule: ObservedSchedule
+    /// The last run that it rests on.
+    private let end: Int
+
+    /// Tries the latest four runs that end a regular stretch, then ever fewer of the earlier ones.
+    init?(_ times: RunTimes, zone: ZoneRules) {
+        guard times.count > Attendance.leastHits else { return nil }
+        let ends: [Int] = Self.endsOfRegularStretches(times)
+        var back: Int = 0
+        while back < ends.count {
+            let end: Int = ends[ends.count - 1 - back]
+            if let schedule = ObservedSchedule(times.runs.prefix(end + 1), zone: zone) {
+                (self.times, self.schedule, self.end) = (times, schedule, end)
+                return
+            }
+            back = back < 3 ? back + 1 : max(min(2 * back, ends.count - 1), back + 1)
+        }
+        return nil
+    }
+
+    /// The schedule itself while the later runs still fit it, as runs by hand do.
+    var dueTimes: JobSchedule.DueTimes {
+        let later: Range<Int> = end + 1..<times.count
+        let last: Int = times.count - 1
+        let hasMoved: Bool =
+            isLate(last) && Seconds.distanceOnClock(times.last, times.starts[last - 1]) <= 300
+        guard hasMoved || later.suffix(8).count(where: isLate) > 1 else {
+            return .observed(schedule)
+        }
+        var gaps: [Int] = later.map(times.gap).sorted()
+        if let longest = gaps.last, longest <= Self.longestOutage { gaps.removeLast() }
+        gaps += (1...end).filter { !isLate($0) }.map(times.gap)
+        return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: last)))
+    }
+
+    /// Whether a due time and its grace passed between this run and the one before.
+    private func isLate(_ index: Int) -> Bool {
+        let due = schedule.nextDue(afterRunAt: times.run(index - 1).startedAt)
+        return due.map { times.starts[index] > $0.seconds + schedule.graceSeconds } ?? false
+    }
+
+    /// The runs, apart from the last, that end seven gaps of which five look scheduled. This spares the
+    /// scripts that people start the search for a pattern.
+    private static func endsOfRegularStretches(_ times: RunTimes) -> [Int] {
+        func isRegular(_ index: Int) -> Bool {
+            let gap: Int = times.gap(before: index)
+            if gap > 20 * Seconds.hour, Seconds.distanceOnClock(gap, 0) <= Seconds.hour {
+                return true
+            }
+            guard index >= 2 else { return false }
+            if abs(gap - times.gap(before: index - 1)) * 8 <= gap { return true }
+            if let (first, second) = times.end(index - 2).flatMap({ first in
+                times.end(index - 1).map { (first, $0) }
+            }), abs(times.starts[index] - second - times.starts[index - 1] + first) <= 2 {
+                return true
+            }
+            return gap > Seconds.hour
+                && (max(index - 6, 0)..<index).contains {
+                    Seconds.distanceOnClock(times.starts[$0], times.starts[index]) <= 300
+                }
+        }
+        var pattern: UInt8 = 0
+        return (1..<times.count - 1).filter { (index: Int) -> Bool in
+            pattern = (pattern << 1 | (isRegular(index) ? 1 : 0)) & 0x7F
+            return index + 1 >= Attendance.leastHits && pattern.nonzeroBitCount >= 5
+        }
+    }
+}

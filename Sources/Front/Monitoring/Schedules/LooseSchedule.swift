@@ -1,0 +1,45 @@
+import Records
+import Times
+
+/// Expects a job's next run within twice its longest usual gap.
+struct LooseSchedule: Sendable {
+    /// At least 1.
+    let gapSeconds: Int
+    /// It rests on evenly spaced runs alone, and ends with the first one that does not fit.
+    var isGuess: Bool = false
+    /// Set if the job is so new that it may rest on this zone's weekends.
+    private var weekendZone: ZoneRules?
+
+    init(gapSeconds: Int) { self.gapSeconds = min(max(gapSeconds, 1), 3_660 * Seconds.day) }
+
+    /// nil unless there are three runs over more than a day, and all are evenly spaced. The fewer they
+    /// are, the more exact they must be, because people repeat a task at about the same time too.
+    init?(guessFrom times: RunTimes, zone: ZoneRules) {
+        var gaps: [Int] = zip(times.starts, times.starts.dropFirst()).map { $1 - $0 }
+        let span: Int = times.last - times.starts[0]
+        guard gaps.count >= 2, span > Seconds.day, let usual = gaps.percentile(50),
+            let longest = gaps.max()
+        else { return nil }
+        let tolerance: Int = max(usual * min(gaps.count - 1, 20) / 200, min(usual / 4, 60))
+        guard gaps.allSatisfy({ abs($0 - usual) <= tolerance }) else { return nil }
+        self.init(gapSeconds: longest)
+        isGuess = true
+        if span < Seconds.week, times.starts.allSatisfy({ Self.daysToWorkday($0, zone) == 0 }) {
+            weekendZone = zone
+        }
+    }
+
+    func due(afterRunAt start: Timestamp) -> Timestamp? {
+        guard TimeBuckets.keys.contains(start.seconds) else { return nil }
+        let due: Int = start.seconds + 2 * gapSeconds
+        guard let days = weekendZone.map({ Self.daysToWorkday(due, $0) }), days > 0 else {
+            return Timestamp(seconds: due)
+        }
+        return Timestamp(seconds: due + days * Seconds.day + 2 * Seconds.hour)
+    }
+
+    private static func daysToWorkday(_ time: Int, _ zone: ZoneRules) -> Int {
+        let day: Int = Seconds.dayNumber(WallClock(zone: zone).reading(at: time))
+        return (0...2).first { Weekdays.workdays.contains(day: day + $0) } ?? 0
+    }
+}
