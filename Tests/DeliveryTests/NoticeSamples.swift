@@ -57,6 +57,7 @@ enum NoticeSamples {
         change: (inout IncidentCause) -> Void = { _ in }
     ) -> IncidentNotice.Item {
         var cause = IncidentCause(run: Sequence(1))
+        if problem == .overdue { cause.dueAt = start }
         change(&cause)
         var incident = Incident(
             id: subject, key: IncidentKey(monitor: 1, problem: problem, subject: subject),

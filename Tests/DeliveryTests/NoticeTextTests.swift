@@ -68,6 +68,10 @@ import Testing
                 Samples.item(ending: .monitorChanged),
                 "Monitor changed: Nightly import failed on fm1"
             ),
+            (
+                Samples.item(.overdue, news: .passed, ending: .withdrawn) { $0.dueAt = nil },
+                "No longer watched: Nightly import"
+            ),
             (Samples.item(news: .test), "Test of the monitor nightly"),
         ]
         for (item, subject) in cases { #expect(try Self.text([item]).subject == subject) }
@@ -96,15 +100,35 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `notes go out only on request`(isRequested: Bool) throws {
+    func `the reason always goes out, and the last lines of output on request`(isRequested: Bool)
+        throws
+    {
         let item: IncidentNotice.Item = Samples.item(includesNotes: isRequested)
-        let records: [[UInt8]] = [Samples.record(notes: Self.failure)]
+        let output = (1...400).map { "\($0)\\n" }.joined() + "No space left\\n"
+        let notes = #"[{"outcome":"failed","message":"Record is in use","output":"\#(output)"}]"#
+        let records: [[UInt8]] = [Samples.record(notes: notes)]
         var texts: [String] = [try Self.text([item], records: records).body]
         for kind in [Sink.Kind.slack, .teams, .json] {
             let body: [UInt8] = try Self.body([item], kind: kind, try Samples.context(records))
             texts.append(String(decoding: body, as: UTF8.self))
         }
-        for text in texts { #expect(text.contains("Record is in use") == isRequested) }
+        for text in texts {
+            #expect(
+                text.contains("Record is in use") && text.contains("No space left") == isRequested)
+        }
+        #expect(texts[0].contains("\n  | 400\n  | No space left\n") == isRequested)
+    }
+
+    @Test func `a summary's subject has the news of each kind`() throws {
+        let items: [IncidentNotice.Item] = (1...4).map { (number: UInt64) in
+            Samples.item(ending: number == 4 ? .dismissed : nil, subject: number) {
+                $0.run = Sequence(number)
+            }
+        }
+        #expect(
+            try Self.text(items, records: ["a", "b", "c", "d"].map { Samples.record(script: $0) })
+                .subject
+                == "fm1: 3 jobs failed; Dismissed: d failed on fm1")
     }
 
     @Test func `a summary counts what it does not list`() throws {
@@ -113,7 +137,7 @@ import Testing
         }
         let text: MailText = try Self.text(items)
         #expect(
-            text.subject == "25 open incidents, 5 ended: Nightly import failed on fm1, and 29 more")
+            text.subject == "Nightly import failed on fm1, and 10 more incidents")
         #expect(text.body.contains("\nNot listed here: 5 open incidents, 5 ended\n"))
         let entries: [ChatEntry] = NoticeText(
             IncidentNotice(sender: "", items), NoticeContext(), console: nil

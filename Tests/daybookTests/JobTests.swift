@@ -107,7 +107,9 @@ struct JobTests {
         }
         #expect(path(isRoot: true, ["HOME": "/h"]) == "/var/spool/daybook")
         #expect(path(["HOME": "/h", "XDG_STATE_HOME": "/s"]) == "/s/daybook/spool")
-        #expect(path(["HOME": "/h", "XDG_STATE_HOME": "s"]) == "/h/.local/state/daybook/spool")
+        #expect(
+            path(["HOME": "/proc/self/fd", "XDG_STATE_HOME": "s"])
+                == "/proc/self/fd/.local/state/daybook/spool")
         #expect(path([:]) == nil)
     }
 }

@@ -28,7 +28,7 @@ import Times
                 key: ScriptKey(application: [], fileName: [], scriptName: []),
                 hosts: [HostHistory(hostName: [], runs: counted)])
             let assessment = ScriptAssessment(
-                history, zone: try #require(TimeZones.utc["UTC"]),
+                history, zone: TimeZones.utc["UTC"],
                 now: Timestamp(microseconds: Int64(origin) * 1_000_000))
             if !assessment.findings.isEmpty { problems[name] = assessment.findings.map(\.problem) }
         }

@@ -58,6 +58,7 @@ def wrong_definitions(world: World) -> Iterator[Discrepancy]:
     found: list[Row] = world.get("/v1/monitors").json["monitors"]
     for row in found:
         del row["open_incidents"]
+        row.pop("watches", None)
     if found != expected:
         yield "the monitors differ from the model's", f"found {found}, expected {expected}"
 
@@ -84,7 +85,7 @@ def log_in_watcher(world: World) -> Credential:
 
 def check_run(model: Model, reader: Credential, run: Row) -> None:
     entry: Entry | None = model.log[run["sequence"]] if run["sequence"] < model.end else None
-    if entry is None or entry.row.get("file_name") != watching.FILE:
+    if entry is None or entry.row.get("file_name") not in (watching.FILE, watching.TIMED_FILE):
         raise Violation("monitored", "an incident shows a run that no monitor selects", brief(run))
     if entry.state != "live":
         invariant: str = "erased" if entry.state == "erased" else "monitored"
@@ -238,9 +239,31 @@ def await_last_evaluation(world: World) -> None:
     check_monitors(world)
 
 
-def await_evaluation(world: World) -> None:
-    """Does not wait while a killed gateway may have the lease. Leases run on monotonic clocks."""
+def is_evaluated(world: World) -> bool:
+    """False while a killed gateway may have the lease. Leases run on monotonic clocks."""
     may_be_held: bool = time.monotonic() < world.cluster.gateway_killed_at + TAKEOVER_SECONDS
-    if not may_be_held or b"\ndaybook_gateway_monitors_evaluating 1" in world.get("/metrics").body:
+    return not may_be_held or b"\ndaybook_gateway_monitors_evaluating 1" in world.get("/metrics").body
+
+
+def await_evaluation(world: World) -> None:
+    if is_evaluated(world):
         world.note("wait for the incidents")
         await_last_evaluation(world)
+
+
+def await_courses(world: World, monitor: Monitor, expected: dict[str, str]) -> None:
+    """Waits until the monitor has one incident of each of these problems, open or with that ending."""
+
+    def find() -> Iterator[Discrepancy]:
+        rows: list[Row] = [
+            row for row in read_incidents(world, world.admin) if row["id"] >= monitor.first_incident
+        ]
+        found: list[tuple[str, str]] = [
+            (row["problem"], row.get("ending", "open"))
+            for row in rows
+            if row["monitor"] == monitor.row["name"]
+        ]
+        if sorted(found) != sorted(expected.items()):
+            yield "a job that misses runs or hangs has other incidents", f"found {found}, expected {expected}"
+
+    await_agreement(world, find)

@@ -109,6 +109,7 @@ OPERATIONS = {
     monitors.post_watched_runs: 3,
     monitors.await_incidents: 1,
     monitors.erase_failed_run: 1,
+    monitors.miss_and_hang: 1,
     monitors.dismiss_or_undismiss: 2,
 }
 # With `--disks`, one of these follows a step now and then. Other runs draw the same steps as without them.

@@ -10,8 +10,9 @@ import times
 import values
 import writes
 from model import APPLICATIONS, Entry
+from script_overview import shows_failing
 from violations import Violation, brief, expect, expect_status
-from watching import FILE, Monitor
+from watching import FILE, TIMED_FILE, Monitor
 from world import World, target
 
 NAMES: tuple[str, ...] = ("first", "second", "third")
@@ -23,7 +24,7 @@ RULE: dict[str, tuple[Any, ...]] = {
     "query": (f"file:{FILE}", f'file:"{FILE}"'),
     "per": ("all", "script", "script", "host"),
     "failures": (1, 1, 2),
-    "interval_seconds": (0, 0, 7_200),
+    "interval_seconds": (0, 0, 399 * 86_400),
 }
 DELIVERY: dict[str, tuple[Any, ...]] = {"reminder_seconds": (0, 3_600), "include_notes": (True, True, False)}
 
@@ -69,7 +70,7 @@ def create_monitor(world: World) -> None:
     if world.random.random() < 0.3:
         members["application"] = world.random.choice(APPLICATIONS)
     create(world, name, members)
-    post_runs(world, "+--", members.get("application"))
+    post_runs(world, "+++--", members.get("application"))
 
 
 def any_monitor(world: World) -> Monitor:
@@ -112,7 +113,8 @@ def post_runs(world: World, results: str, slug: str | None = None) -> list[Entry
         expiry.await_log_time(world)
     writer = world.model.credentials[slug or world.random.choice(APPLICATIONS)]
     names: dict[str, str] = {"script_name": world.random.choice(SCRIPTS), "file_name": FILE}
-    names["host_name"] = world.random.choice(values.WORDS["host_name"][:2])
+    # News of another script on the same host would wait for a minute.
+    names["host_name"] = f"{world.random.choice('ab')}.{names['script_name']}.{writer.application}"
     posted: list[Entry] = []
     for result in results:
         unique_id: str = values.new_id(world)
@@ -125,14 +127,17 @@ def post_runs(world: World, results: str, slug: str | None = None) -> list[Entry
 
 def post_watched_runs(world: World) -> None:
     """Does not wait, so that the next operation meets the evaluation under way."""
-    post_runs(world, world.random.choice(("+-", "+--", "+--", "+--+", "+-+--", "+--+---", "-", "+")))
+    post_runs(
+        world,
+        world.random.choice(("+-", "+++--", "+++--+", "+++-+--", "+++--+---+", "+++--+--+++", "-", "+")),
+    )
 
 
 def post_last_runs(world: World) -> None:
     """Shows whether monitors still open and close incidents."""
     any_monitor(world)
     for _ in range(2):
-        post_runs(world, "+--+--")
+        post_runs(world, "+++--+--")
 
 
 def await_incidents(world: World) -> None:
@@ -155,14 +160,45 @@ def erase_failed_run(world: World) -> None:
     erasure.confirm(world, [run.unique_id], json.loads(done.stdout))
 
 
+def miss_and_hang(world: World) -> None:
+    """A job's last run may be overdue or open. Then it runs well, or somebody retires it."""
+    any_monitor(world)
+    # A due time counts from the monitor's creation, by the log's clock.
+    if world.clock.highest_offset > world.clock.offset or not incidents.is_evaluated(world):
+        return
+    expiry.await_log_time(world)
+    is_late, is_open = world.random.choice(((True, False), (False, True), (True, True)))
+    writer = world.model.credentials[world.random.choice(APPLICATIONS)]
+    name: str = f"timed-{world.model.end}"
+    names: dict[str, str] = {"script_name": name, "file_name": TIMED_FILE, "host_name": name}
+
+    def post(age: int, has_stop: bool) -> Entry:
+        start: str = times.to_text(world.clock.now() - age)
+        event: dict[str, Any] = {"unique_id": values.new_id(world), "start_time": start} | names
+        return writes.post_one(world, writer, event | ({"stop_time": start} if has_stop else {}))[0]
+
+    run: Entry = post(4 * times.HOUR if is_late else 10 * times.MINUTE, not is_open)
+    members: dict[str, Any] = {"query": f"script:{name}", "interval_seconds": 7_200, "grace_seconds": 1}
+    create(world, "timed", draw_members(world) | members | {"max_duration_seconds": 1})
+    problems: list[str] = ["overdue"] * is_late + ["hung"] * is_open
+    incidents.await_courses(world, world.model.monitors["timed"], dict.fromkeys(problems, "open"))
+    ending: str = world.random.choice(("recovered", "dismissed"))
+    if ending == "recovered":
+        post(0, True)
+    else:
+        send(world, "/v1/scripts/retire", names | {"application": run.row["application"]})
+    incidents.await_courses(world, world.model.monitors["timed"], dict.fromkeys(problems, ending))
+    delete(world, "timed")
+
+
 def check_dismissed(world: World, script: dict[str, str], expected: bool) -> None:
     violation: Violation = Violation("monitored", "the scripts overview is wrong about a dismissal")
 
     def agrees() -> bool:
         row: dict[str, Any] = world.get(target("/v1/scripts/detail", script)).json["script"]
         violation.detail = brief(row, 1500)
-        is_listed: bool = any(detail["problem"] == "failing" for detail in row["dismissed"])
-        return (is_listed, "failing" not in row["problems"]) == (expected, expected)
+        is_listed: bool = shows_failing(row, "dismissed")
+        return (is_listed, not shows_failing(row)) == (expected, expected)
 
     world.wait(agrees, violation)
 

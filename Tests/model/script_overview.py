@@ -53,7 +53,9 @@ def end_reopened_runs(model: Model, reader: Reader, runs: list[Entry]) -> list[E
         ]
         if reopened:
             run: Entry = by_sequence[min(reopened)]
-            by_sequence[run.sequence] = dataclasses.replace(run, row=run.row | {"outcome": old.row["outcome"]})
+            by_sequence[run.sequence] = dataclasses.replace(
+                run, row=run.row | {"outcome": old.row["outcome"]}
+            )
     return list(by_sequence.values())
 
 
@@ -89,6 +91,26 @@ def is_failing(model: Model, runs: list[Entry], now: int) -> bool:
     return any(not is_dismissed(model, run) for run in itertools.takewhile(has_failed, reversed(ended)))
 
 
+def shows_failing(row: dict[str, Any], member: str = "details") -> bool:
+    """Leaves out what only a monitor's incident says."""
+    return any(detail["problem"] == "failing" and "monitor" not in detail for detail in row[member])
+
+
+def has_overlapping_failure(runs: list[Entry]) -> bool:
+    """Such a failure can count although a run that started later has succeeded."""
+    good: list[Entry] = [run for run in runs if run.row["outcome"] == "ok"]
+    return any(
+        all(
+            other.sequence < run.sequence
+            and (run.duration is None or other.start + (other.duration or 0) < run.start + run.duration)
+            for other in good
+            if other.start > run.start
+        )
+        for run in runs
+        if has_failed(run) and any(other.start > run.start for other in good)
+    )
+
+
 def compare_row(
     row: dict[str, Any], runs: list[Entry], dates: list[date], zone: ZoneInfo, failing: bool
 ) -> None:
@@ -109,8 +131,8 @@ def compare_row(
         "a script has a wrong last run",
     )
     # A host with a schedule also fails while others succeed.
-    if failing or "schedule" not in row:
-        expect("failing" in row["problems"], failing, "a wrong `failing`")
+    if failing or ("schedule" not in row and not has_overlapping_failure(runs)):
+        expect(shows_failing(row), failing, "a wrong `failing`")
 
 
 def check_scripts(world: Any, read: Any) -> None:

@@ -8,6 +8,10 @@ from model import Entry, Model
 
 # Only runs of this file are monitored. The other drawn runs are so old that they count as imported.
 FILE: str = "Watched.fmp12"
+# The file of jobs that miss runs and hang. Only their own monitors watch it.
+TIMED_FILE: str = "Timed.fmp12"
+# Good runs in a row after which a failure is no relapse.
+STEADY_RUNS: int = 3
 # A failure opens an incident for 24 hours, and one clock may be an hour ahead.
 RECENT: int = 22 * times.HOUR
 
@@ -25,9 +29,8 @@ class Monitor:
     muted_until: int | None = None
 
     def job_of(self, entry: Entry) -> Job:
-        """With a schedule, each host of a script is judged on its own."""
-        script: int = 3 if self.row.get("interval_seconds") else 2
-        size: int = {"all": 0, "script": script, "host": 3}[self.row["per"]]
+        """No host of these runs keeps a schedule, so a script's hosts are one job."""
+        size: int = {"all": 0, "script": 2, "host": 3}[self.row["per"]]
         return tuple(entry.row[name] for name in ("application", "script_name", "host_name")[:size])
 
     def selects(self, entry: Entry) -> bool:
@@ -68,18 +71,37 @@ def streaks(model: Model, monitor: Monitor) -> list[Streak]:
 
 
 def streaks_of_job(model: Model, monitor: Monitor, runs: list[Entry]) -> list[Streak]:
-    """The failures between two successes, or after the last one, unless something has disturbed them."""
+    """The failures of each incident, and those that were too few for one, unless something has disturbed them.
+
+    An incident that follows another within `STEADY_RUNS` good runs lasts until so many have come in a row.
+    """
+    needed: int = monitor.row["failures"]
     found: list[Streak] = []
-    failures: list[Entry] | None = None
+    failures: list[Entry] = []
+    is_known: bool = False
+    good = streak = earlier = previous = 0
     for run in runs:
         if run.sequence < monitor.undisturbed_from or not is_certain(model, run):
-            failures = None
-        elif not has_failed(run):
-            found += [Streak(failures, run)] if failures else []
-            failures = []
-        elif failures is not None:
-            failures.append(run)
-    return found + ([Streak(failures, None)] if failures else [])
+            failures, is_known, good = [], False, 0
+        elif has_failed(run):
+            if good:
+                if good < STEADY_RUNS and run.start - previous > times.DAY:
+                    # A relapse counts only within a week.
+                    failures, is_known = [], False
+                earlier, streak = (streak if good < STEADY_RUNS else 0), 0
+            good, streak, previous = 0, streak + 1, run.start
+            failures += [run] if is_known else []
+        else:
+            good += 1
+            is_known = is_known or good >= STEADY_RUNS
+            is_held: bool = len(failures) >= needed and earlier >= needed and good < STEADY_RUNS
+            if failures and not is_held:
+                found.append(Streak(failures, run))
+                failures = []
+            elif is_held and run.start - previous > times.DAY:
+                # The clock ends it too, after a week.
+                failures, is_known = [], False
+    return found + ([Streak(failures, None)] if failures and not good else [])
 
 
 def must_be_open(model: Model, monitor: Monitor, runs: list[Entry], now: int) -> bool | None:
@@ -90,7 +112,10 @@ def must_be_open(model: Model, monitor: Monitor, runs: list[Entry], now: int) ->
         return False
     if not is_certain(model, last[-1]):
         return None
-    if not has_failed(last[-1]) or is_dismissed(model, last[-1]):
+    if not has_failed(last[-1]):
+        is_steady: bool = all(is_certain(model, run) and not has_failed(run) for run in runs[-STEADY_RUNS:])
+        return False if is_steady else None
+    if is_dismissed(model, last[-1]):
         return False
     # An incident that is open stays so with fewer or older failures.
     is_streak: bool = len(last) == needed and all(has_failed(run) and is_certain(model, run) for run in last)

@@ -23,7 +23,7 @@ package struct SampleRuns: Sendable {
         case rareFailures(Int, String)
         case failing(sinceHours: Int, String)
         case dead(sinceDays: Int)
-        /// The last run that is at least an hour older than the demo.
+        /// The last run that is at least an hour older than the demo, and any between it and the demo.
         case hung
         /// Ten times as long after two weeks.
         case slowing
@@ -121,7 +121,7 @@ package struct SampleRuns: Sendable {
             if age > 4 * Self.day, random.below(share) == 0 { run.error = error }
         case .failing(let hours, let error): if age < hours * Self.hour { run.error = error }
         case .dead(let days): if age < days * Self.day { return nil }
-        case .hung: if (Self.hour..<Self.hour + script.period).contains(origin - due) { return run }
+        case .hung: if (0..<Self.hour + script.period).contains(origin - due) { return run }
         case .slowing:
             let progress: Int = min(max(14 * Self.day - age, 0), 14 * Self.day)
             length += 9 * length * progress / (14 * Self.day)

@@ -58,9 +58,11 @@ final class Spool: Sendable {
         }
         guard let home = environment("HOME"), home.hasPrefix("/") else { return nil }
         let path: String = home + "/.local/state/daybook/spool"
+        var parts: [Substring] = path.split(separator: "/")
+        var existing: String { "/" + parts.joined(separator: "/") }
+        while !parts.isEmpty, !SmallFile.exists(existing) { parts.removeLast() }
         // The home of a service such as www-data is root's, or does not exist.
-        let isOwn: Bool =
-            SmallFile.exists(path) || (try? SmallFile.owner(of: home)) == SystemUser.effectiveID
+        let isOwn: Bool = (try? SmallFile.owner(of: existing)) == SystemUser.effectiveID
         return isOwn ? path : "/var/tmp/daybook-spool-\(SystemUser.effectiveID)"
     }
 

@@ -54,7 +54,7 @@ struct ScriptTables {
         let problems: [StaticString] = ["failing", "overdue", "hung", "slower"]
         let parts: [String] = problems.map { "\(response.text($0, counts)) \($0)" }
         let scripts: String = Counted.text(response.text("scripts", counts), "script")
-        let others: String? = response.optionalText("other_incidents", root).map {
+        let others: String? = Int(response.text("other_incidents", root)).map {
             "\(Counted.text($0, "open incident")) without a run to show: see `daybook incidents`."
         }
         return

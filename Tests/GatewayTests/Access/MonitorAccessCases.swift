@@ -20,14 +20,18 @@ enum MonitorAccessCases {
             route: "GET /v1/scripts/detail", path: "?application=planox2&file_name=f&script_name=s"),
         dismissal("dismiss", of: "planox2"), dismissal("dismiss", of: "planoorder"),
         dismissal("undismiss", of: "planox2"), dismissal("undismiss", of: "planoorder"),
+        dismissal("retire", of: "planox2"), dismissal("retire", of: "planoorder"),
+        dismissal("unretire", of: "planox2"), dismissal("unretire", of: "planoorder"),
     ]
 
     private static func dismissal(_ verb: String, of application: String) -> AccessCase {
         let sequence: String = verb == "dismiss" ? #","sequence":0"# : ""
+        let subject: String =
+            verb.hasSuffix("retire") ? #""host_name":"h""# : #""problem":"failing""#
         return AccessCase(
             route: "POST /v1/scripts/\(verb)", meaning: "a script of \(application)",
             body: #"{"application":"\#(application)","file_name":"f","script_name":"s","#
-                + #""problem":"failing"\#(sequence)}"#)
+                + "\(subject)\(sequence)}")
     }
 
     private static let monitors: [AccessCase] = [

@@ -12,6 +12,7 @@ struct MonitorBench {
     static let failure: String = #"[{"outcome":"failed"}]"#
     static let environment: MonitorEnvironment = .init(applications: [], zones: .utc)
 
+    var environment: MonitorEnvironment = Self.environment
     var log: MonitoredLog = .init()
     var book: MonitorBook = .init()
     /// nil while nobody evaluates.
@@ -71,19 +72,30 @@ struct MonitorBench {
         command(book.monitor(named: name) == nil ? .create(definition) : .update(definition))
     }
 
-    mutating func dismiss(_ problem: ScriptProblem) {
-        let key = ScriptKey(
+    static func key(_ script: String) -> ScriptKey {
+        ScriptKey(
             application: Array("app".utf8), fileName: Array("file".utf8),
-            scriptName: Array("job".utf8))
+            scriptName: Array(script.utf8))
+    }
+
+    mutating func dismiss(_ problem: ScriptProblem, host: String? = nil) {
+        dismiss(problem, mark: Self.key("job").mark(host: host.map { Array($0.utf8) }))
+    }
+
+    mutating func retire(host: String) {
+        let job = Self.key("job").mark(host: Array(host.utf8))
+        dismiss(.overdue, mark: Dismissal.retirementMark(of: job))
+    }
+
+    private mutating func dismiss(_ problem: ScriptProblem, mark: UInt64) {
         command(
-            .dismiss(
-                Dismissal(script: key.mark(), problem: problem, through: log.end.advanced(by: -1))))
+            .dismiss(Dismissal(script: mark, problem: problem, through: log.end.advanced(by: -1))))
     }
 
     // MARK: Gateways
 
     func newEngine() -> MonitorEngine {
-        MonitorEngine(book, Self.environment, logEnd: log.end, now: moment.now)
+        MonitorEngine(book, environment, logEnd: log.end, now: moment.now)
     }
 
     /// One turn of a gateway's loop. Its questions are answered, and its reports are returned.

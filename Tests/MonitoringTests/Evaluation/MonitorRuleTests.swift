@@ -35,7 +35,7 @@ struct MonitorRuleTests {
     @Test func `a failure that is over before any gateway looks still gives an incident`() {
         var bench = MonitorBench()
         bench.post("before", notes: failure)
-        bench.post("well")
+        for number in 0..<3 { bench.post("well \(number)") }
         bench.create { _ in }
         bench.post("1", notes: failure)
         bench.post("2")
@@ -93,8 +93,11 @@ struct MonitorRuleTests {
                 .interval(seconds: 100), .script, 3, 10
             )
         }
-        bench.post("a", host: "a")
-        bench.post("b", host: "b")
+        for age in [200, 100, 0] {
+            for host in ["a", "b"] {
+                bench.post("\(host)\(age)", host: host, start: bench.seconds - age)
+            }
+        }
         bench.wait(309)
         bench.post("b2", host: "b")
         #expect(bench.incidents == [])

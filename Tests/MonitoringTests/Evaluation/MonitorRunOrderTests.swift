@@ -32,7 +32,7 @@ struct MonitorRunOrderTests {
         schedule: String, reloads: Bool
     ) {
         var bench = MonitorBench()
-        for hour in (1...99).reversed() where schedule == "observed" {
+        for hour in (1...99).reversed() where schedule != "announced" {
             for host in ["a", "b"] {
                 bench.post("\(host)\(hour)", host: host, start: -hour * 3_600)
             }

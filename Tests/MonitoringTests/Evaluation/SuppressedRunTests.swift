@@ -71,7 +71,7 @@ struct SuppressedRunTests {
 
     @Test(arguments: [false, true])
     func `an announced time counts`(loads: Bool) {
-        let due: String = RFC3339.text(MonitorBench.time(-Self.hour))
+        let due: String = RFC3339.text(MonitorBench.time(-3 * Self.hour))
         let found: [String] = incidents(suppresses: true, loads: loads) {
             $0.schedule = .observed
         } posts: {

@@ -105,7 +105,8 @@ struct HistoryReaderTests {
         var log = ListedLog(runs)
         let histories: [ScriptHistory] = log.finish(Self.reader()).histories
         let due: [String] = histories.compactMap { $0.hosts[0].nextDue }.map { RFC3339.text($0) }
-        #expect(due == ["2027-01-02T00:00:00.000000Z"] && log.recordCount == 2)
+        #expect(due == ["2027-01-01T00:00:00.000000Z", "2027-01-02T00:00:00.000000Z"])
+        #expect(log.recordCount == 3)
     }
 
     @Test func `limits keep the newest runs and series, and say so`() {

@@ -134,7 +134,7 @@ struct GeneratedScript {
         switch problem {
         case .overdue:
             guard trigger.isScheduled,
-                let last = runs.lastIndex(where: { $0.start < now - 600 - 6 * jitter })
+                let last = runs.lastIndex(where: { $0.start < now - 7_500 - 6 * jitter })
             else { return }
             let missed: Int =
                 disguise == .movedWeeksAgo || runs.count < 25
@@ -151,6 +151,7 @@ struct GeneratedScript {
                 runs[index].start > now - 4 * week
             else { return }
             (runs[index].isOpen, runs[index].isFailed) = (true, false)
+            runs.removeSubrange((index + 1)...)
         case .slower:
             let (since, factor): (Int, Double) = (
                 now - week - dice.number(0...3 * Self.day), dice.pick([3, 4, 10])

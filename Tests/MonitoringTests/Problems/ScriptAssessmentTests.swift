@@ -71,21 +71,19 @@ struct ScriptAssessmentTests {
 
     @Test func `an announced due time wins over the pattern`() {
         #expect(assess(nightly(3...30), nextDue: now + day).findings.isEmpty)
-        #expect(assess(nightly(0...0), nextDue: now - 300).findings.isEmpty)
+        #expect(assess(nightly(0...0), nextDue: now - 2_700).findings.isEmpty)
         #expect(
-            assess(nightly(0...30), nextDue: now - 301).findings.map(\.since) == [
-                WrittenRuns.time(now - 301)
+            assess(nightly(0...30), nextDue: now - 2_800).findings.map(\.since) == [
+                WrittenRuns.time(now - 2_800)
             ])
     }
 
-    @Test func `each run that is open for too long hangs, for 35 days`() {
-        let open: [CountedRun] = [36 * day, 3 * day + 999, 621, 620].map {
+    @Test func `each run that is open for too long hangs, until a later one ends well`() {
+        let open: [CountedRun] = [3 * day + 999, 9_000, 620, 619].map {
             WrittenRuns.run(now - $0, lasting: nil)
         }
         let assessment: ScriptAssessment = assess(nightly(0...39) + open)
-        #expect(
-            assessment.hungAfterMicroseconds == 620_000_000
-                && assessment.medianMicroseconds == 20_000_000)
+        #expect(assessment.medianMicroseconds == 20_000_000)
         #expect(assessment.findings.map(\.cause.run) == [open[1].sequence, open[2].sequence])
     }
 

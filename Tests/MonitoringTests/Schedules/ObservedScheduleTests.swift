@@ -29,8 +29,10 @@ struct ObservedScheduleTests {
         let schedule: ObservedSchedule = try #require(ObservedSchedule(runs, zone: vienna))
         #expect(schedule.summary == summary)
         #expect(
-            schedule.cron == cron && schedule.intervalSeconds == nil && schedule.graceSeconds == 300
-        )
+            schedule.cron == cron && schedule.intervalSeconds == nil)
+        #expect(
+            schedule.graceSeconds
+                == (cron.hasPrefix("*/") ? 300 : cron.contains("6,18") ? 3_600 : 7_200))
         let expected: Timestamp? = try CronExpression(parsing: cron).firstDue(
             after: runs[runs.count - 1].startedAt, in: vienna)
         #expect(try nextDue(runs) == expected)

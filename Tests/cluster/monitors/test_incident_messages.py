@@ -82,12 +82,17 @@ def create_monitor(server, name, *targets, **more):
     server.call("POST", "/v1/monitors", {**definition, "targets": targets, **more})
 
 
+def host_of(file):
+    """News of another script on the same host would wait for a minute."""
+    return "fm1" if file == "nightly" else f"fm-{file}"
+
+
 def run(file, script, is_failed=True, **more):
     """A run that has just stopped."""
     now = datetime.now(UTC).isoformat()
     notes = [{"outcome": "failed", "message": NOTE} if is_failed else {"outcome": "ok"}]
     row = event(f"run-{next(RUN_NUMBERS)}", application="planox2", file_name=file, script_name=script)
-    return {**row, "host_name": "fm1", "start_time": now, "stop_time": now, "notes": notes, **more}
+    return {**row, "host_name": host_of(file), "start_time": now, "stop_time": now, "notes": notes, **more}
 
 
 def incidents(server, monitor, state="open"):
@@ -155,7 +160,7 @@ class TestMessages:
         (opened,), (closed,) = (body["incidents"] for body in pager.taken)
         assert (opened["news"], opened["run"]["unique_id"]) == ("opened", failed["unique_id"])
         assert (closed["id"], closed["ending"]) == (opened["id"], "recovered")
-        assert NOTE not in json.dumps([mail.body, slack.taken, teams.taken, pager.taken])
+        assert all(NOTE in json.dumps(each) for each in (mail.body, slack.taken, teams.taken, pager.taken))
 
     def test_many_failures_of_one_script_make_one_message_and_another_script_gets_its_own(
         self, server, mocks
@@ -163,9 +168,9 @@ class TestMessages:
         create_monitor(server, "noise", "b@example.com")
         server.append([run("noise", "Poll") for _ in range(101)])
         mocks.mails("b@example.com", 1)
-        server.append([run("noise", "Payroll")])
+        server.append([run("noise", "Payroll", host_name="fm2")])
         subjects = [mail.subject for mail in mocks.mails("b@example.com", 2)]
-        assert subjects == ["Poll failed on fm1", "Payroll failed on fm1"]
+        assert subjects == ["Poll failed on fm-noise", "Payroll failed on fm2"]
 
     def test_a_muted_monitor_is_silent_and_then_sends_one_summary_of_what_is_still_open(self, server, mocks):
         slack, pager = mocks.hook("many", "slack"), mocks.hook("many-json", "json")
@@ -178,8 +183,8 @@ class TestMessages:
         assert (owed(server), mocks.mails("c@example.com"), slack.taken) == (0, [], [])
         server.call("POST", "/v1/monitors/many/unmute", {})
         (mail,) = mocks.mails("c@example.com", 1)
-        assert mail.subject.startswith("30 open incidents: Script ")
-        assert mail.body.count(" failed on fm1\n") == 20
+        assert mail.subject == "fm-many: 20 jobs failed, and 10 more incidents"
+        assert mail.body.count(" failed on fm-many\n") == 20
         assert "Not listed here: 10 open incidents" in mail.body
         assert "Not listed here: 21 open incidents" in mocks.taken(slack, 10)[0]
         (body,) = mocks.taken(pager, 1)
@@ -192,11 +197,11 @@ class TestMessages:
             [{name: value for name, value in stopped.items() if name not in ("stop_time", "notes")}]
         )
         (mail,) = mocks.mails("h@example.com", 1)
-        assert mail.subject == "Export hangs on fm1"
+        assert mail.subject == "Export hangs on fm-long"
         assert "What: A run had not stopped after 1 s.\n" in mail.body
         server.append([stopped])
         ending = mocks.mails("h@example.com", 2)[1].subject
-        assert ending == "Ended with a failed run: Export hung on fm1"
+        assert ending == "Ended with a failed run: Export hung on fm-long"
 
     def test_names_stay_text_and_notes_go_out_if_the_monitor_asks_for_them(self, server, mocks):
         hooks = [mocks.hook(f"odd-{kind}", kind) for kind in ("slack", "teams", "json")]
@@ -204,7 +209,7 @@ class TestMessages:
         create_monitor(server, "odd", "d@example.com", *targets, include_notes=True, **SENDER)
         server.append([run("odd", HOSTILE, notes=[{"outcome": "failed", "message": f"{NOTE} {HOSTILE}"}])])
         (mail,) = mocks.mails("d@example.com", 1)
-        title = HOSTILE.replace("\n", " ").replace("\u202e", " ") + " failed on fm1"
+        title = HOSTILE.replace("\n", " ").replace("\u202e", " ") + " failed on fm-odd"
         assert (mail.subject, mail.sender) == (title, SENDER["from"])
         for text in (mail.body, mocks.taken(hooks[0], 1)[0], mocks.taken(hooks[1], 1)[0]):
             lines = [line.strip() for line in text.split("\n")]
@@ -295,7 +300,7 @@ class TestMessages:
         assert SECRET not in cluster.log(PULSING) + metrics
 
     def test_an_incident_that_stays_open_gets_a_reminder(self, mocks):
-        assert mocks.mails("r@example.com", 2)[1].subject == "Reminder: Backup failed on fm1"
+        assert mocks.mails("r@example.com", 2)[1].subject == "Reminder: Backup failed on fm-remind"
 
 
 def test_wrong_heartbeat_flags_are_refused_without_the_url(mocks, scratch):

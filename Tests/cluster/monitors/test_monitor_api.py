@@ -14,6 +14,7 @@ from support.wire import event, sensitive
 NIGHTLY = ("--cron", "30 4 * * 1-5", "--time-zone", "Europe/Vienna", "--grace", "1h30m")
 READ_ONLY = (
     *("id", "reach", "created_at", "changed_at", "open_incidents", "next_due", "time_zone_in_effect"),
+    "watches",
 )
 # The server has no secrets and no mail server, so messages to these go nowhere.
 TARGETS = ["slack:ops", "ops@example.com"]
@@ -88,7 +89,10 @@ def session(server, name, permissions):
 
 def state(server):
     monitors = server.call("GET", "/v1/monitors")["monitors"]
-    kept = [{name: value for name, value in row.items() if name != "next_due"} for row in monitors]
+    kept = [
+        {name: value for name, value in row.items() if name not in ("next_due", "watches")}
+        for row in monitors
+    ]
     return kept, server.call("GET", "/v1/incidents?state=all"), problems(server, "Retired")
 
 
@@ -115,7 +119,8 @@ class TestMonitors:
     def test_the_members_of_a_monitor_change_nothing_when_they_are_sent_back(self, server):
         shown = server.call("GET", "/v1/monitors/nightly")
         members = {name: value for name, value in shown.items() if name not in READ_ONLY}
-        assert server.call("POST", "/v1/monitors/nightly/update", members) == shown
+        updated = server.call("POST", "/v1/monitors/nightly/update", members)
+        assert updated | {"watches": None} == shown | {"watches": None}
 
     def test_update_changes_and_clears_settings_and_all_scripts_is_a_preset(self, server):
         run(server, "monitor", "create", "all", "--all-scripts", "--query", "script:None")
@@ -146,13 +151,13 @@ class TestMonitors:
         contains(run(server, "monitor", "test", "nightly"), "queued 2 test messages")
 
     def test_bad_input_is_refused_with_its_cause_and_changes_nothing(self, server):
-        before = server.call("GET", "/v1/monitors")["monitors"]
+        before = state(server)[0]
         for words, code, cause in BAD_INPUT:
             contains(run(server, "monitor", *words, code=code), cause)
         misspelled = server.ask("POST", "/v1/monitors", {"name": "a", "grace_second": 60})
         assert misspelled.status == 400
         contains(misspelled.json["errors"][0]["detail"], "perhaps grace_seconds")
-        assert server.call("GET", "/v1/monitors")["monitors"] == before
+        assert state(server)[0] == before
 
     def test_monitors_previews_and_incidents_show_only_runs_within_the_reach(self, server):
         narrow = session(server, "watcher", ["monitors/*", "scripts/dismiss", "audit_events_fmp/index"])
@@ -207,7 +212,7 @@ class TestMonitors:
         contains(run(server, *DISMISS_RETIRED), "dismissed: failing")
         assert problems(server, "Retired") == [["failing"], []]
         dismissals = records_with(server, '"action": "scripts/dismiss"')
-        assert [sorted(row["details"]) for row in dismissals] == [["problem", "sequence"]]
+        assert [sorted(row["details"]) for row in dismissals] == [["job", "problem", "sequence"]]
         assert records_with(server, "Retired") == []
 
     def test_undo_and_a_later_failure_show_a_problem_again(self, server):
@@ -229,15 +234,18 @@ class TestMonitors:
             return sorted(row["problem"] for row in incidents(server, server.admin_token, "strict"))
 
         rule = ("--query", "script:Strict", "--failed-query", "unique_id:bad*", "--max-duration", "1s")
-        run(server, "monitor", "create", "strict", *rule, "--every", "1s", "--grace", "1s")
+        run(server, "monitor", "create", "strict", *rule, "--every", "1h", "--grace", "1s")
         for number in range(2):
             abandoned = finished(f"open{number}", "Strict", "ok") | {"notes": []}
             del abandoned["stop_time"]
-            record(server, abandoned, finished(f"bad{number}", "Strict", "ok"))
+            start = {"start_time": (datetime.now(UTC) - timedelta(minutes=90 - number)).isoformat()}
+            bad = finished(f"bad{number}", "Strict", "ok") | start | {"stop_time": start["start_time"]}
+            record(server, abandoned | start, bad)
         limit = datetime.now(UTC) + timedelta(seconds=1)
         kinds = ["failing", "hung", "overdue"]
         until(lambda: datetime.now(UTC) > limit and open_problems() == kinds, TIMEOUT, "the incidents open")
-        assert problems(server, "Strict") == [[]]
+        assert problems(server, "Strict") == [["failing", "overdue", "hung"]]
+        contains(run(server, "scripts", "show", "Strict"), "The monitor strict has reported that a run")
         contains(run(server, "scripts", "dismiss", "Strict"), *(f"dismissed: {kind}" for kind in kinds))
         until(lambda: not open_problems(), TIMEOUT, "the incidents close")
         contains(run(server, "scripts", "dismiss", "Strict", code=1), "has no problem")
@@ -252,7 +260,12 @@ class TestMonitors:
         run(server, "monitor", "create", "person", "--query", "notes.customer:mustermann")
         run(server, "monitor", "update", "person", "--failed-query", "mustermann error")
         actions = [row["action"] for row in records_with(server, "mustermann")]
-        assert actions == ["audit_events_fmp/index", "monitors/create", "monitors/update"]
+        assert actions == [
+            "audit_events_fmp/index",
+            "monitors/create",
+            "audit_events_fmp/index",
+            "monitors/update",
+        ]
         contains(server.run(*erase).output, "the text stays in the monitor person")
         assert [row["action"] for row in records_with(server, "mustermann")] == ["monitors/create"]
         run(server, "monitor", "update", "person", "--query", "script:Invoice", "--clear", "failed-query")

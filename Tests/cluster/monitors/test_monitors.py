@@ -123,9 +123,14 @@ class Scene:
             until(lambda: self.incidents() == self.expected, 70, "the incidents", 0.2)
         assert self.incidents() == self.expected
 
+    def recover(self):
+        """After three good runs the next failure is no relapse."""
+        for _ in range(3):
+            self.post("fails")
+
     def fail_and_recover(self):
         self.post("fails", notes=FAILED)
-        self.post("fails")
+        self.recover()
         self.expected["fails"].append("failing recovered")
 
     def hang_and_miss(self):
@@ -174,7 +179,7 @@ class TestEvaluation:
         for _ in range(2):
             scene.post("fails", notes=FAILED)
             leader = scene.kill_leader()
-            scene.post("fails")
+            scene.recover()
             scene.expected["fails"].append("failing recovered")
             scene.fail_and_recover()
             scene.restart_node(leader)
@@ -185,7 +190,7 @@ class TestEvaluation:
         scene.post("fails", notes=FAILED)
         holder = scene.kill_holder()
         leader = scene.kill_leader() if kills_leader else None
-        scene.post("fails")
+        scene.recover()
         scene.expected["fails"].append("failing recovered")
         scene.fail_and_recover()
         scene.hang_and_miss()
@@ -198,7 +203,7 @@ class TestEvaluation:
         preview = scene.ask("POST", "/v1/monitor-previews", {"query": "script:fails", "per": "script"}).json
         count = len(scene.expected["fails"])
         assert preview["incidents"] == {"failing": count, "overdue": 0, "hung": 0, "slower": 0}
-        assert (preview["runs"], preview["scripts"], preview["complete"]) == (2 * count, 1, True)
+        assert (preview["runs"], preview["scripts"], preview["complete"]) == (4 * count, 1, True)
         assert preview["examples"][0]["script_name"] == "fails"
 
     def test_an_erasure_withdraws_the_incident_and_leaves_no_name(self, scene, cluster):

@@ -6,6 +6,7 @@ with the samples of `daybook demo`, and must not be tuned to their output. Times
 
 from __future__ import annotations
 
+import itertools
 import math
 import random
 import statistics
@@ -18,19 +19,41 @@ MINUTE, HOUR, DAY = 60, 3600, 86400
 PROBLEMS = ("failing", "overdue", "hung", "slower")
 WEEKDAYS = (0, 1, 2, 3, 4)
 FAILURE_NOTES: tuple[object, ...] = (
-    {"outcome": "failed", "error": 301, "message": "Record is in use"}, {"exit_code": 2},
-    {"last_error": 802}, {"status": "error"}, "Import failed: the file is missing", "Fehler 401",
+    {"outcome": "failed", "error": 301, "message": "Record is in use"},
+    {"exit_code": 2},
+    {"last_error": 802},
+    {"status": "error"},
+    "Import failed: the file is missing",
+    "Fehler 401",
 )
 HARMLESS_NOTES: tuple[object, ...] = (
-    None, None, {"outcome": "ok"}, {"exit_code": 0}, "Finished with no errors", "Last error: 0",
+    None,
+    None,
+    {"outcome": "ok"},
+    {"exit_code": 0},
+    "Finished with no errors",
+    "Last error: 0",
 )
 # Schedule: (how often it is chosen, days of history). Frequent jobs are rare and short, to save time.
 SCHEDULES: dict[str, tuple[float, int]] = {
-    "daily": (12, 56), "daily in the changing hour": (5, 56), "weekdays": (10, 56), "six days": (2, 56),
-    "some weekdays": (3, 63), "twice a day": (3, 45), "weekly": (5, 91), "every few days": (2, 70),
-    "daily by UTC": (3, 56), "every few hours": (2, 42), "fixed interval": (1.5, 42),
-    "office hours": (3, 42), "hourly": (0.7, 21), "every few minutes": (0.4, 4),
-    "monthly": (3, 330), "weekdays by UTC": (1, 56), "pause between runs": (1, 28), "people": (8, 56),
+    "daily": (12, 56),
+    "daily in the changing hour": (5, 56),
+    "weekdays": (10, 56),
+    "six days": (2, 56),
+    "some weekdays": (3, 63),
+    "twice a day": (3, 45),
+    "weekly": (5, 91),
+    "every few days": (2, 70),
+    "daily by UTC": (3, 56),
+    "every few hours": (2, 42),
+    "fixed interval": (1.5, 42),
+    "office hours": (3, 42),
+    "hourly": (0.7, 21),
+    "every few minutes": (0.4, 4),
+    "monthly": (3, 330),
+    "weekdays by UTC": (1, 56),
+    "pause between runs": (1, 28),
+    "people": (8, 56),
     "morning habit": (2, 56),
 }
 # The detection does not promise to know when these are due.
@@ -90,8 +113,12 @@ class History:
         failure, success = rng.choice(FAILURE_NOTES), rng.choice(HARMLESS_NOTES)
         for number, run in enumerate(self.runs):
             event: dict[str, object] = {
-                "unique_id": f"{name}-{number}", "application": application, "script_name": name,
-                "file_name": "Office.fmp12", "host_name": run.host, "start_time": time_text(run.start),
+                "unique_id": f"{name}-{number}",
+                "application": application,
+                "script_name": name,
+                "file_name": "Office.fmp12",
+                "host_name": run.host,
+                "start_time": time_text(run.start),
             }
             if run.stop <= self.now:
                 if self.has_stop_times:
@@ -129,10 +156,14 @@ def calendar_plan(
         step = rng.choice((2, 3, 5))
         return lambda day: (day - anchor.date()).days % step == 0, minutes
     if schedule == "monthly":
-        return rng.choice((
-            lambda day: day.day == 1, lambda day: day.day == 15,
-            lambda day: (day + timedelta(days=1)).day == 1, lambda day: day.weekday() == 0 and day.day <= 7,
-        )), minutes
+        return rng.choice(
+            (
+                lambda day: day.day == 1,
+                lambda day: day.day == 15,
+                lambda day: (day + timedelta(days=1)).day == 1,
+                lambda day: day.weekday() == 0 and day.day <= 7,
+            )
+        ), minutes
     if schedule == "daily in the changing hour":
         minutes = [rng.choice((60, 90, 120, 135, 150, 150, 180))]
     elif schedule in ("weekdays", "weekdays by UTC"):
@@ -267,9 +298,9 @@ def vary_runs(history: History, rng: random.Random) -> None:
             runs.append(Run(start, start, history.usual_seconds))
     elif variant == "outage that is over":
         end = len(runs) - rng.randint(2, max(2, len(runs) // 2))
-        del runs[max(1, end - rng.randint(1, max(1, len(runs) // 8))):end]
+        del runs[max(1, end - rng.randint(1, max(1, len(runs) // 8))) : end]
     elif variant == "young":
-        history.runs = rng.choice((runs[-rng.randint(1, 7):], history.between(rng.uniform(2, 14), 0)))
+        history.runs = rng.choice((runs[-rng.randint(1, 7) :], history.between(rng.uniform(2, 14), 0)))
     elif variant == "rescheduled":
         shift = rng.choice((-5, -2, -0.5, 1, 3)) * HOUR
         for run in history.between(999, rng.uniform(10, 25)):
@@ -283,6 +314,10 @@ def vary_runs(history: History, rng: random.Random) -> None:
         add_manual_runs(history, rng)
     elif variant == "no longer needed":
         history.runs = history.between(999, rng.uniform(7, 30))
+    elif variant == "lost stop, while later runs finish":
+        last = history.finished()[-1].start
+        for run in [run for run in runs if last - run.start > DAY][-1:]:
+            run.seconds = math.inf
     elif variant == "no stop times":
         history.has_stop_times = False
 
@@ -290,14 +325,27 @@ def vary_runs(history: History, rng: random.Random) -> None:
 # Variant: (how often it is chosen, its schedules).
 EVERY = tuple(SCHEDULES)
 HEALTHY: dict[str, tuple[float, tuple[str, ...]]] = {
-    "plain": (12, EVERY), "long and running now": (3, DAILY), "wide durations": (2, EVERY),
-    "two-humped durations": (2, EVERY), "long run once a week": (1, DAILY), "one slow run": (1, EVERY),
-    "slowdown that is over": (1, WITH_BASELINE), "got faster": (1, WITH_BASELINE),
-    "slightly slower": (1, WITH_BASELINE), "slower by a few seconds": (1, WITH_BASELINE),
-    "old failures": (2, EVERY), "failure, then a good retry": (1, DAILY), "outage that is over": (2, REGULAR),
-    "young": (3, EVERY), "rescheduled": (1, DAILY), "several hosts": (2, (*DAILY, "weekly", "people")),
-    "any host of a pool": (1, (*DAILY, "every few hours", "people")), "also started by hand": (2, REGULAR),
-    "no longer needed": (0.5, ("people",)), "no stop times": (0.5, EVERY),
+    "plain": (12, EVERY),
+    "long and running now": (3, DAILY),
+    "wide durations": (2, EVERY),
+    "two-humped durations": (2, EVERY),
+    "long run once a week": (1, DAILY),
+    "one slow run": (1, EVERY),
+    "slowdown that is over": (1, WITH_BASELINE),
+    "got faster": (1, WITH_BASELINE),
+    "slightly slower": (1, WITH_BASELINE),
+    "slower by a few seconds": (1, WITH_BASELINE),
+    "old failures": (2, EVERY),
+    "failure, then a good retry": (1, DAILY),
+    "outage that is over": (2, REGULAR),
+    "young": (3, EVERY),
+    "rescheduled": (1, DAILY),
+    "several hosts": (2, (*DAILY, "weekly", "people")),
+    "any host of a pool": (1, (*DAILY, "every few hours", "people")),
+    "also started by hand": (2, REGULAR),
+    "no longer needed": (0.5, ("people",)),
+    "no stop times": (0.5, EVERY),
+    "lost stop, while later runs finish": (1, EVERY),
 }
 
 
@@ -334,10 +382,12 @@ def plant_failing(history: History, rng: random.Random) -> bool:
 
 def plant_overdue(history: History, rng: random.Random) -> bool:
     now, zone = history.now, history.zone
+    gaps = [b.due - a.due for a, b in itertools.pairwise(history.runs)] or [0]
 
     def is_clearly_late(due: float) -> bool:
         offsets = {datetime.fromtimestamp(due + shift, zone).utcoffset() for shift in (-2 * HOUR, 2 * HOUR)}
-        return now - due > 10 * MINUTE + 3 * history.jitter + HOUR * (len(offsets) - 1)
+        grace = min(max(statistics.median(gaps) / 12, 5 * MINUTE), 2 * HOUR)
+        return now - due > grace + 5 * MINUTE + 3 * history.jitter + HOUR * (len(offsets) - 1)
 
     late = [run.due for run in history.runs if is_clearly_late(run.due)]
     if history.variant == "dead for days":
@@ -363,15 +413,10 @@ def plant_hung(history: History, rng: random.Random) -> bool:
         add_hosts(history, rng)
     longest = max((run.seconds for run in history.runs), default=0)
     limit = 1.2 * max(3 * longest, longest + 10 * MINUTE)
-    if history.variant == "while later runs finish":
-        limit += rng.uniform(HOUR, 3 * DAY)
-    earlier = [run for run in history.runs if history.now - run.start > limit]
-    if len(earlier) < 10:
+    if len(earlier := [run for run in history.runs if history.now - run.start > limit]) < 10:
         return False
     hung = earlier[-1]
     hung.seconds = math.inf
-    if history.variant == "while later runs finish":
-        return history.finished()[-1].start > hung.start
     # FileMaker does not start a schedule whose last run is still going.
     history.runs = [run for run in history.runs if run.host != hung.host or run.start <= hung.start]
     history.consequences = () if history.schedule in ("people", "morning habit") else ("overdue",)
@@ -398,19 +443,37 @@ def plant_slower(history: History, rng: random.Random) -> bool:
 
 Plant = Callable[[History, random.Random], bool]
 PLANTED: dict[str, tuple[Plant, dict[str, tuple[str, ...]]]] = {
-    "failing": (plant_failing, {
-        "last run": EVERY, "several runs": EVERY, "since the first run": (*DAILY, "weekly"),
-        "on all hosts": DAILY, "while the next run is open": (*DAILY, "people"),
-    }),
-    "overdue": (plant_overdue, {
-        "one miss": REGULAR, "dead for days": REGULAR, "on one of several hosts": (*DAILY, "weekly"),
-        "after an earlier miss": (*DAILY, "office hours", "hourly"), "after runs by hand": DAILY,
-    }),
-    "hung": (plant_hung, {"last run": EVERY, "while later runs finish": EVERY, "on one of several hosts": DAILY}),
-    "slower": (plant_slower, {
-        "about threefold": WITH_BASELINE, "many times": WITH_BASELINE, "gradually": WITH_BASELINE,
-        "with wide durations": WITH_BASELINE, "on all hosts": DAILY,
-    }),
+    "failing": (
+        plant_failing,
+        {
+            "last run": EVERY,
+            "several runs": EVERY,
+            "since the first run": (*DAILY, "weekly"),
+            "on all hosts": DAILY,
+            "while the next run is open": (*DAILY, "people"),
+        },
+    ),
+    "overdue": (
+        plant_overdue,
+        {
+            "one miss": REGULAR,
+            "dead for days": REGULAR,
+            "on one of several hosts": (*DAILY, "weekly"),
+            "after an earlier miss": (*DAILY, "office hours", "hourly"),
+            "after runs by hand": DAILY,
+        },
+    ),
+    "hung": (plant_hung, {"last run": EVERY, "on one of several hosts": DAILY}),
+    "slower": (
+        plant_slower,
+        {
+            "about threefold": WITH_BASELINE,
+            "many times": WITH_BASELINE,
+            "gradually": WITH_BASELINE,
+            "with wide durations": WITH_BASELINE,
+            "on all hosts": DAILY,
+        },
+    ),
 }
 
 

@@ -6,9 +6,8 @@ import Times
 
 /// One item of a notice in words. Clients wrote the names and notes in it: every encoder escapes them.
 struct IncidentText: Sendable {
-    /// Bytes of a name in the title or in `Where`, and of notes. Longer ones are cut.
+    /// Bytes of a name in the title or in `Where`. A longer one is cut.
     private static let nameBytes: Int = 70
-    private static let notesBytes: Int = 1_000
 
     let item: IncidentNotice.Item
     let cause: RunRecord?
@@ -134,7 +133,7 @@ struct IncidentText: Sendable {
             : [
                 ("What", what), since, ("Last run", lastRun), ("Schedule", schedule),
                 ("Ended", ended), ("Where", location), ("Usual", usual),
-                ("Failure", (problem == .failing ? cause : closing)?.failureReason),
+                ("Failure", failure),
                 ("Notes", notes), ("Monitor", "\(monitor), incident \(incident.id)"),
                 ("Remark", remark),
             ]
@@ -242,11 +241,16 @@ struct IncidentText: Sendable {
     /// The run whose notes may be shown. The last run before a miss says nothing about the miss.
     var notedRun: RunRecord? { item.includesNotes && problem != .overdue ? cause : nil }
 
+    private var failure: String? {
+        let run: RunRecord? = problem == .failing ? cause : closing
+        return item.includesNotes ? run?.failureMessage : run?.failureReason
+    }
+
     private var notes: String? {
         guard let excerpt = notedRun?.notesExcerpt, !excerpt.isEmpty, excerpt != "[]" else {
             return nil
         }
-        return Self.cut(excerpt, to: Self.notesBytes)
+        return excerpt
     }
 
     private var remark: String? {

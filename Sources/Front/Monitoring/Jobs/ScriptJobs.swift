@@ -98,7 +98,9 @@ struct ScriptJobs: Sendable {
     mutating func load(
         _ hosts: [(mark: UInt64, runs: [CountedRun])], describe: (Int, CountedRun) -> TrackedRun
     ) {
-        let found: [Int] = hosts.map { add(host: $0.mark) }
+        for host in hosts { _ = add(host: host.mark) }
+        // The first host has moved when the second came.
+        let found: [Int] = hosts.compactMap { place(ofHost: $0.mark) }
         for (offset, host) in hosts.enumerated() {
             jobs[found[offset]].runs.load(host.runs) { describe(offset, $0) }
             jobs[found[offset]].firstStart = host.runs.first?.startedAt

@@ -48,16 +48,22 @@ private struct FormerSchedule {
     /// The schedule itself while the later runs still fit it, as runs by hand do.
     var dueTimes: JobSchedule.DueTimes {
         let later: Range<Int> = end + 1..<times.count
-        let last: Int = times.count - 1
-        let hasMoved: Bool =
-            isLate(last) && Seconds.distanceOnClock(times.last, times.starts[last - 1]) <= 300
-        guard hasMoved || later.suffix(8).count(where: isLate) > 1 else {
+        var gaps: [Int] = later.map(times.gap).sorted()
+        if later.count(where: isLate) <= 1, gaps.last ?? 0 <= Self.longestOutage, !hasMoved {
             return .observed(schedule)
         }
-        var gaps: [Int] = later.map(times.gap).sorted()
         if let longest = gaps.last, longest <= Self.longestOutage { gaps.removeLast() }
         gaps += (1...end).filter { !isLate($0) }.map(times.gap)
-        return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: last)))
+        return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: end)))
+    }
+
+    /// Whether the last two runs came on different days at the same time, at which none is due.
+    private var hasMoved: Bool {
+        let (gap, grace): (Int, Int) = (times.gap(before: times.count - 1), schedule.graceSeconds)
+        guard gap > Seconds.day / 2, Seconds.distanceOnClock(gap, 0) <= 30 * Seconds.minute,
+            let due = schedule.firstDue(after: Timestamp(seconds: times.last - grace))
+        else { return false }
+        return due.seconds > times.last + grace
     }
 
     /// Whether a due time and its grace passed between this run and the one before.
