@@ -124,6 +124,49 @@ struct JobWatchTests {
         #expect(bench.incidents.last == "overdue")
     }
 
+    @Test func `a job that has moved is watched on its new host from the first run`() {
+        var bench = stated()
+        for number in 0..<4 {
+            bench.wait(100)
+            bench.post("\(number)")
+        }
+        bench.retire(host: "a")
+        bench.wait(10)
+        bench.post("test", host: "b")
+        bench.wait(110)
+        #expect(bench.incidents == ["overdue"])
+    }
+
+    @Test func `retiring one host does not end the watch of a monitor whose runs are one job`() {
+        var bench = MonitorBench()
+        bench.create { ($0.schedule, $0.graceSeconds) = (.interval(seconds: 100), 5) }
+        for host in ["a", "b"] { bench.post(host, host: host) }
+        bench.retire(host: "b")
+        bench.wait(110)
+        #expect(bench.incidents == ["overdue"])
+    }
+
+    @Test func `visitors do not make a dead server look like a container`() {
+        var bench = stated()
+        for number in 0..<12 {
+            bench.post("b\(number)", host: "b")
+            if number == 1 { bench.post("test", host: "laptop") }
+            if (2..<7).contains(number) { bench.post("a\(number)") }
+            if number == 7 { bench.post("by hand", host: "desktop") }
+            bench.wait(100)
+        }
+        #expect(bench.incidents == ["overdue"])
+    }
+
+    @Test func `a job that turns out to send no stops does not hang`() {
+        var bench = stated()
+        for number in 0..<6 {
+            bench.post("\(number)", lasting: nil)
+            bench.wait(100)
+        }
+        #expect(bench.incidents == ["hung withdrawn"])
+    }
+
     @Test func `one run from a laptop creates no expectation there`() {
         var bench = stated()
         for number in 0..<8 {

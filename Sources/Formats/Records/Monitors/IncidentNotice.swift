@@ -19,7 +19,7 @@ package struct IncidentNotice: Equatable, Sendable {
         package let news: News
         package let incident: Incident
         package let includesNotes: Bool
-        /// Whether the incident is about one host.
+        /// Whether the incident is about one host, for gateways of release 0.3.0. Newer ones tell by its subject.
         package let isOfHost: Bool
 
         package init(_ news: News, _ incident: Incident, includesNotes: Bool, isOfHost: Bool) {

@@ -124,7 +124,7 @@ export class ProblemList {
     await dismissDetails(finding.script, finding.details);
     const undo = make("button", { onclick: () => this.#undo(finding) }, "Undo");
     this.undoBanner.replaceChildren(make("span", null, "Dismissed for everybody: ", make("bdi", null, describe(finding)), ". ",
-      dismissalEffect(finding.details)), undo);
+      dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` These were the newest ${DETAILS_OF_SERVER}; any others are listed now.`), undo);
     this.undoBanner.hidden = false;
     undo.focus();
     await this.#reload();

@@ -213,7 +213,10 @@ struct IncidentRules {
     /// The run that opened the incident keeps the limit of then, whatever is learned meanwhile.
     private func reviewHung(_ incident: IncidentJournal.Entry, now: Timestamp) -> Verdict {
         var hanging: [JobState.OpenRun] = job.open.filter { $0.deadline <= now }
-        if !incident.isOlder(than: criteria.since),
+        // A new job can turn out to send no stops.
+        let mayStop: Bool =
+            rule.maxDurationSeconds > 0 || job.runs.usuallyStops || !job.runs.results.isEmpty
+        if mayStop, !incident.isOlder(than: criteria.since),
             let run = job.runs.open.first(where: { $0.sequence == incident.cause.run })
         {
             let open = JobState.OpenRun(run: run, limit: incident.cause.limitMicroseconds)

@@ -91,6 +91,8 @@ struct MonitoredScript: Sendable {
         let place: Int = script.add(host: run.host)
         if hadOneHost, script.hasSeveralHosts {
             memories = [Memory(advancedAt: memories[0].advancedAt), memories[0]]
+            // The only host had a stated schedule whether it kept it or not.
+            if moment?.plan.statedSchedule != nil { memories[1].wasExpected = false }
         }
         if place == memories.count { memories.append(Memory()) }
         // Without a record of this wait, a successor would find the problem when it reads this event.
@@ -162,7 +164,7 @@ struct MonitoredScript: Sendable {
         // Only a fresh pattern can tell whether a run resumes the schedule.
         let needsFreshBaseline: Bool =
             memory.wakeAt <= moment.now && moment.time.isRecent
-            || moment.plan.rule.schedule == .observed && script.jobs[place].standing == .stopped
+            || script.jobs[place].baseline.schedule?.abandonedAfter != nil
             || memory.incidents.contains { $0.key.problem == .overdue }
         let work: Int = script.update(
             place, needsFreshBaseline: needsFreshBaseline, moment.criteria)
@@ -232,6 +234,7 @@ struct MonitoredScript: Sendable {
         if let deadline = job.expected?.missed?.deadline, deadline > moment.now {
             memory.wakeAt = min(memory.wakeAt, deadline)
         }
+        if case .replaced(let until) = job.standing { memory.wakeAt = min(memory.wakeAt, until) }
         memory.troubledAt = .never
         var due: [IncidentRules.Opening] = []
         for case let opening? in [
@@ -295,9 +298,11 @@ struct MonitoredScript: Sendable {
             return false
         }
         memory.wasExpected = false
-        let isHandedOver: Bool =
-            job.standing == .replaced || job.mark == script.mark && !script.isExpectedAsAWhole
-        return wasExpected && plan.statedSchedule == nil && !isHandedOver
+        guard wasExpected, job.standing == .pooled else { return false }
+        // Under a stated schedule the script as a whole takes over, unless another host keeps it.
+        return job.mark == script.mark
+            ? plan.statedSchedule == nil && script.isExpectedAsAWhole
+            : plan.statedSchedule == nil || script.hasHostOnTime
     }
 
     // MARK: What it watches

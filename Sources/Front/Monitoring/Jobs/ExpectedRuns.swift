@@ -24,7 +24,7 @@ struct ExpectedRuns: Sendable {
 
     /// By what the runs announce, or else by the schedule that was learned from them.
     init?(_ runs: JobRuns, learned: JobSchedule?, _ criteria: JobCriteria) {
-        guard var last = runs.newest else { return nil }
+        guard var last = criteria.newestRun(of: runs) else { return nil }
         var schedule: JobSchedule? = learned
         if criteria.plan.rule.schedule == .observed, let announcer = runs.announcer,
             let due = announcer.nextDue
@@ -46,9 +46,7 @@ struct ExpectedRuns: Sendable {
         guard var schedule else { return nil }
         schedule.grace = criteria.plan.graceMicroseconds ?? schedule.grace
         // Extra runs do not stand in for a schedule that has stopped.
-        if case .observed(let observed) = schedule.times, let kept = observed.abandonedAfter {
-            last.counted = kept
-        }
+        if let kept = schedule.abandonedAfter { last.counted = kept }
         let first: Timestamp? = schedule.due(afterRunAt: last.start)
         self.init(MissedRuns(schedule, first: first), after: last, criteria)
     }

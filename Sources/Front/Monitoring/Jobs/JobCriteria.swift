@@ -42,6 +42,14 @@ struct JobCriteria {
         dismissal(problem, script: run.script, host: run.host, run: run.sequence)
     }
 
+    /// The run from which a job's due times count. A retired host does not end the watch of the others
+    /// in its job.
+    func newestRun(of runs: JobRuns) -> TrackedRun? {
+        func isRetired(_ run: TrackedRun) -> Bool { dismissal(.overdue, run)?.scope == .retirement }
+        guard let newest = runs.newest, isRetired(newest) else { return runs.newest }
+        return runs.results.suffix(8).last { $0.host != newest.host && !isRetired($0) } ?? newest
+    }
+
     func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun) -> Bool {
         dismissal(problem, run) != nil
     }

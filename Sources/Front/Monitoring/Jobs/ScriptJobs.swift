@@ -10,11 +10,11 @@ import Times
 
 /// The runs of a script on one host, or on all its hosts.
 struct Job: Sendable {
-    enum Standing: Sendable {
+    enum Standing: Equatable, Sendable {
         /// It has no expectation of its own.
         case pooled
         /// It has come and gone, as containers do.
-        case replaced
+        case replaced(until: Timestamp)
         case onTime
         /// It is overdue or retired.
         case stopped
@@ -154,15 +154,17 @@ struct ScriptJobs: Sendable {
         return work
     }
 
+    var hasHostOnTime: Bool { onTimeCount > 0 }
+
     var isExpectedAsAWhole: Bool {
-        onTimeCount == 0 && jobs[0].runs.newest.map { $0.start > stoppedAt } ?? false
+        !hasHostOnTime && jobs[0].runs.newest.map { $0.start > stoppedAt } ?? false
     }
 
     private func expectedRuns(of job: Job, _ criteria: JobCriteria) -> ExpectedRuns? {
         guard let stated = criteria.plan.statedSchedule else {
             return ExpectedRuns(job.runs, learned: job.baseline.schedule, criteria)
         }
-        let newest: TrackedRun? = job.runs.newest
+        let newest: TrackedRun? = criteria.newestRun(of: job.runs)
         if hasSeveralHosts, job.mark != mark, job.baseline.schedule == nil { return nil }
         if criteria.plan.rule.grouping != .whole {
             // Scripts and hosts that had stopped long before the monitor was made are not expected.
@@ -180,12 +182,15 @@ struct ScriptJobs: Sendable {
         if let expected = jobs[place].expected {
             new = expected.missed?.deadline ?? .absent > now ? .onTime : .stopped
             if new == .stopped, let life = jobs[place].life {
-                let early = expected.all.first.advanced(
-                    byMicroseconds: -expected.all.schedule.grace)
-                if hasSeveralHosts, turnover.hasComeAndGone(life, expected.all) {
-                    (new, jobs[place].expected) = (.replaced, nil)
+                let until: Timestamp? =
+                    hasSeveralHosts ? turnover.replacedUntil(life, expected.all) : nil
+                if let until, now < until {
+                    (new, jobs[place].expected) = (.replaced(until: until), nil)
                 } else {
-                    stoppedAt = max(stoppedAt, early, life.upperBound)
+                    let missed = expected.missed.map {
+                        $0.first.advanced(byMicroseconds: -$0.schedule.grace)
+                    }
+                    stoppedAt = max(stoppedAt, missed ?? .absent, life.upperBound)
                 }
             }
         }

@@ -62,6 +62,10 @@ struct JobSchedule: Sendable {
         }
     }
 
+    var abandonedAfter: CountedRun? {
+        if case .observed(let schedule) = times { schedule.abandonedAfter } else { nil }
+    }
+
     var isGuess: Bool { if case .loose(let schedule) = times { schedule.isGuess } else { false } }
 
     /// The first due time that the run which started then does not satisfy.
