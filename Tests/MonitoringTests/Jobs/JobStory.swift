@@ -51,7 +51,9 @@ struct JobStory {
         for _ in 0..<dice.number(0...8) { addAction(at: dice.number(1...length)) }
         for _ in 0..<4 { steps.append((dice.number(1...length), .look)) }
         // Long enough for twice the longest gap, and for every muting.
-        for count in 1...12 { steps.append((length + count * 3 * period, .look)) }
+        for time in stride(from: 3 * period, to: length + 36 * period, by: 3 * period) {
+            steps.append((time, .look))
+        }
         steps = steps.enumerated().sorted { ($0.1.time, $0.0) < ($1.1.time, $1.0) }.map(\.1)
     }
 

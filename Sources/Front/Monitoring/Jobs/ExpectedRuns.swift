@@ -45,8 +45,14 @@ struct ExpectedRuns: Sendable {
         }
         guard var schedule else { return nil }
         schedule.grace = criteria.plan.graceMicroseconds ?? schedule.grace
-        // Extra runs do not stand in for a schedule that has stopped.
-        if let kept = schedule.abandonedAfter { last.counted = kept }
+        // Extra runs do not stand in for a schedule that has stopped, until somebody knows of that.
+        if let kept = schedule.abandonedAfter {
+            var earlier: TrackedRun = last
+            earlier.counted = kept
+            if criteria.isDismissed(.overdue, last) || !criteria.isDismissed(.overdue, earlier) {
+                last = earlier
+            }
+        }
         let first: Timestamp? = schedule.due(afterRunAt: last.start)
         self.init(MissedRuns(schedule, first: first), after: last, criteria)
     }

@@ -2,8 +2,8 @@ import PeerWire
 import Records
 import Times
 
-/// What is usual for a job. Learning it reads all its runs, so it is learned again only after a
-/// sixteenth of them has changed, after some hours, and before it opens an incident.
+/// What is usual for a job. Learning it reads all its runs, so beyond 64 of them it is learned again
+/// only after a sixteenth has changed, after some hours, and before it opens an incident.
 struct JobBaseline: Sendable {
     /// Runs that have become slower.
     struct Trend: Sendable {
@@ -33,7 +33,7 @@ struct JobBaseline: Sendable {
     }
 
     func isOutdated(runCount: Int, now: Timestamp) -> Bool {
-        now >= expiresAt || changeCount > runCount / 16
+        now >= expiresAt || changeCount > max(runCount - 64, 0) / 16
     }
 
     mutating func expire() { expiresAt = .absent }

@@ -170,7 +170,7 @@ package struct ScriptAssessment: Sendable {
         return UInt32(clamping: schedule.count(from: missed.first, through: max(end, missed.first)))
     }
 
-    /// Adds an incident to the finding about its job, or makes one. `host`: the place of its host's job.
+    /// Adds an incident to the findings about its job, or makes one. `host`: the place of its host's job.
     private mutating func add(_ incident: Incident, host: Int?, _ criteria: JobCriteria) {
         let (problem, runs): (ScriptProblem, JobRuns) = (
             incident.key.problem, script.jobs[host ?? 0].runs
@@ -182,18 +182,21 @@ package struct ScriptAssessment: Sendable {
         }
         guard let run = hanging ?? runs.newest else { return }
         let dismissal: DismissalScope? = criteria.dismissal(problem, run).flatMap {
-            $0.time >= incident.cause.dueAt ?? .absent ? $0.scope : nil
+            $0.time >= incident.openedAt ? $0.scope : nil
         }
         guard incident.closure == nil || dismissal != nil else { return }
         let (name, isPooled) = (
             hostName(run.host), script.owner(ofHost: run.host, .allScripts) == 0
         )
-        if let offset = findings.firstIndex(where: {
-            $0.problem == problem && ($0.dismissal == nil) == (dismissal == nil)
-                && (host == nil || $0.isShared && isPooled || $0.hostName == name)
-        }) {
-            return findings[offset].incidents.append(incident)
+        let same: [Int] = findings.indices.filter { (offset: Int) -> Bool in
+            let finding: Finding = findings[offset]
+            return finding.problem == problem && (finding.dismissal == nil || dismissal != nil)
+                && (host == nil || finding.isShared && isPooled || finding.hostName == name)
         }
+        for offset in same where incident.closure == nil || findings[offset].dismissal != nil {
+            findings[offset].incidents.append(incident)
+        }
+        guard same.isEmpty else { return }
         findings.append(
             Finding(
                 problem: problem, hostName: name, since: incident.cause.dueAt ?? incident.openedAt,
