@@ -44,7 +44,7 @@ def test_the_demo_shows_each_problem_labels_its_samples_and_deletes_them(scratch
         suggested = greeting.partition("terminal:")[2].partition("Ctrl-C")[0]
         assert "Backup to NAS" in subprocess.check_output(["/bin/sh", "-ec", suggested], env={}, text=True)
         assert get("/console/settings.json")["demo"]
-        # Missed and hung runs wait one grace period after a server's start.
+        # Missed and hung runs wait 15 minutes after a server's start.
         until(lambda: get("/v1/incidents")["open"] >= 2, 120, "failures and slowdown have incidents", 0.2)
         assert [path.name[:13] for path in scratch.iterdir()] == ["daybook-demo-"]
         assert demo.end(signal.SIGHUP) == 0

@@ -105,7 +105,11 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
     for action, subject, details in (
         ("Created a user", "ana@example.com", "email"),
         ("Placed a hold", "held", "Case 12"),
-        ("Created a monitor", "nightly", "Reports 2 failures in a row. query: script:Nightly"),
+        (
+            "Created a monitor",
+            "nightly",
+            "Reports 2 failures in a row, of all runs as one job. query: script:Nightly",
+        ),
         ("Dismissed a problem", "Brüchig", "“Failed”"),
         ("Undid a dismissal", "Brüchig", "“Failed”"),
     ):

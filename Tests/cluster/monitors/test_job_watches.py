@@ -10,7 +10,7 @@ from support.wire import event
 JOB = {"application": "planox2", "file_name": "jobs", "script_name": "rotate"}
 
 
-def runs(script, host, hours_ago, count=60):
+def runs(script, host, hours_ago, count=240):
     """Hourly ones."""
     last = datetime.now(UTC) - timedelta(hours=hours_ago)
     starts = [(last - timedelta(hours=number)).isoformat() for number in range(count)]

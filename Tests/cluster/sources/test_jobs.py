@@ -50,6 +50,23 @@ def test_a_run_is_a_start_and_a_stop_without_arguments(site):
     assert site.revisions("quiet")[1]["host_name"] == "h"
 
 
+def test_an_accepted_exit_code_is_a_success_and_still_passed_on(site):
+    for code, outcome in ((24, "ok"), (23, "failed")):
+        done = site.run(f"rsync {code}", ["sh", "-c", f"exit {code}"], "--ok-exit-code", "24")
+        assert (done.returncode, site.revisions(f"rsync {code}")[1]["outcome"]) == (code, outcome)
+
+
+def test_a_failure_shows_the_last_line_of_its_output(site):
+    site.run("full", ["sh", "-c", "seq 400; echo No space left on device >&2; exit 11"])
+    assert "exited with code 11: No space left on device" in site.server.run("scripts", "show", "full").stdout
+
+
+def test_every_user_may_write_to_the_pipe_that_stands_for_dev_null(site):
+    """A job that changes its user opens /dev/stderr again."""
+    check = ["sh", "-c", "stat -L -c %a /dev/stderr"]
+    assert finish(site.start("null", check, stderr=subprocess.DEVNULL)).stdout == b"622\n"
+
+
 def test_exit_codes_and_fatal_signals_pass_through(site):
     """Exit codes and fatal signals pass through, and 126 and 127 are those of a shell."""
     (site.directory / "plain").write_text("exit 7\n")
