@@ -154,7 +154,7 @@ package enum DismissCommand {
         let body: String = try script.post(isUndo ? "unretire" : "retire", host: host)
         let line: String =
             isUndo
-            ? "not retired: \(script.name(on: host))"
+            ? "no longer retired: \(script.name(on: host))"
             : "retired: \(script.name(on: host)). It is no longer watched until it runs there again."
         StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
         return .done

@@ -15,6 +15,12 @@ struct MonitorWarnings {
 
     func print(ofNew definition: [UInt8]) {
         printTargets()
+        let implyScripts: [String] = ["all-scripts", "observed-schedule", "hung", "slower"]
+        if arguments.value("per") == nil, !implyScripts.contains(where: arguments.isSet) {
+            Warnings.print(
+                "warning: all runs count as one job, so a good run of any script or host ends an "
+                    + "incident: `--per script` tells them apart")
+        }
         guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
             return
         }

@@ -84,7 +84,7 @@ struct ScriptTables {
             lines.map { Printable.text($0) + "\n" }.joined()
             + (problems.isEmpty ? "No problems found.\n" : problems)
             + (response.member("schedule", script) == nil
-                ? "It has no schedule yet, so only a monitor that states one notices a missed run.\n"
+                ? "Its runs show no schedule yet, so only a monitor that states one notices a missed run.\n"
                 : "")
         return [head, hosts, failures, days, recentRuns].filter { !$0.isEmpty }
             .joined(separator: "\n")

@@ -124,17 +124,19 @@ struct JobWatchTests {
         #expect(bench.incidents.last == "overdue")
     }
 
-    @Test func `a job that has moved is watched on its new host from the first run`() {
+    @Test(arguments: [0, 150])
+    func `a job that has moved is watched on its new host from the first run`(retiredAfter: Int) {
         var bench = stated()
         for number in 0..<4 {
             bench.wait(100)
             bench.post("\(number)")
         }
-        bench.retire(host: "a")
         bench.wait(10)
         bench.post("test", host: "b")
+        bench.wait(retiredAfter)
+        bench.retire(host: "a")
         bench.wait(110)
-        #expect(bench.incidents == ["overdue"])
+        #expect(bench.incidents == (retiredAfter == 0 ? [] : ["overdue dismissed"]) + ["overdue"])
     }
 
     @Test func `retiring one host does not end the watch of a monitor whose runs are one job`() {

@@ -50,7 +50,7 @@ class TestWatches:
         assert "matches no run" in server.run("monitor", "create", "typo", "--query", "script:rotat").stderr
 
     def test_a_script_without_a_schedule_says_so(self, server):
-        assert "It has no schedule yet" in server.run("scripts", "show", "by hand").stdout
+        assert "Its runs show no schedule yet" in server.run("scripts", "show", "by hand").stdout
 
     def test_dismissing_one_host_leaves_the_other_and_says_that_the_watch_ends(self, server):
         output = server.run("scripts", "dismiss", "rotate", "--host", "old1").stdout

@@ -113,11 +113,11 @@ def test_a_schedule_that_was_moved_to_a_later_time_or_disabled_is_not_missed(sit
 
 
 def test_a_run_that_a_restart_skips_is_missed_although_the_next_is_announced(site):
-    back = datetime.fromisoformat("2026-10-25T03:01:00Z")
+    back = datetime.fromisoformat("2026-10-25T01:31:00Z")
     lines = [
-        *run_lines("restart", "Weekly", "Weekly", "2026-10-18T03:00:00Z", "10/25/2026 03:00 AM"),
+        *run_lines("restart", "Weekly", "Weekly", "2026-10-18T01:30:00Z", "10/25/2026 01:30 AM"),
         line(back, "restart", 486, "Database Server started."),
-        line(back, "restart", 126, 'Schedule "Weekly" scheduled for 11/01/2026 03:00 AM.'),
+        line(back, "restart", 126, 'Schedule "Weekly" scheduled for 11/01/2026 01:30 AM.'),
     ]
     site.collect(apply(site.directory / "restart", writes(lines)))
     expect_incidents(site, "restart", [("Weekly", "overdue")], LINUX_NOW)

@@ -101,14 +101,14 @@ class Site:
 def site_at(directory: Path, moment: str, *flags: str) -> Iterator[Site]:
     """A new site whose clock shows `moment`. Its server must be healthy at the end."""
     clock = Faults(f"{directory}/clock")
-    # Monitors report no missed run in the first 5 minutes of a server.
-    clock.clock(math.ceil(milliseconds(moment) / 1000 - time.time()) - 600)
+    # Monitors report no missed run in the first 15 minutes of a server.
+    clock.clock(math.ceil(milliseconds(moment) / 1000 - time.time()) - 1200)
     variables = clock.environment(compile_shim(directory))
     with Cluster(directory / "server", serve=True, flags=flags, environment=variables) as server:
         site = Site(server, directory, clock, variables)
         server.run("monitor", "create", "everything", "--all-scripts")
         until(lambda: EVALUATING in server.ask("GET", "/metrics").body, TIMEOUT, "monitors are evaluated")
-        site.advance_clock(600)
+        site.advance_clock(1200)
         yield site
         server.assert_healthy()
 

@@ -265,7 +265,14 @@ def test_server_sent_events_and_cloudevents_have_their_ids_and_members(store):
 
 @each_store(since="0.2.0")
 def test_sinks_of_every_kind_send_the_same_payloads(store):
-    assert_unchanged(store.recorded_output("sinks"), sink_payloads.capture(store))
+    recorded, sent = store.recorded_output("sinks"), sink_payloads.capture(store)
+    # Releases up to 0.3.0 called a failed run "finished", with the severity INFO.
+    for old, new in zip(recorded["otlp"], sent["otlp"], strict=True):
+        if new["attributes"].get("daybook.outcome") == "failed":
+            assert (new["fields"]["2"], bytes.fromhex(new["fields"]["3"])) == ("11", b"ERROR")
+            assert b": failed" in bytes.fromhex(new["fields"]["5"])
+            new["fields"] |= {number: old["fields"][number] for number in "235"}
+    assert_unchanged(recorded, sent)
 
 
 # The upgrade

@@ -109,11 +109,13 @@ struct IncidentText: Sendable {
 
     /// The run that ends an incident can be of another script or host than the one that opened it.
     private var recoveredName: String {
-        let isSameHost: Bool = closing == nil || closing?.hostName == namedRun?.hostName
-        guard let scriptName, closing == nil || closing?.key == namedRun?.key,
-            isSameHost || !isOneJob
-        else { return "monitor \(incident.monitorName)" }
-        return scriptName + (isSameHost ? onHost : "")
+        guard let scriptName, closing == nil || closing?.key == namedRun?.key else {
+            return "monitor \(incident.monitorName)"
+        }
+        guard let closing, let host, closing.hostName != namedRun?.hostName else {
+            return scriptName + onHost
+        }
+        return "\(scriptName) on \(Self.name(closing.hostName)), with no good run on \(host)"
     }
 
     private var isOneJob: Bool {

@@ -27,6 +27,8 @@ struct Job: Sendable {
     var expected: ExpectedRuns?
     var standing: Standing = .pooled
     var firstStart: Timestamp?
+    /// Of a host that has stopped: a later run on another shows that the script goes on without it.
+    var stoppedAt: Timestamp = .absent
 
     var hasExpectation: Bool { standing == .onTime || standing == .stopped }
 }
@@ -48,7 +50,7 @@ struct ScriptJobs: Sendable {
     private var places: [UInt64: Int] = [:]
     private var turnover: HostTurnover = .init()
     private var onTimeCount: Int = 0
-    /// Only a later run shows that the script goes on without the hosts that have stopped.
+    /// The latest of the hosts'.
     private var stoppedAt: Timestamp = .absent
     /// Whether the first job's baseline was learned with a schedule of the script as a whole.
     private var hasLearnedWhole: Bool = false
@@ -178,7 +180,7 @@ struct ScriptJobs: Sendable {
 
     private mutating func updateStanding(of place: Int, _ criteria: JobCriteria) {
         let (old, now): (Job.Standing, Timestamp) = (jobs[place].standing, criteria.now)
-        var new: Job.Standing = .pooled
+        var (new, stop): (Job.Standing, Timestamp) = (.pooled, .absent)
         if let expected = jobs[place].expected {
             new = expected.missed?.deadline ?? .absent > now ? .onTime : .stopped
             if new == .stopped, let life = jobs[place].life {
@@ -190,10 +192,14 @@ struct ScriptJobs: Sendable {
                     let missed = expected.missed.map {
                         $0.first.advanced(byMicroseconds: -$0.schedule.grace)
                     }
-                    stoppedAt = max(stoppedAt, missed ?? .absent, life.upperBound)
+                    stop = max(missed ?? .absent, life.upperBound)
                 }
             }
         }
+        let wasLatest: Bool = stop < stoppedAt && jobs[place].stoppedAt == stoppedAt
+        jobs[place].stoppedAt = stop
+        stoppedAt =
+            wasLatest ? jobs.reduce(.absent) { max($0, $1.stoppedAt) } : max(stoppedAt, stop)
         let hadExpectation: Bool = jobs[place].hasExpectation
         jobs[place].standing = new
         onTimeCount += (new == .onTime ? 1 : 0) - (old == .onTime ? 1 : 0)

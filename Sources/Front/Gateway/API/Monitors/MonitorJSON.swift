@@ -80,14 +80,17 @@ struct MonitorJSON {
         }
         object.member("open_incidents", openCounts[row.id] ?? 0, to: &output)
         appendDueTimes(of: row.definition.rule, in: &object, to: &output)
-        if let coverage = row.coverage { Self.append(coverage, now: now, in: &object, to: &output) }
+        if let coverage = row.coverage {
+            Self.append(coverage, of: row.definition.rule, now: now, in: &object, to: &output)
+        }
         if let error = fault(in: row.definition.rule) { object.member("error", error, to: &output) }
         object.close(to: &output)
     }
 
     /// Appends the member `watches`.
     static func append(
-        _ coverage: MonitorCoverage, now: Timestamp, in parent: inout JSONObjectWriter,
+        _ coverage: MonitorCoverage, of rule: MonitorRule, now: Timestamp,
+        in parent: inout JSONObjectWriter,
         to output: inout [UInt8]
     ) {
         parent.name("watches", to: &output)
@@ -101,9 +104,11 @@ struct MonitorJSON {
                 "missed runs of \(Counted.text(watched, "job"))"
                 + (others > 0 ? "; \(others) more \(lack)" : "")
             object.member("summary", summary, to: &output)
-        } else if others > 0 {
-            object.member(
-                "summary", "no missed runs: \(Counted.text(others, "job")) \(lack)", to: &output)
+        } else if rule.schedule != .none {
+            let cause: String =
+                others > 0
+                ? "\(Counted.text(others, "job")) \(lack)" : "it has no job that is not retired"
+            object.member("summary", "no missed runs: \(cause)", to: &output)
         }
         if let end = coverage.waitsUntil, now < end {
             object.member("waits_until", RFC3339.text(end), to: &output)

@@ -25,6 +25,7 @@ struct MonitorPreview: SliceReport {
         .required("complete", .flag), .required("watches", MonitorJSON.coverageSchema),
     ])
 
+    private let rule: MonitorRule
     private var rehearsal: MonitorRehearsal
 
     init(_ rule: MonitorRule, now: Timestamp, _ state: GatewayState) throws(Refusal) {
@@ -34,6 +35,7 @@ struct MonitorPreview: SliceReport {
         do throws(MonitorFault) { plan = try MonitorPlan(rule, environment) } catch {
             throw Refusal(.notReady, "No preview is possible: \(error.message).")
         }
+        self.rule = rule
         rehearsal = MonitorRehearsal(plan, environment, now: now)
     }
 
@@ -62,7 +64,7 @@ struct MonitorPreview: SliceReport {
         counts.close(to: &body)
         object.name("examples", to: &body)
         appendExamples(to: &body)
-        MonitorJSON.append(rehearsal.coverage, now: .absent, in: &object, to: &body)
+        MonitorJSON.append(rehearsal.coverage, of: rule, now: .absent, in: &object, to: &body)
         object.member("complete", rehearsal.isComplete, to: &body)
         object.close(to: &body)
         return .json(body)
