@@ -170,9 +170,9 @@ struct MonitoredScript: Sendable {
             place, needsFreshBaseline: needsFreshBaseline, moment.criteria)
         if place > 0 { moveIncidents(of: place, moment.plan) }
         memory = memories[place]
-        let job: Job = script.jobs[place]
         let rules = IncidentRules(
-            job: script.state(of: place, moment.criteria), trend: job.baseline.trend?.cause,
+            job: script.state(of: place, moment.criteria),
+            trend: script.jobs[place].baseline.trend?.cause,
             change: change, moment: moment, isSettled: isSettled)
         let wasHung: Bool = memory.incidents.contains { $0.key.problem == .hung }
         var ended: [(incident: OpenIncident, verdict: IncidentRules.Verdict)] = []
@@ -195,8 +195,8 @@ struct MonitoredScript: Sendable {
         let hasSaidWithdrawn: Bool =
             change == nil && ended.contains { $0.0.key.problem == .overdue }
         if hasLostWatch(place, moment.plan, &memory), !hasSaidWithdrawn {
-            let subject: UInt64 = job.mark
-            journal.endWatch(moment.key(.overdue, subject), run: job.runs.newest, moment.time)
+            let subject: UInt64 = script.jobs[place].mark
+            journal.endWatch(moment.key(.overdue, subject), run: rules.job.runs.newest, moment.time)
         }
         if !memory.incidents.isEmpty {
             memory.wakeAt = min(
@@ -204,7 +204,7 @@ struct MonitoredScript: Sendable {
         }
         memories[place] = memory
         wakeAt = min(wakeAt, memory.wakeAt)
-        return work + job.runs.open.count
+        return work + rules.job.runs.open.count
     }
 
     /// Exchanges incidents with the shared job if the host has gained or lost its expectation.
@@ -225,16 +225,19 @@ struct MonitoredScript: Sendable {
     private func openings(
         of place: Int, _ rules: IncidentRules, wasHung: Bool, _ memory: inout Memory
     ) -> [IncidentRules.Opening] {
-        let (job, moment): (Job, JobMoment) = (script.jobs[place], rules.moment)
-        let host: UInt64? = job.mark == script.mark ? nil : job.mark
+        let (mark, moment): (UInt64, JobMoment) = (script.jobs[place].mark, rules.moment)
+        let host: UInt64? = mark == script.mark ? nil : mark
         // A job whose latest runs are not learned from yet may have gained a schedule.
         memory.wakeAt =
-            job.baseline.changeCount > 0 && moment.plan.keepsHistory && !script.isStandIn
-            ? job.baseline.expiresAt : .never
-        if let deadline = job.expected?.missed?.deadline, deadline > moment.now {
+            script.jobs[place].baseline.changeCount > 0 && moment.plan.keepsHistory
+                && !script.isStandIn
+            ? script.jobs[place].baseline.expiresAt : .never
+        if let deadline = rules.job.expected?.missed?.deadline, deadline > moment.now {
             memory.wakeAt = min(memory.wakeAt, deadline)
         }
-        if case .replaced(let until) = job.standing { memory.wakeAt = min(memory.wakeAt, until) }
+        if case .replaced(let until) = script.jobs[place].standing {
+            memory.wakeAt = min(memory.wakeAt, until)
+        }
         memory.troubledAt = .never
         var due: [IncidentRules.Opening] = []
         for case let opening? in [
@@ -291,16 +294,16 @@ struct MonitoredScript: Sendable {
     /// has taken its place.
     private func hasLostWatch(_ place: Int, _ plan: MonitorPlan, _ memory: inout Memory) -> Bool {
         guard plan.rule.schedule != .none else { return false }
-        let (job, wasExpected): (Job, Bool) = (script.jobs[place], memory.wasExpected)
-        guard job.expected == nil else {
+        let wasExpected: Bool = memory.wasExpected
+        if let expected = script.jobs[place].expected {
             memory.wasExpected =
-                job.expected?.missed.map { wasExpected || !$0.schedule.isGuess } ?? false
+                expected.missed.map { wasExpected || !$0.schedule.isGuess } ?? false
             return false
         }
         memory.wasExpected = false
-        guard wasExpected, job.standing == .pooled else { return false }
+        guard wasExpected, script.jobs[place].standing == .pooled else { return false }
         // Under a stated schedule the script as a whole takes over, unless another host keeps it.
-        return job.mark == script.mark
+        return script.jobs[place].mark == script.mark
             ? plan.statedSchedule == nil && script.isExpectedAsAWhole
             : plan.statedSchedule == nil || script.hasHostOnTime
     }

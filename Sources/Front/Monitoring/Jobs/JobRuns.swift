@@ -130,6 +130,7 @@ struct JobRuns: Sendable {
     /// The failed runs that no success has followed. A success follows those that started before it,
     /// except one that both ended and was recorded after it.
     var failures: [TrackedRun] {
+        guard results.contains(where: { $0.counted.isFailed }) else { return [] }
         var found: [TrackedRun] = []
         // The latest among the successes that started later.
         var success: (sequence: Sequence, end: Timestamp)?

@@ -27,16 +27,17 @@ struct JobState {
 
     /// `durations`: those that are usual for a run on the host with this mark.
     init(
-        _ job: Job, owns: @escaping (UInt64) -> Bool, durations: (UInt64) -> [UsualDurations],
+        _ runs: JobRuns, expected: ExpectedRuns?, owns: @escaping (UInt64) -> Bool,
+        durations: (UInt64) -> [UsualDurations],
         _ criteria: JobCriteria
     ) {
         let plan: MonitorPlan = criteria.plan
-        (runs, expected, now) = (job.runs, job.expected, criteria.now)
+        (self.runs, self.expected, now) = (runs, expected, criteria.now)
         self.owns = owns
         watchedMicroseconds = (plan.historyDays - 1) * MonitorPeriod.day
-        failures = plan.rule.failures > 0 ? job.runs.failures.filter { owns($0.host) } : []
+        failures = plan.rule.failures > 0 ? runs.failures.filter { owns($0.host) } : []
         overdueAt = expected?.missed?.deadline
-        for run in job.runs.open where !run.hasResult && owns(run.host) {
+        for run in runs.open where !run.hasResult && owns(run.host) {
             let usual: [UsualDurations] = durations(run.host)
             let learned: UInt64? = usual.compactMap(\.hungAfter).max()
             let sendsStops: Bool = usual.allSatisfy(\.mayHang)

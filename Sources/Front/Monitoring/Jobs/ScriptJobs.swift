@@ -140,17 +140,17 @@ struct ScriptJobs: Sendable {
         let isWhole: Bool = place == 0 && hasSeveralHosts
         let wantsWhole: Bool = isWhole && isExpectedAsAWhole
         let count: Int = isWhole ? runCount : jobs[place].runs.history?.count ?? 0
-        let baseline: JobBaseline = jobs[place].baseline
         var work: Int = 16
         if criteria.plan.keepsHistory, !isStandIn,
-            baseline.isOutdated(runCount: count, now: criteria.now)
-                || needsFreshBaseline && baseline.changeCount > 0 || wantsWhole && !hasLearnedWhole
+            jobs[place].baseline.isOutdated(runCount: count, now: criteria.now)
+                || needsFreshBaseline && jobs[place].baseline.changeCount > 0
+                || wantsWhole && !hasLearnedWhole
         {
             if isWhole { learnWhole(criteria) } else { learn(host: place, criteria) }
             work += 256 + 4 * count
         }
         let expected: ExpectedRuns? =
-            isWhole && !wantsWhole ? nil : expectedRuns(of: jobs[place], criteria)
+            isWhole && !wantsWhole ? nil : expectedRuns(of: place, criteria)
         jobs[place].expected = expected
         if !isWhole { updateStanding(of: place, criteria) }
         return work
@@ -162,12 +162,13 @@ struct ScriptJobs: Sendable {
         !hasHostOnTime && jobs[0].runs.newest.map { $0.start > stoppedAt } ?? false
     }
 
-    private func expectedRuns(of job: Job, _ criteria: JobCriteria) -> ExpectedRuns? {
+    private func expectedRuns(of place: Int, _ criteria: JobCriteria) -> ExpectedRuns? {
+        let learned: JobSchedule? = jobs[place].baseline.schedule
         guard let stated = criteria.plan.statedSchedule else {
-            return ExpectedRuns(job.runs, learned: job.baseline.schedule, criteria)
+            return ExpectedRuns(jobs[place].runs, learned: learned, criteria)
         }
-        let newest: TrackedRun? = criteria.newestRun(of: job.runs)
-        if hasSeveralHosts, job.mark != mark, job.baseline.schedule == nil { return nil }
+        let newest: TrackedRun? = criteria.newestRun(of: jobs[place].runs)
+        if place > 0, learned == nil { return nil }
         if criteria.plan.rule.grouping != .whole {
             // Scripts and hosts that had stopped long before the monitor was made are not expected.
             let due: Timestamp? = newest.flatMap { stated.due(afterRunAt: $0.start) }
@@ -220,7 +221,9 @@ struct ScriptJobs: Sendable {
         var baseline = JobBaseline([runs], looksForTrend: looksForTrend, now: criteria.now)
         if let stated = plan.statedSchedule {
             if hasSeveralHosts, stated.isKept(by: runs) { baseline.schedule = stated }
-        } else if let zone, plan.rule.schedule == .observed || plan.learnsLimits || hasSeveralHosts
+        } else if let zone,
+            plan.rule.schedule == .observed || hasSeveralHosts && plan.rule.grouping == .script
+                || plan.learnsLimits && baseline.durations?.hungAfter == nil
         {
             baseline.schedule = JobSchedule(learnedFrom: runs, zone: zone)
         }
@@ -242,15 +245,19 @@ struct ScriptJobs: Sendable {
     // MARK: States
 
     func state(of place: Int, _ criteria: JobCriteria) -> JobState {
-        let job: Job = jobs[place]
-        let owns: (UInt64) -> Bool = { !isStandIn && owner(ofHost: $0, criteria.plan) == place }
-        return JobState(job, owns: owns, durations: { usualDurations(of: job, on: $0) }, criteria)
+        let plan: MonitorPlan = criteria.plan
+        let isOwner: Bool = !isStandIn && owner(ofHost: jobs[place].mark, plan) == place
+        let owns: (UInt64) -> Bool =
+            place == 0 && hasSeveralHosts ? { owner(ofHost: $0, plan) == 0 } : { _ in isOwner }
+        return JobState(
+            jobs[place].runs, expected: jobs[place].expected, owns: owns,
+            durations: { usualDurations(of: place, on: $0) }, criteria)
     }
 
     /// A host that shares its job may take longer than the others, or send no stops.
-    private func usualDurations(of job: Job, on host: UInt64) -> [UsualDurations] {
-        guard let usual = job.baseline.durations else { return [] }
-        guard hasSeveralHosts, job.mark == mark,
+    private func usualDurations(of place: Int, on host: UInt64) -> [UsualDurations] {
+        guard let usual = jobs[place].baseline.durations else { return [] }
+        guard hasSeveralHosts, place == 0,
             let own = places[host].flatMap({ jobs[$0].baseline.durations }),
             own.count >= UsualDurations.leastRuns
         else { return [usual] }

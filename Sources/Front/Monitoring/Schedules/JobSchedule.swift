@@ -13,7 +13,8 @@ package enum Expectation: String, CaseIterable, Sendable {
 
 /// When the runs of a job are due, and how late they may start.
 struct JobSchedule: Sendable {
-    enum DueTimes: Sendable {
+    /// Boxed, because jobs copy it with every run.
+    indirect enum DueTimes: Sendable {
         /// `period`: the shortest time between two due times.
         case cron(CronExpression, ZoneRules, period: Int)
         case every(microseconds: Int)
