@@ -131,6 +131,11 @@ import Testing
                 == "fm1: 3 jobs failed; Dismissed: d failed on fm1")
     }
 
+    @Test func `a subject leaves out the end of a problem that is back`() throws {
+        let items = [Samples.item(news: .closed, ending: .dismissed), Samples.item()]
+        #expect(try Self.text(items).subject == "Nightly import failed on fm1")
+    }
+
     @Test func `a summary counts what it does not list`() throws {
         let items: [IncidentNotice.Item] = (1...30).map { (number: UInt64) -> IncidentNotice.Item in
             Samples.item(ending: number > 25 ? .recovered : nil, subject: number)

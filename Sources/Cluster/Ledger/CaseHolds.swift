@@ -26,7 +26,7 @@ package struct CaseHolds: Equatable, Sendable {
 }
 
 extension Retention {
-    private static let caseSectionTag: UInt8 = 52
+    private static let caseSectionTag: UInt8 = StateSection.caseHolds.rawValue
 
     mutating func add(_ hold: CaseHold, author: TokenID, at header: EntryHeader) {
         guard cases[hold.name] == nil else { return }

@@ -5,7 +5,7 @@ import Records
 // an entry depends on which rows this node has: the leader has decided, and the entry says it.
 
 extension Ledger {
-    private static let expiryTag: UInt8 = 20
+    private static let expiryTag: UInt8 = StateSection.expiry.rawValue
 
     /// Whether this node's index, or that of a leader, may lack expired rows.
     package var mayLackRows: Bool { expiryBound != nil || startedAfterExpiry }

@@ -44,7 +44,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
 }
 
 extension Ledger {
-    private static let inheritedKeyTag: UInt8 = 62
+    private static let inheritedKeyTag: UInt8 = StateSection.inheritedKey.rawValue
 
     /// How the state is written: as the log's rules say.
     package var stateFormat: StateFormat { StateFormat(of: rules.version) }

@@ -7,7 +7,7 @@ package import Records
 
 /// The retention setting in force, and when an administrator confirmed it.
 package struct RetentionSettingState: Equatable, Sendable {
-    private static let sectionTag: UInt8 = 8
+    private static let sectionTag: UInt8 = StateSection.retentionSetting.rawValue
 
     package let setting: RetentionSetting
     /// The entry of the command.

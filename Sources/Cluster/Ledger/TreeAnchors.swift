@@ -14,7 +14,7 @@ package struct TreeAnchors: Equatable, Sendable {
     package static let backupCheckpoint: UInt64 = 1
     package static let backupPrevious: UInt64 = 2
 
-    private static let sectionTag: UInt8 = 40
+    private static let sectionTag: UInt8 = StateSection.anchors.rawValue
 
     private struct Anchor: Equatable, Sendable {
         let holder: UInt64

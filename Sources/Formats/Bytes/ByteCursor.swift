@@ -17,6 +17,7 @@ package struct ByteCursor {
 
     package var remaining: Int { end - offset }
 
+    @inlinable
     package mutating func integer<Integer: FixedWidthInteger & BitwiseCopyable>(
         _ bytes: Span<UInt8>, as type: Integer.Type = Integer.self
     ) throws(ByteDefect) -> Integer {

@@ -53,6 +53,13 @@ struct ObservedScheduleTests {
                 == WrittenRuns.time(start + 200 * step))
     }
 
+    @Test(arguments: [600, 3_600, 7_200], [30, 50, 60, 65, 72, 80])
+    func `a few days of steady runs are not taken for office hours`(step: Int, hours: Int) throws {
+        let end = WrittenRuns.seconds("2027-01-06T20:31Z")
+        let runs = (0...hours * 3_600 / step).reversed().map { WrittenRuns.run(end - $0 * step) }
+        #expect(try nextDue(runs) == WrittenRuns.time(end + step))
+    }
+
     @Test func `a pause counts from the end of the previous run`() throws {
         var start: Int = WrittenRuns.seconds("2027-01-01T00:00Z")
         let runs: [CountedRun] = (0..<600).map { (index: Int) -> CountedRun in

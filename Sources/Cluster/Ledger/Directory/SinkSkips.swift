@@ -99,7 +99,7 @@ extension Directory {
     // MARK: The state table and the way to gateways
 
     /// The first byte of the section.
-    private static let sinkHistoryTag: UInt8 = 3
+    private static let sinkHistoryTag: UInt8 = StateSection.sinkHistories.rawValue
 
     /// Reads what `appendSinkHistories` wrote, which may be nothing.
     mutating func readSinkHistories(

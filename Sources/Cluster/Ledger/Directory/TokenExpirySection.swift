@@ -5,7 +5,7 @@ import Records
 // token has an expiry, so older logs keep their digests.
 
 extension IndexedTable<TokenRow> {
-    private static let expiryTag: UInt8 = 61
+    private static let expiryTag: UInt8 = StateSection.tokenExpiries.rawValue
 
     func appendExpiries(to bytes: inout [UInt8]) {
         let expiring: [TokenRow] = rows.filter { $0.expiresAt != nil }

@@ -73,7 +73,7 @@ extension MailBook {
 
     // MARK: - The state table, and the directory on its way to gateways
 
-    private static let sectionTag: UInt8 = 4
+    private static let sectionTag: UInt8 = StateSection.alerts.rawValue
 
     /// Whether the section was written.
     @discardableResult

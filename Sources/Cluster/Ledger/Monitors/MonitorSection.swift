@@ -5,9 +5,9 @@ import Records
 // command about them, so older logs keep their digests.
 
 extension MonitorBook {
-    private static let sectionTag: UInt8 = 60
+    private static let sectionTag: UInt8 = StateSection.monitors.rawValue
     /// Follows directly, once a monitor has a coverage.
-    private static let coverageTag: UInt8 = 62
+    private static let coverageTag: UInt8 = StateSection.coverage.rawValue
 
     func appendSection(to bytes: inout [UInt8]) {
         guard revision > 0 else { return }

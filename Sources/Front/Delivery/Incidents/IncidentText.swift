@@ -21,7 +21,7 @@ struct IncidentText: Sendable {
         closing = item.incident.closure?.run.flatMap { context.runs[$0] }
     }
 
-    private var incident: Incident { item.incident }
+    var incident: Incident { item.incident }
     private var problem: ScriptProblem { incident.key.problem }
 
     /// The run whose names the message has.

@@ -18,7 +18,9 @@ struct NoticeText {
     /// Such as "web1: 12 jobs did not run; Recovered: sync on web1".
     var subject: String {
         var groups: [(predicate: String, items: [IncidentText])] = []
-        for item in items {
+        let open = Set(items.lazy.filter { $0.incident.closure == nil }.map(\.incident.key))
+        // The end of a problem that is back is no headline.
+        for item in items where item.incident.closure == nil || !open.contains(item.incident.key) {
             let index: Int = groups.firstIndex { $0.predicate == item.predicate } ?? groups.count
             if index == groups.count { groups.append((item.predicate, [])) }
             // Several monitors, or the end of several problems, can bring the same news of a job.

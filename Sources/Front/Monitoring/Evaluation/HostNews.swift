@@ -24,6 +24,29 @@ struct HostNews: Sendable {
         }
     }
 
+    /// A message lists only its first incidents, so hosts take turns among the openings that depend on no
+    /// other transition.
+    static func transitions(
+        of changes: ArraySlice<IncidentJournal.Change>
+    ) -> [MonitorReport.Transition] {
+        var closed: Set<IncidentKey> = []
+        for case .close(let key, _, _)? in changes.map(\.transition) { closed.insert(key) }
+        var counts: [UInt64: Int] = [:]
+        var openings: [(turn: Int, index: Int)] = []
+        for (index, change) in zip(changes.indices, changes) where !change.isOverflow {
+            guard case .open(let key, _)? = change.transition, !closed.contains(key),
+                let machine = change.news?.topic.machine
+            else { continue }
+            counts[machine, default: 0] += 1
+            openings.append((counts[machine, default: 0], index))
+        }
+        var ordered = changes
+        for (place, opening) in zip(openings, openings.sorted(by: <)) {
+            ordered[place.index] = changes[opening.index]
+        }
+        return ordered.compactMap(\.transition)
+    }
+
     mutating func noteSent(_ changes: ArraySlice<IncidentJournal.Change>, now: Instant) {
         recent = recent.filter { now < $0.value.until }
         for case let (topic, script)? in changes.map(\.news) where recent[topic] == nil {

@@ -159,7 +159,7 @@ struct IncidentJournal: Sendable {
         for change in queue[..<count] where change.checked != .absent {
             checked[change.monitor] = max(checked[change.monitor] ?? .absent, change.checked)
         }
-        var transitions: [MonitorReport.Transition] = queue[..<count].compactMap(\.transition)
+        var transitions: [MonitorReport.Transition] = HostNews.transitions(of: queue[..<count])
         transitions += others
         transitions += checked.sorted { $0.key < $1.key }.map {
             .checked(monitor: $0.key, through: $0.value)

@@ -141,16 +141,17 @@ package struct ObservedSchedule: Equatable, Sendable {
     /// Times of day win over an interval, unless they differ by weekday, as those of 7 hours do, or drift.
     private static func fit(_ times: RunTimes, from first: Int, zone: ZoneRules) -> PatternFit? {
         guard times.last - times.starts[first] > Seconds.day else { return nil }
+        let weekly: PatternFit? = WeeklySearch.fit(
+            times, from: first, isShortened: first > 0, zone: zone)
         // Less than a week cannot tell weekdays apart, but can show that frequent runs never pause.
         if first == 0, times.last - times.starts[0] < Seconds.week,
             let steady = IntervalSearch.fit(times, from: 0, isShortened: false, zone: zone),
-            case .interval(let pattern) = steady.pattern, pattern.quiet == nil,
-            pattern.period <= Seconds.hour
+            case .interval(let pattern) = steady.pattern, !steady.isOutdated,
+            pattern.quiet == nil && pattern.period <= Seconds.hour
+                || steady.explained > weekly?.explained ?? 0
         {
             return steady
         }
-        let weekly: PatternFit? = WeeklySearch.fit(
-            times, from: first, isShortened: first > 0, zone: zone)
         if let weekly, case .weekly(let pattern) = weekly.pattern, !weekly.isOutdated,
             pattern.slots.allSatisfy({ $0.days == pattern.slots[0].days }),
             weekly.explained * 2 > times.count - first,

@@ -107,7 +107,7 @@ struct MonitorJSON {
         } else if rule.schedule != .none {
             let cause: String =
                 others > 0
-                ? "\(Counted.text(others, "job")) \(lack)" : "it has no job that is not retired"
+                ? "\(Counted.text(others, "job")) \(lack)" : "it has no active job"
             object.member("summary", "no missed runs: \(cause)", to: &output)
         }
         if let end = coverage.waitsUntil, now < end {

@@ -1,0 +1,13 @@
+/// The byte that begins each optional section of a state table. The number is stored.
+enum StateSection: UInt8 {
+    case sinkHistories = 3
+    case alerts = 4
+    case retentionSetting = 8
+    case expiry = 20
+    case anchors = 40
+    case caseHolds = 52
+    case monitors = 60
+    case tokenExpiries = 61
+    case inheritedKey = 62
+    case coverage = 63
+}

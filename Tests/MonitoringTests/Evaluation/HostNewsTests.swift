@@ -1,0 +1,18 @@
+import Records
+import Testing
+
+struct HostNewsTests {
+    @Test func `the incidents of one host do not push another host's out of a message`() {
+        var bench = MonitorBench()
+        bench.create { _ in }
+        bench.wait()
+        for number in 1...30 {
+            bench.post("a\(number)", script: "job\(number)", notes: MonitorBench.failure)
+        }
+        bench.post("b", script: "lone", host: "b", notes: MonitorBench.failure)
+        let lone = bench.log.end.advanced(by: -1)
+        bench.wait()
+        #expect(bench.all.count == 31)
+        #expect(bench.all.firstIndex { $0.cause.run == lone } == 1)
+    }
+}
