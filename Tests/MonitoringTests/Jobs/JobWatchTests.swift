@@ -84,6 +84,16 @@ struct JobWatchTests {
         #expect(bench.incidents == expected)
     }
 
+    @Test func `a run by hand after the alert does not end a guess`() {
+        var bench = MonitorBench()
+        for night in (0..<4).reversed() { bench.post("\(night)", start: -night * day) }
+        bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
+        bench.wait(2 * day + 9 * hour)
+        bench.post("by hand")
+        bench.wait(2 * day + hour)
+        #expect(bench.incidents == ["overdue recovered", "overdue"])
+    }
+
     @Test func `a late run has to end well before the job has recovered`() {
         var bench = stated()
         bench.post("1", notes: failure)

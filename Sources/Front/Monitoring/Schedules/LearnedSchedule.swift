@@ -10,7 +10,8 @@ extension JobSchedule {
             self.init(.observed(schedule))
         } else if runs.count >= 3, let times = RunTimes(runs),
             let found = FormerSchedule(times, zone: zone)?.dueTimes
-                ?? LooseSchedule(guessFrom: times, zone: zone).map(DueTimes.loose)
+                ?? (LooseSchedule(guessFrom: times, zone: zone)
+                ?? LooseSchedule(missedGuessIn: times, zone: zone)).map(DueTimes.loose)
         {
             self.init(found)
         } else {
@@ -21,9 +22,6 @@ extension JobSchedule {
 
 /// The schedule that a job had before its latest runs, which no longer show one.
 private struct FormerSchedule {
-    /// A longer pause is a season, as between two month ends, and not an outage.
-    private static let longestOutage: Int = 2 * Seconds.week
-
     private let times: RunTimes
     private let schedule: ObservedSchedule
     /// The last run that it rests on.
@@ -49,10 +47,11 @@ private struct FormerSchedule {
     var dueTimes: JobSchedule.DueTimes {
         let later: Range<Int> = end + 1..<times.count
         var gaps: [Int] = later.map(times.gap).sorted()
-        if later.count(where: isLate) <= 1, gaps.last ?? 0 <= Self.longestOutage, !hasMoved {
+        if later.count(where: isLate) <= 1, gaps.last ?? 0 <= LooseSchedule.longestOutage, !hasMoved
+        {
             return .observed(schedule)
         }
-        if let longest = gaps.last, longest <= Self.longestOutage { gaps.removeLast() }
+        if let longest = gaps.last, longest <= LooseSchedule.longestOutage { gaps.removeLast() }
         gaps += (1...end).filter { !isLate($0) }.map(times.gap)
         return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: end)))
     }

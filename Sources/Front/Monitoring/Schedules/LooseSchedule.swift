@@ -1,10 +1,14 @@
+import PeerWire
 import Records
 import Times
 
 /// Expects a job's next run within twice its longest usual gap.
 struct LooseSchedule: Sendable {
+    /// A longer pause is a season, as between two month ends, and not an outage.
+    static let longestOutage: Int = 2 * Seconds.week
+
     /// At least 1.
-    let gapSeconds: Int
+    private(set) var gapSeconds: Int
     /// It rests on evenly spaced runs alone, and ends with the first one that does not fit.
     var isGuess: Bool = false
     /// Set if the job is so new that it may rest on this zone's weekends.
@@ -27,6 +31,22 @@ struct LooseSchedule: Sendable {
         if span < Seconds.week, times.starts.allSatisfy({ Self.daysToWorkday($0, zone) == 0 }) {
             weekendZone = zone
         }
+    }
+
+    /// A guess that was missed and then followed by a few runs, as by hand after its alert. People rely on
+    /// it from then on, so it is no guess any more.
+    init?(missedGuessIn times: RunTimes, zone: ZoneRules) {
+        guard (4...2 * Attendance.leastHits).contains(times.count),
+            let resumed = (3..<times.count).first(where: {
+                times.gap(before: $0) > 2 * times.gap(before: $0 - 1)
+            }), let earlier = RunTimes(times.runs.prefix(resumed)),
+            let guess = LooseSchedule(guessFrom: earlier, zone: zone),
+            let due = guess.due(afterRunAt: times.run(resumed - 1).startedAt),
+            (1...Self.longestOutage).contains(times.starts[resumed] - due.seconds)
+        else { return nil }
+        self = guess
+        gapSeconds = (resumed + 1..<times.count).map(times.gap).reduce(gapSeconds, max)
+        isGuess = false
     }
 
     func due(afterRunAt start: Timestamp) -> Timestamp? {
