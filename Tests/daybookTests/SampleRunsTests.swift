@@ -15,7 +15,7 @@ import Times
         let samples = SampleRuns(origin: origin)
         let scripts = Dictionary(
             grouping: samples.events(in: samples.firstSecond..<origin), by: \.script)
-        var problems: [String: [ScriptProblem]] = [:]
+        var problems: [String: Set<ScriptProblem>] = [:]
         for (name, runs) in scripts {
             let counted = runs.sorted { $0.start < $1.start }.enumerated().map { number, run in
                 CountedRun(
@@ -30,7 +30,9 @@ import Times
             let assessment = ScriptAssessment(
                 history, zone: TimeZones.utc["UTC"],
                 now: Timestamp(microseconds: Int64(origin) * 1_000_000))
-            if !assessment.findings.isEmpty { problems[name] = assessment.findings.map(\.problem) }
+            for finding in assessment.findings {
+                problems[name, default: []].insert(finding.problem)
+            }
         }
         #expect(
             problems == [

@@ -4,7 +4,7 @@ import Testing
 struct HostNewsTests {
     @Test func `the incidents of one host do not push another host's out of a message`() {
         var bench = MonitorBench()
-        bench.create { _ in }
+        bench.create { $0.grouping = .script }
         bench.wait()
         for number in 1...30 {
             bench.post("a\(number)", script: "job\(number)", notes: MonitorBench.failure)
