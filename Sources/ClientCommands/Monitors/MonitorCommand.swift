@@ -94,9 +94,14 @@ package enum MonitorCommand {
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
         let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
-        let code: ExitCode = try show(
-            IdempotentRequest.post("/v1/monitors", body), arguments, verb: "created ")
-        if !arguments.isSet("json") { try MonitorWarnings(arguments).print(ofNew: body) }
+        var created: JSONAnswer?
+        let request = IdempotentRequest.post("/v1/monitors", body)
+        let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
+            let monitor = try JSONAnswer(response)
+            created = monitor
+            return "created " + MonitorText(monitor).lines
+        }
+        if let created { try MonitorWarnings(arguments).print(ofNew: created, definition: body) }
         return code
     }
 

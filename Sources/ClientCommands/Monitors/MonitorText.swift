@@ -73,7 +73,7 @@ struct MonitorText {
 
     private var waiting: String? {
         response.member("watches", node).flatMap { response.optionalText("waits_until", $0) }.map {
-            "after an outage, missed and hung runs are reported from \(Self.local($0)) on"
+            "after a start or an outage, missed and hung runs can wait until \(Self.local($0))"
         }
     }
 

@@ -13,10 +13,10 @@ struct MonitorWarnings {
         client = try HTTPClient(arguments)
     }
 
-    func print(ofNew definition: [UInt8]) {
+    /// `monitor` is what the gateway made of the definition.
+    func print(ofNew monitor: JSONAnswer, definition: [UInt8]) {
         printTargets()
-        let implyScripts: [String] = ["all-scripts", "observed-schedule", "hung", "slower"]
-        if arguments.value("per") == nil, !implyScripts.contains(where: arguments.isSet) {
+        if arguments.value("per") == nil, monitor.text("per", monitor.document.root) == "all" {
             Warnings.print(
                 "warning: all runs count as one job, so a good run of any script or host ends an "
                     + "incident: `--per script` tells them apart")

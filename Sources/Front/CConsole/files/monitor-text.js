@@ -66,7 +66,7 @@ export function previewParts(preview) {
   const total = kinds.reduce((sum, problem) => sum + preview.incidents[problem], 0);
   const examples = preview.examples.slice(0, PREVIEW_EXAMPLES);
   return [
-    Boolean(preview.watches?.summary) && make("p", null, coverageText(preview), !preview.watches.scheduled && make("small", null, " To hear of them now, give a cron expression or an interval.")),
+    Boolean(preview.watches?.summary) && make("p", null, coverageText(preview), !preview.watches.scheduled && preview.watches.unscheduled > 0 && !preview.next_due?.length && make("small", null, " To hear of them now, give a cron expression or an interval.")),
     preview.next_due?.length > 0 && [make("h3", null, `Next due (${currentZone()})`), make("ul", { id: "preview-due" }, preview.next_due.map((/** @type {string} */ time) => make("li", null, whole(time))))],
     make("h3", null, `In the last ${plural(preview.days, "day")}`),
     make("p", { id: "preview-count" }, "It would have opened ", make("b", null, plural(total, "incident")), `, in ${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")}.`),

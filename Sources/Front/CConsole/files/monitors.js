@@ -108,7 +108,7 @@ function monitorRow(monitor, available, button) {
     make("td", { class: "what" }, ruleText(monitor),
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
       coverageText(monitor),
-      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "After an outage, missed and hanging runs wait until ", timeElement(monitor.watches.waits_until)),
+      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "After a start or an outage, missed and hanging runs can wait until ", timeElement(monitor.watches.waits_until)),
       monitor.next_due?.length > 0 && make("small", null, "Next due ", timeElement(monitor.next_due[0])),
       monitor.error && make("p", { class: "bad" }, `It may not be evaluated: ${monitor.error}.`)),
     make("td", { class: "targets" }, monitor.targets.map((/** @type {string} */ target) => make("div", null, targetText(target))),

@@ -115,7 +115,7 @@ struct IncidentText: Sendable {
         guard let closing, let host, closing.hostName != namedRun?.hostName else {
             return scriptName + onHost
         }
-        return "\(scriptName) on \(Self.name(closing.hostName)), with no good run on \(host)"
+        return "\(scriptName) on \(Self.name(closing.hostName)) (the problem was on \(host))"
     }
 
     private var isOneJob: Bool {

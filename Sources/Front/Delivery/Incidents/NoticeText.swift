@@ -19,7 +19,7 @@ struct NoticeText {
     var subject: String {
         var groups: [(predicate: String, items: [IncidentText])] = []
         let open = Set(items.lazy.filter { $0.incident.closure == nil }.map(\.incident.key))
-        // The end of a problem that is back is no headline.
+        // The subject leaves out a closed incident if the same problem is open again.
         for item in items where item.incident.closure == nil || !open.contains(item.incident.key) {
             let index: Int = groups.firstIndex { $0.predicate == item.predicate } ?? groups.count
             if index == groups.count { groups.append((item.predicate, [])) }

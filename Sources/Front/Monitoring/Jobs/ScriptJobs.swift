@@ -27,7 +27,7 @@ struct Job: Sendable {
     var expected: ExpectedRuns?
     var standing: Standing = .pooled
     var firstStart: Timestamp?
-    /// Of a host that has stopped: a later run on another shows that the script goes on without it.
+    /// When a stopped host fell silent. A later run on another host shows that the script goes on.
     var stoppedAt: Timestamp = .absent
 
     var hasExpectation: Bool { standing == .onTime || standing == .stopped }
@@ -50,7 +50,7 @@ struct ScriptJobs: Sendable {
     private var places: [UInt64: Int] = [:]
     private var turnover: HostTurnover = .init()
     private var onTimeCount: Int = 0
-    /// The latest of the hosts'.
+    /// The latest `stoppedAt` of any host.
     private var stoppedAt: Timestamp = .absent
     /// Whether the first job's baseline was learned with a schedule of the script as a whole.
     private var hasLearnedWhole: Bool = false
@@ -254,7 +254,8 @@ struct ScriptJobs: Sendable {
             durations: { usualDurations(of: place, on: $0) }, criteria)
     }
 
-    /// A host that shares its job may take longer than the others, or send no stops.
+    /// The job's usual durations and the host's own, because a host that shares its job may take longer
+    /// than the others, or send no stops.
     private func usualDurations(of place: Int, on host: UInt64) -> [UsualDurations] {
         guard let usual = jobs[place].baseline.durations else { return [] }
         guard hasSeveralHosts, place == 0,

@@ -44,9 +44,10 @@ struct LooseSchedule: Sendable {
             let due = guess.due(afterRunAt: times.run(resumed - 1).startedAt),
             (1...Self.longestOutage).contains(times.starts[resumed] - due.seconds)
         else { return nil }
-        self = guess
-        gapSeconds = (resumed + 1..<times.count).map(times.gap).reduce(gapSeconds, max)
-        isGuess = false
+        // The longest pause is an outage, as it is after an observed schedule.
+        let usual = (resumed..<times.count).map(times.gap).sorted().dropLast()
+        self.init(gapSeconds: usual.reduce(guess.gapSeconds, max))
+        weekendZone = guess.weekendZone
     }
 
     func due(afterRunAt start: Timestamp) -> Timestamp? {

@@ -22,7 +22,7 @@ struct MonitorPreview: SliceReport {
                     .required("at", .time),
                     .optional("script_name", .text()), .optional("host_name", .text()),
                 ]))),
-        .required("complete", .flag), .required("watches", MonitorJSON.coverageSchema),
+        .required("complete", .flag), .optional("watches", MonitorJSON.coverageSchema),
     ])
 
     private let rule: MonitorRule
@@ -64,7 +64,9 @@ struct MonitorPreview: SliceReport {
         counts.close(to: &body)
         object.name("examples", to: &body)
         appendExamples(to: &body)
-        MonitorJSON.append(rehearsal.coverage, of: rule, now: .absent, in: &object, to: &body)
+        if rehearsal.isComplete {
+            MonitorJSON.append(rehearsal.coverage, of: rule, now: .absent, in: &object, to: &body)
+        }
         object.member("complete", rehearsal.isComplete, to: &body)
         object.close(to: &body)
         return .json(body)
