@@ -85,7 +85,7 @@ import Testing
         let item: IncidentNotice.Item = Samples.item(news: .closed, ending: .recovered)
         let host: MailText = try Self.text(
             [item], records: [Samples.record(), Samples.record(host: "fm2")])
-        #expect(host.subject == "Recovered: Nightly import on fm2 (the problem was on fm1)")
+        #expect(host.subject == "Ended by a good run on fm2: Nightly import failed on fm1")
         let script: MailText = try Self.text(
             [item], records: [Samples.record(), Samples.record(script: "Other")])
         #expect(script.subject == "Recovered: monitor nightly")

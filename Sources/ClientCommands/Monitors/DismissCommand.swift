@@ -151,6 +151,15 @@ package enum DismissCommand {
                 .refused, "\(script.name(on: nil)) has run on \(choices), not on \(host)")
         }
         let isUndo: Bool = arguments.isSet("undo")
+        // Dismissing a missed run ends a learned watch as well.
+        for detail in script.page.elements("dismissed", script.row) where isUndo {
+            let text = script.page.text
+            guard text("problem", detail) == "overdue", text("host_name", detail) == host,
+                text("scope", detail) != "retirement"
+            else { continue }
+            let named = text("scope", detail) == "script" ? nil : host
+            _ = try script.post("undismiss", host: named, problem: "overdue")
+        }
         let body: String = try script.post(isUndo ? "unretire" : "retire", host: host)
         let line: String =
             isUndo

@@ -84,6 +84,16 @@ struct JobWatchTests {
         #expect(bench.incidents == expected)
     }
 
+    @Test(arguments: [-5 * day - 9 * hour, -2 * day + 9 * hour, -hour / 2])
+    func `one run by hand does not end a guess`(start: Int) {
+        var bench = MonitorBench()
+        for night in (1...5).reversed() { bench.post("\(night)", start: -night * day + hour) }
+        bench.post("by hand", start: start)
+        bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
+        bench.wait(5 * day)
+        #expect(bench.incidents == ["overdue"])
+    }
+
     @Test func `a run by hand after the alert does not end a guess`() {
         var bench = MonitorBench()
         for night in (0..<4).reversed() { bench.post("\(night)", start: -night * day) }

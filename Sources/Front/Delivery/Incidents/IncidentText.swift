@@ -62,6 +62,8 @@ struct IncidentText: Sendable {
         case _ where endedWithFailure: return "Ended with a failed run: \(headline)"
         case .withdrawn where closing?.run.isOpen == true: return "Started again: \(name)\(onHost)"
         case .withdrawn where closure.run != nil: return "Ended: \(headline)"
+        case .recovered where otherHost != nil:
+            return "Ended by a good run on \(otherHost ?? ""): \(headline)"
         case .recovered where item.news == .passed: return "\(headline), and has recovered"
         case .recovered: return "Recovered: \(recoveredName)"
         case .dismissed: return "Dismissed: \(headline)"
@@ -79,6 +81,7 @@ struct IncidentText: Sendable {
         case (nil, .hung): "hang"
         case (nil, .slower): isTrend ? "are slower" : "took too long"
         case _ where endedWithFailure: "ran again and failed"
+        case (.recovered, _) where otherHost != nil: "ran well on another host"
         case (.recovered, _): item.news == .passed ? "had a problem and recovered" : "recovered"
         case (.dismissed, _): "were dismissed"
         default: "had an incident that ended without a recovery"
@@ -107,15 +110,20 @@ struct IncidentText: Sendable {
         namedRun.flatMap { $0.key.scriptName.isEmpty ? nil : Self.name($0.key.scriptName) }
     }
 
-    /// The run that ends an incident can be of another script or host than the one that opened it.
+    /// The run that ends an incident can be of another script than the one that opened it.
     private var recoveredName: String {
         guard let scriptName, closing == nil || closing?.key == namedRun?.key else {
             return "monitor \(incident.monitorName)"
         }
-        guard let closing, let host, closing.hostName != namedRun?.hostName else {
-            return scriptName + onHost
-        }
-        return "\(scriptName) on \(Self.name(closing.hostName)) (the problem was on \(host))"
+        return scriptName + onHost
+    }
+
+    /// The host of the run that ended the incident, if the problem was on another one.
+    private var otherHost: String? {
+        guard let closing, host != nil, closing.key == namedRun?.key,
+            closing.hostName != namedRun?.hostName
+        else { return nil }
+        return Self.name(closing.hostName)
     }
 
     private var isOneJob: Bool {

@@ -9,28 +9,46 @@ struct LooseSchedule: Sendable {
 
     /// At least 1.
     private(set) var gapSeconds: Int
-    /// It rests on evenly spaced runs alone, and ends with the first one that does not fit.
+    /// It rests on evenly spaced runs alone, and ends with the second one that does not fit.
     var isGuess: Bool = false
     /// Set if the job is so new that it may rest on this zone's weekends.
     private var weekendZone: ZoneRules?
 
     init(gapSeconds: Int) { self.gapSeconds = min(max(gapSeconds, 1), 3_660 * Seconds.day) }
 
-    /// nil unless there are three runs over more than a day, and all are evenly spaced. The fewer they
-    /// are, the more exact they must be, because people repeat a task at about the same time too.
+    /// nil unless there are three runs over more than a day, and all are evenly spaced. From five runs
+    /// on, one may be out of step: people test a new job by hand.
     init?(guessFrom times: RunTimes, zone: ZoneRules) {
-        var gaps: [Int] = zip(times.starts, times.starts.dropFirst()).map { $1 - $0 }
-        let span: Int = times.last - times.starts[0]
-        guard gaps.count >= 2, span > Seconds.day, let usual = gaps.percentile(50),
-            let longest = gaps.max()
-        else { return nil }
+        let mayOmit = (5...2 * Attendance.leastHits).contains(times.count)
+        let guess =
+            LooseSchedule(evenlySpaced: times.starts, zone: zone)
+            ?? (0..<(mayOmit ? times.count : 0)).lazy.compactMap { index in
+                LooseSchedule(
+                    evenlySpaced: Array(times.starts[..<index] + times.starts[(index + 1)...]),
+                    zone: zone)
+            }.first
+        guard let guess else { return nil }
+        self = guess
+    }
+
+    /// The fewer the runs are, the more exact they must be, because people repeat a task at about the same
+    /// time too.
+    private init?(evenlySpaced starts: [Int], zone: ZoneRules) {
+        let span: Int = starts[starts.count - 1] - starts[0]
+        guard starts.count >= 3, span > Seconds.day else { return nil }
+        let mayRest =
+            span < 2 * Seconds.week && starts.allSatisfy { Self.daysToWorkday($0, zone) == 0 }
+        var gaps: [Int] = zip(starts, starts.dropFirst()).map { earlier, later in
+            let isWeekend = mayRest && (later - earlier + Seconds.hour) / Seconds.day == 3
+            return later - earlier
+                - (isWeekend ? Self.daysToWorkday(earlier + Seconds.day, zone) * Seconds.day : 0)
+        }
+        guard let usual = gaps.percentile(50), let longest = gaps.max() else { return nil }
         let tolerance: Int = max(usual * min(gaps.count - 1, 20) / 200, min(usual / 4, 60))
         guard gaps.allSatisfy({ abs($0 - usual) <= tolerance }) else { return nil }
         self.init(gapSeconds: longest)
         isGuess = true
-        if span < Seconds.week, times.starts.allSatisfy({ Self.daysToWorkday($0, zone) == 0 }) {
-            weekendZone = zone
-        }
+        if mayRest, longest < 2 * Seconds.day { weekendZone = zone }
     }
 
     /// A guess that was missed and then followed by a few runs, as by hand after its alert. People rely on
