@@ -4,7 +4,8 @@ import Linux
 
 /// The collector's warnings on standard error, limited so that `--follow` never floods a journal.
 struct CollectNotices {
-    /// Lines that are not understood and refused runs are each shown so often in an hour.
+    /// Lines that are not understood are shown so often in an hour, and so are refused runs and the
+    /// server's errors together.
     private static let hourlyLimit: Int = CollectLimits.shownLines
     private static let hourNanoseconds: UInt64 = 3_600_000_000_000
     /// Different warnings that are shown in a day, each once.
@@ -39,6 +40,9 @@ struct CollectNotices {
             Warnings.print(
                 "\(line.file):\(line.number): \(line.reason)"
                     + (line.excerpt.isEmpty ? "" : ": \(line.excerpt)"))
+        }
+        for error in totals.report.unmatched.shownServerErrors {
+            showRefusal("the server logged an error: \(error)")
         }
         for gap in lines.gaps {
             warn(

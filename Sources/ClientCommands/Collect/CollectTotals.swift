@@ -67,6 +67,7 @@ struct CollectTotals {
         let state: [String] =
             (failed > 0 ? ["\(failed) failed"] : []) + (running > 0 ? ["\(running) running"] : [])
         let unknown: Int = report.lines.notUnderstood
+        let errors = report.unmatched.serverErrors
         // A read that was interrupted has not counted its lines.
         let lines: String =
             report.lines.lines > 0 || runs == 0
@@ -74,7 +75,8 @@ struct CollectTotals {
         return "\(Counted.text(runs, "run"))\(lines)"
             + (unknown > 0 ? " (\(unknown) not understood)" : "")
             + (parts.isEmpty ? "" : ": " + parts.joined(separator: ", "))
-            + (state.isEmpty ? "" : "; " + state.joined(separator: ", ")) + "\n"
+            + (state.isEmpty ? "" : "; " + state.joined(separator: ", "))
+            + (errors > 0 ? "; \(Counted.text(errors, "other error")) of the server" : "") + "\n"
     }
 
     func text(isDryRun: Bool) -> String {
@@ -118,6 +120,7 @@ struct CollectTotals {
             ("step_errors_without_run", report.unmatched.stepErrorsWithoutRun),
             ("sessions_without_run", report.unmatched.sessionsWithoutRun),
             ("forgotten", report.unmatched.forgottenRuns),
+            ("server_errors", report.unmatched.serverErrors),
         ]
         var text: [UInt8] = []
         var object = JSONObjectWriter(to: &text)

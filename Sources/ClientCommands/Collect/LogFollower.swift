@@ -125,7 +125,9 @@ final class LogFollower {
 
     /// The first summary is complete. Later ones are one line, and only if something has happened.
     private func printSummary(now: UInt64) {
-        let hasNews: Bool = totals.runs > totals.held || totals.report.lines.notUnderstood > 0
+        let hasNews: Bool =
+            totals.runs > totals.held || totals.report.lines.notUnderstood > 0
+            || totals.report.unmatched.serverErrors > 0
         guard summaryAt == nil || hasNews else { return }
         if summaryAt == nil || isJSON {
             totals.print(isJSON: isJSON)

@@ -12,7 +12,7 @@ package enum CollectLimits {
     package static let schedulesOfScript: Int = 64
     /// Different step errors of a run. Further ones are counted in `steps_omitted`.
     package static let steps: Int = 20
-    /// Bytes of a step error's file, script and step. Longer texts are cut.
+    /// Bytes of a step error's file, script and step, and of an error's text. Longer texts are cut.
     package static let stepTextBytes: Int = 300
     /// The newest entries, among which a late line is still sorted in. An older line makes the
     /// collector read all logs again.
@@ -44,6 +44,7 @@ enum MessageID {
     static let scriptStarted: Int = 689
     static let overLimit: Int = 690
     static let abortedByLimit: Int = 691
+    static let processCrashed: Int = 701
     static let abortedByLogin: Int = 732
     static let enabled: Int = 736
     static let engineCrashed: Int = 760
@@ -53,4 +54,7 @@ enum MessageID {
     static let other: Int = -1
     /// Not FileMaker's: lines before this one were missed.
     static let gap: Int = -2
+    /// Not FileMaker's: a line of the level Error with no id that says more. `code` has its id, `subject`
+    /// its text, and `name` the schedule that it begins with, if any.
+    static let error: Int = -3
 }

@@ -6,6 +6,8 @@ import JSON
 
 extension RunEvent {
     static let updatedIn: String = "daybook collect"
+    /// The `error` of a run whose `message` is the server's own.
+    private static let loggedError: String = "logged"
 
     /// The event as one object of JSON.
     package func json(_ options: CollectOptions) -> [UInt8] { json(options, id: uniqueID) }
@@ -34,12 +36,14 @@ extension RunEvent {
         var note = JSONObjectWriter(to: &text)
         if let ending = run.ending, hasFailed(options) {
             note.member("outcome", "failed", to: &text)
-            if let code = run.lastCode {
+            if run.loggedError != nil {
+                note.member("error", Self.loggedError, to: &text)
+            } else if let code = run.lastCode {
                 note.member("error", Int64(code), to: &text)
             } else {
                 note.member("error", ending.rawValue, to: &text)
             }
-            note.member("message", failureMessage, to: &text)
+            note.member("message", run.loggedError ?? failureMessage, to: &text)
         } else if !run.isOpen {
             note.member("outcome", "ok", to: &text)
         }
@@ -117,6 +121,7 @@ extension RunEvent {
         run.endedAt = run.stop ?? note.time("reported_at")
         run.messageID = note.number("message_id")
         run.lastCode = note.number("last_code")
+        if note.text("error") == Self.loggedError { run.loggedError = note.text("message") }
         run.account = note.text("account")
         run.steps = note.objects("steps").prefix(CollectLimits.steps).map {
             StepError(

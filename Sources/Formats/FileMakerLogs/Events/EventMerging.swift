@@ -38,6 +38,7 @@ extension Run {
             (messageID, lastCode) = (stored.messageID, stored.lastCode)
         }
         account = stored.account ?? account
+        loggedError = stored.loggedError ?? loggedError
         startedBy = stored.startedBy ?? startedBy
         isOverLimit = isOverLimit || stored.isOverLimit
         skipped = max(skipped, stored.skipped)

@@ -40,7 +40,7 @@ struct LogLine {
     /// Sets the entry's id, and all else if the message is understood.
     func parse(into entry: inout LogEntry) -> MessageParser.Result {
         var rest: TextScanner = columns
-        guard rest.field() != nil, rest.field() != nil else {
+        guard rest.field() != nil, let level = rest.field() else {
             return .notUnderstood(reason: "too few columns separated by tabs")
         }
         if entry.log == .script {
@@ -59,7 +59,10 @@ struct LogLine {
         }
         entry.id = id
         rest.trim()
-        let result: MessageParser.Result = MessageParser.parse(rest, into: &entry)
+        var result: MessageParser.Result = MessageParser.parse(rest, into: &entry)
+        if Self.isError(level: rest.part(level)) {
+            result = MessageParser.parseError(rest, after: result, into: &entry)
+        }
         guard case .understood = result else { return result }
         host.trim()
         guard !host.isEmpty, let name = host.text(limit: Limits.shortStringBytes) else {
@@ -67,6 +70,12 @@ struct LogLine {
         }
         entry.host = name
         return .understood
+    }
+
+    /// Levels are translated. Nearly all lines are Information or Warning.
+    private static func isError(level: TextScanner) -> Bool {
+        level.first != UInt8(ascii: "I") && level.first != UInt8(ascii: "W")
+            && OutcomeDecision.reportsFailure(status: level.text(cutTo: 32))
     }
 
     private static func convertedFromWindows1252(_ text: TextScanner) -> TextScanner {

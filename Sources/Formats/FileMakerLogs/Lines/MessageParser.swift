@@ -46,6 +46,27 @@ enum MessageParser {
         }
     }
 
+    /// Reads a line of the level Error, of which `parse` has made `result`.
+    static func parseError(_ text: TextScanner, after result: Result, into entry: inout LogEntry)
+        -> Result
+    {
+        if case .understood = result, entry.id != MessageID.overLimit { return result }
+        let message = text.text(cutTo: CollectLimits.stepTextBytes)
+        if entry.id == MessageID.processCrashed,
+            message.contains("Script") || message.contains("FMSE")
+        {
+            entry.id = MessageID.engineCrashed
+            return .understood
+        }
+        if entry.name.isEmpty, text.has(scheduleWord, at: text.start) {
+            let rest = text.part((text.start + scheduleWord.count)..<text.end)
+            let end = rest.firstIndex(of: Array("\" ".utf8)) ?? rest.firstIndex(of: [0x22])
+            entry.name = name(end.map { rest.part(rest.start..<$0) }) ?? ""
+        }
+        (entry.code, entry.id, entry.subject) = (entry.id, MessageID.error, message)
+        return .understood
+    }
+
     private static func unexpectedForm(of entry: LogEntry) -> Result {
         let message: String = entry.log == .script ? "a step error" : "message \(entry.id)"
         return .notUnderstood(reason: "not the form of \(message), or a name is too long")

@@ -55,6 +55,9 @@ package struct UnmatchedLines: Equatable, Sendable {
     package var sessionsWithoutRun: Int = 0
     /// Open runs that were dropped at `CollectLimits.schedules` or `CollectLimits.sessions`.
     package var forgottenRuns: Int = 0
+    /// Lines of the level Error that are about no run, and the first of them.
+    package var serverErrors: Int = 0
+    package var shownServerErrors: [String] = []
 }
 
 /// What one read of the logs found, apart from runs.
@@ -77,6 +80,8 @@ package struct ReadReport: Equatable, Sendable {
         unmatched.stepErrorsWithoutRun += later.unmatched.stepErrorsWithoutRun
         unmatched.sessionsWithoutRun += later.unmatched.sessionsWithoutRun
         unmatched.forgottenRuns += later.unmatched.forgottenRuns
+        unmatched.serverErrors += later.unmatched.serverErrors
+        unmatched.shownServerErrors = later.unmatched.shownServerErrors
         (knowsSchedules, neverRan) = (later.knowsSchedules, later.neverRan)
     }
 }

@@ -30,6 +30,8 @@ struct Run: Equatable, Sendable {
     var hasScript: Bool = false
     /// The time of the line that set `ending`.
     var endedAt: Int?
+    /// The text of a line of the level Error that is about the run.
+    var loggedError: String?
 
     var isOpen: Bool { ending == nil }
 
@@ -45,7 +47,8 @@ struct Run: Equatable, Sendable {
         let isAfterStart: Bool = entry.time >= start - CollectLimits.disorderMilliseconds
         stop = ending != .lost && isAfterStart ? max(entry.time, start) : nil
         let hasReason: Bool = ending == .aborted || ending == .lost && entry.id != MessageID.gap
-        messageID = hasReason ? entry.id : nil
+        messageID = hasReason ? (entry.id == MessageID.error ? entry.code : entry.id) : nil
+        if entry.id == MessageID.error { loggedError = entry.subject }
         lastCode = entry.id == MessageID.completedWithCode ? entry.code : nil
     }
 
@@ -88,6 +91,7 @@ extension Run: StateValue {
         coder.code(&startedBy)
         coder.code(&hasScript)
         coder.code(&endedAt)
+        if coder.version >= 2 { coder.code(&loggedError) }
     }
 }
 

@@ -9,6 +9,9 @@ struct RunAssembler {
     private static let hostLimit: Int = 8
     /// A 146 line belongs to a run that starts within this time.
     private static let requestMilliseconds: Int = 60_000
+    private static let backupWords: [String] = [
+        "backup", "back up", "consistency", "clone", "sicherung", "sauvegarde", "copia", "バックアップ",
+    ]
 
     var schedules: ScheduleTable = .init()
     var sessions: SessionTable = .init()
@@ -43,6 +46,7 @@ struct RunAssembler {
             MessageID.engineCrashed:
             loseRuns(by: entry)
         case MessageID.stepError: addStepError(entry)
+        case MessageID.error where entry.name.isEmpty: addServerError(entry)
         case MessageID.notResponding: sessions.end(key, .lost, by: entry)
         case MessageID.connected, MessageID.fileOpened, MessageID.disconnected:
             applyToSession(key, entry)
@@ -76,7 +80,8 @@ struct RunAssembler {
         case MessageID.overLimit where isRunning: schedules[index].run?.isOverLimit = true
         case MessageID.skipped where isRunning: schedules[index].run?.skipped += 1
         case MessageID.completed, MessageID.completedWithCode: end(at: index, .completed, entry)
-        case MessageID.abortedByUser, MessageID.abortedByLimit, MessageID.abortedByLogin:
+        case MessageID.abortedByUser, MessageID.abortedByLimit, MessageID.abortedByLogin,
+            MessageID.error:
             end(at: index, .aborted, entry)
         case MessageID.scheduledFor, MessageID.disabled, MessageID.enabled:
             reschedule(at: index, entry)
@@ -119,9 +124,49 @@ struct RunAssembler {
             || cause == MessageID.engineCrashed
         {
             schedules[index].run?.end(ending, by: entry)
-        } else if entry.isNew {
+        } else if ending == .aborted, isNewAttempt(of: schedules[index].run, entry) {
+            // A schedule that cannot begin may log only that.
+            start(at: index, entry)
+            schedules[index].run?.end(.aborted, by: entry)
+        } else if entry.id == MessageID.error {
+            // It follows the end of its run, as when a notification fails.
+            count(serverError: entry)
+        } else if entry.isNew, schedules[index].run?.loggedError == nil {
             unmatched.endsWithoutStart += 1
         }
+    }
+
+    /// False if the line can be about this run, which has ended or was given up.
+    private func isNewAttempt(of run: Run?, _ entry: LogEntry) -> Bool {
+        guard let run, let end = run.endedAt else { return true }
+        return run.ending != .lost && entry.time - end > Self.requestMilliseconds
+    }
+
+    /// Servers in other languages begin the line with another word, and errors of a backup name its files.
+    private mutating func addServerError(_ entry: LogEntry) {
+        let running = schedules.all.indices.filter {
+            schedules[$0].isRunning && schedules[$0].key.host == entry.host
+        }
+        let text = entry.subject.lowercased()
+        let quoted = entry.subject.split(whereSeparator: "\"„“”«»「」".contains)
+        let named = running.first { quoted.dropFirst().contains(schedules[$0].key.name[...]) }
+        let backup = running.filter { schedules[$0].names.script == nil }
+            .max { schedules[$0].run?.start ?? 0 < schedules[$1].run?.start ?? 0 }
+        let isAboutBackup = Self.backupWords.contains { text.contains($0) }
+        guard let index = isAboutBackup ? backup ?? named : named else {
+            return count(serverError: entry)
+        }
+        if schedules[index].run?.loggedError == nil {
+            schedules[index].run?.loggedError = entry.subject
+        }
+    }
+
+    private mutating func count(serverError entry: LogEntry) {
+        guard entry.isNew else { return }
+        unmatched.serverErrors += 1
+        guard unmatched.shownServerErrors.count < CollectLimits.shownLines else { return }
+        unmatched.shownServerErrors.append(
+            "\(EventTime.text(entry.time)) \(entry.host) \(entry.code): \(entry.subject)")
     }
 
     private mutating func loseRuns(by entry: LogEntry) {

@@ -10,16 +10,21 @@ struct StateCoder {
     /// Beyond the milliseconds of the year 9999, and small enough for any sum of a few numbers, and
     /// for microseconds. A larger number is a defect.
     static let largestNumber: Int = 1 << 48
+    static let newestVersion: Int = 2
     private static let largestOffset: Int = 24 * 3_600
 
     private(set) var bytes: [UInt8]
     let isDecoding: Bool
+    /// Of the format. Only the newest is written.
+    let version: Int
     private var offset: Int = 0
     private var isDamaged: Bool = false
 
-    init() { (bytes, isDecoding) = ([], false) }
+    init() { (bytes, isDecoding, version) = ([], false, Self.newestVersion) }
 
-    init(decoding bytes: [UInt8]) { (self.bytes, isDecoding) = (bytes, true) }
+    init(decoding bytes: [UInt8], version: Int = newestVersion) {
+        (self.bytes, isDecoding, self.version) = (bytes, true, version)
+    }
 
     /// Whether decoding has used all bytes without a defect.
     var isComplete: Bool { !isDamaged && offset == bytes.count }
