@@ -32,6 +32,9 @@ import Testing
         #""status":"Error""#, #""result":"failed""#, #""level" : "FATAL""#, #""success":false"#,
         #""errorCode":1631"#, #""last_error":"301""#, #""exit_code":-1"#, #""error":0.001"#,
         #""errors":[0]"#, #""error":{"a":1}"#, #""error":true"#, #""a":"}\"","_error":"x""#,
+        #""Status":"FAIL""#, #""status":"Fehler""#, #""status":"ERROR: record locked""#,
+        #""status":"Failed (timeout)""#, #""status":"Aborted""#, #""state":"TIMED_OUT""#,
+        #""Outcome":"Failure""#, #""conclusion":"failure""#, #""ExitCode":"0:15""#,
     ])
     func `members report failures`(member: String) {
         #expect(decide("[{\(member)}]") == .init(.failed, by: .member, note: 0))
@@ -40,8 +43,10 @@ import Testing
     @Test(arguments: [
         #""status":"ok","error":null"#, #""error":false"#, #""error":0"#, #""error":-0.0e7"#,
         #""error":"0""#, #""error":"\u0030""#, #""error":"""#, #""errors":[ ]"#, #""error":{}"#,
-        #""success":true"#, #""status":"errors""#, #""message":"error""#, #""a":{"error":1}"#,
+        #""success":true"#, #""status":"no errors""#, #""message":"error""#, #""a":{"error":1}"#,
         #""terror":1"#, #""error2":1"#, #""outcome":false"#, #""status":["error"]"#,
+        #""ExitCode":"0:0""#, #""ExitCode":"0x0""#, #""exit_code":"N/A""#, #""error":"(null)""#,
+        #""error":"[0] No error""#, #""error":"Success""#, #""status":"cancelled""#,
     ])
     func `other members do not`(member: String) {
         #expect(decide("[{\(member)}]") == OutcomeDecision(.ok))

@@ -27,6 +27,23 @@ NAMES: tuple[str, ...] = ("order", "Order", "rows", "customer", "name", "first n
 OUTCOME_MEMBERS: tuple[tuple[tuple[str, ...], tuple[Any, ...]], ...] = (
     (("outcome", "outcome", "Outcome", "out_come"), ("ok", "ok", "OK", "failed", "Failed", "running", False)),
     (("status", "Result", "level"), ("error", "FAILED", "failure", "fatal", "ok", "errors", ["error"], 500)),
+    (
+        ("state", "Conclusion", "outcome", "status"),
+        (
+            "Fehler 301",
+            "TIMED_OUT",
+            "Aborted by user",
+            "not ok",
+            "no errors",
+            "timeouts",
+            "cancelled",
+            "a crash",
+        ),
+    ),
+    (
+        ("error", "exit_code"),
+        ("0:0", "0x0", "x", "N/A", "[0] No error.", "0:15", "(null)", "sda0", "OK", "\\N"),
+    ),
     (("success", "OK"), (False, False, True, "false", 0, None)),
     (
         ("error", "errors", "error_code", "lastError", "EXIT_CODE", "error_text"),

@@ -8,10 +8,17 @@ from typing import Any, NamedTuple
 OUTCOMES: tuple[str, ...] = ("ok", "failed", "running")
 MEMBERS: tuple[str, ...] = ("outcome", "outcome_note", "outcome_rule")
 MANUAL: str = (Path(__file__).resolve().parents[2] / "docs/reference/outcome.md").read_text()
+
+
+def listed(kind: str) -> list[str]:
+    return list(re.findall(rf"^\| {kind} \| (.*) \|$", MANUAL, re.MULTILINE)[0].split())
+
+
 WORDS: dict[str, list[str]] = {
-    kind: re.findall(rf"^\| {kind} \| (.*) \|$", MANUAL, re.MULTILINE)[0].split()
-    for kind in ("failure", "negation", "wide negation", "trailing negation", "filler")
+    kind: listed(kind) for kind in ("failure", "negation", "wide negation", "trailing negation", "filler")
 }
+BAD_STATUSES: list[str] = listed("bad status")
+NO_ERRORS: list[str] = ["", *listed("no error")]
 KINDS: dict[str, str] = {word: kind for kind, words in WORDS.items() for word in words}
 
 LETTER: str = "A-Za-z\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f"
@@ -87,12 +94,20 @@ def members(note: Any) -> list[tuple[str, Any]]:
     return [(lower(name.replace("_", "")), lower(value)) for name, value in pairs]
 
 
+def status_reports_failure(text: str) -> bool:
+    words: list[str] = re.split("[ _-]", re.split("[^a-z _-]", text)[0])
+    beginnings: list[str] = ["".join(words[: count + 1]) for count in range(len(words))]
+    return text_reports_failure(text) or any(each in BAD_STATUSES for each in beginnings)
+
+
 def member_reports_failure(name: str, value: Any) -> bool:
-    if name in ("status", "result", "level"):
-        return value in ("error", "failed", "failure", "fatal")
+    if name in ("status", "state", "result", "level", "conclusion", "outcome"):
+        return isinstance(value, str) and status_reports_failure(value)
     if name in ("success", "ok"):
         return value is False
-    is_set: bool = bool(value.strip("0.- ") if isinstance(value, str) else value)
+    is_set: bool = bool(value)
+    if isinstance(value, str):
+        is_set = re.sub(r"0x|[0 .,:/\\()\[\]{}-]", "", value) not in NO_ERRORS
     return is_set and name in ("error", "errors", "errorcode", "lasterror", "exitcode")
 
 

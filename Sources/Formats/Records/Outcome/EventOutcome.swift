@@ -5,7 +5,7 @@ package enum EventOutcome: UInt8, CaseIterable, Sendable {
     case running = 2
 
     /// Raised whenever any record gets another outcome, so that whatever stores outcomes is rebuilt.
-    package static let rulesVersion: UInt32 = 1
+    package static let rulesVersion: UInt32 = 2
 
     /// The outcome of an audit event. Administrative records have none.
     package init(of record: RecordView, in bytes: Span<UInt8>) {

@@ -30,7 +30,7 @@ struct NotesScanner {
             if take("{", bytes) {
                 scanObject(bytes)
             } else if stated == nil, memberNote == nil, textNote == nil, take("\"", bytes) {
-                scanText(bytes)
+                if readsFailure(bytes) { textNote = note }
             } else {
                 skipValue(bytes)
             }
@@ -58,23 +58,57 @@ struct NotesScanner {
     private mutating func scanValue(of name: OutcomeVocabulary.Keyword, _ bytes: Span<UInt8>) {
         var isFailure: Bool = false
         switch name {
-        case .outcomeName:
+        case .outcomeName, .statusName:
             guard take("\"", bytes) else { return }
+            let start = offset
             let value: OutcomeVocabulary.Keyword? = readKeyword(bytes, isName: false)
-            guard value == .ok || value == .failed else { return }
-            stated = OutcomeDecision(value == .ok ? .ok : .failed, by: .stated, note: note)
-        case .statusName:
-            guard take("\"", bytes) else { return }
-            let value: OutcomeVocabulary.Keyword? = readKeyword(bytes, isName: false)
-            isFailure = value == .failed || value == .error || value == .badStatus
+            if name == .outcomeName, value == .ok || value == .failed {
+                stated = OutcomeDecision(value == .ok ? .ok : .failed, by: .stated, note: note)
+            } else if value != .ok, value != .successName, memberNote == nil {
+                offset = start
+                let isBad = beginsWithBadStatus(bytes)
+                offset = start
+                isFailure = readsFailure(bytes) || isBad
+            }
         case .successName, .ok: isFailure = peek(bytes) == UInt8(ascii: "f")
         case .errorName, .error: isFailure = !isBlankValue(bytes)
-        case .failed, .badStatus: break
+        case .failed, .badStatus, .noError: break
         }
         if isFailure, memberNote == nil { memberNote = note }
     }
 
-    /// Whether the next value is null, false, zero or empty.
+    /// Whether the first words of the rest of a string are a listed status, as in `Timed out (30 s)`.
+    private mutating func beginsWithBadStatus(_ bytes: Span<UInt8>) -> Bool {
+        var key = WordKey()
+        while true {
+            let character = nextInString(bytes)
+            if let letter = character.flatMap(WordKey.letter(ascii:)) {
+                key.append(letter: letter)
+                continue
+            }
+            if vocabulary.keywords[key] == .badStatus { return true }
+            guard character == 0x20 || character == 0x5F || character == 0x2D else { return false }
+        }
+    }
+
+    /// Whether the rest of a string has only zeros, punctuation, and at most a word for no error.
+    private mutating func saysNoError(_ bytes: Span<UInt8>) -> Bool {
+        var key = WordKey()
+        var previous: UInt32 = 0
+        while let character = nextInString(bytes) {
+            if let letter = WordKey.letter(ascii: character) {
+                // The x of `0x0`.
+                if previous != 0x30 || character | 0x20 != 0x78 { key.append(letter: letter) }
+            } else if !#"0 .,:-/\()[]{}"#.utf8.contains(where: { UInt32($0) == character }) {
+                return false
+            }
+            previous = character
+        }
+        let word = vocabulary.keywords[key]
+        return key == WordKey() || word == .noError || word == .ok || word == .successName
+    }
+
+    /// Whether the next value is null, false, zero, empty, or a text that says so.
     private mutating func isBlankValue(_ bytes: Span<UInt8>) -> Bool {
         let first: UInt8 = peek(bytes)
         let start: Int = offset
@@ -87,10 +121,7 @@ struct NotesScanner {
             return take("]", bytes) || take("}", bytes)
         case Self.quote:
             offset += 1
-            while let character = nextInString(bytes) {
-                guard character == 0x20 || Self.isPartOfZero(character) else { return false }
-            }
-            return true
+            return saysNoError(bytes)
         default:
             while offset < bytes.count, Self.isPartOfZero(UInt32(bytes[offset])) { offset += 1 }
             return offset == bytes.count || !(0x31...0x39).contains(bytes[offset])
@@ -120,8 +151,9 @@ struct NotesScanner {
 
     // MARK: Strings
 
-    /// Reads the rest of a string. Only one that may have a word for a failure is split into words.
-    private mutating func scanText(_ bytes: Span<UInt8>) {
+    /// Reads the rest of a string, and returns whether it reports a failure. Only one that may have a word
+    /// for that is split into words.
+    private mutating func readsFailure(_ bytes: Span<UInt8>) -> Bool {
         let start: Int = offset
         var end: Int = offset
         var stems = StemFilter.Search()
@@ -139,8 +171,8 @@ struct NotesScanner {
             }
         }
         offset = min(end + 1, bytes.count)
-        guard hasUnicodeEscape || vocabulary.stems.isFound(by: stems) else { return }
-        if FailureText.reportsFailure(bytes.extracting(start..<end), vocabulary) { textNote = note }
+        guard hasUnicodeEscape || vocabulary.stems.isFound(by: stems) else { return false }
+        return FailureText.reportsFailure(bytes.extracting(start..<end), vocabulary)
     }
 
     /// The next byte of a string, or the character of an escape. nil after the closing quote.

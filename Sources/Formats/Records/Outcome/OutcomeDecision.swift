@@ -1,3 +1,5 @@
+import JSON
+
 /// An outcome, and the note that decided it.
 package struct OutcomeDecision: Equatable, Sendable {
     /// In the order of their precedence.
@@ -14,6 +16,17 @@ package struct OutcomeDecision: Equatable, Sendable {
         package let rule: Rule
         /// Index into the notes, from 0.
         package let note: Int
+    }
+
+    /// The members, beside `outcome`, whose text is judged as a status.
+    package static let statusNames: [String] = ["status", "state", "result", "level", "conclusion"]
+
+    /// Whether the text, as the value of such a member, reports a failure.
+    package static func reportsFailure(status text: String) -> Bool {
+        var notes = Array(#"[{"status":"#.utf8)
+        JSONWriter.append(text, to: &notes)
+        notes += "}]".utf8
+        return NotesScanner.decision(of: notes.span) != nil
     }
 
     package let outcome: EventOutcome

@@ -6,15 +6,29 @@ final class OutcomeVocabulary: Sendable {
         case outcomeName, statusName, successName, errorName
         /// Both a name and a value.
         case ok, error
-        case failed, badStatus
+        case failed, badStatus, noError
     }
 
     static let shared: OutcomeVocabulary = .init()
 
     private static let keywordLists: [(Keyword, String)] = [
-        (.outcomeName, "outcome"), (.statusName, "status result level"), (.successName, "success"),
-        (.errorName, "errors errorcode lasterror exitcode"), (.ok, "ok"), (.error, "error"),
-        (.failed, "failed"), (.badStatus, "failure fatal"),
+        (.outcomeName, "outcome"),
+        (.statusName, OutcomeDecision.statusNames.joined(separator: " ")),
+        (.successName, "success"), (.errorName, "errors errorcode lasterror exitcode"), (.ok, "ok"),
+        (.error, "error"), (.failed, "failed"),
+        (
+            .badStatus,
+            """
+            abort aborted abend abended crash crashed killed timeout timedout outofmemory critical \
+            exception unsuccessful notok nok abgebrochen abbruch
+            """
+        ),
+        (
+            .noError,
+            """
+            n na nan nil null none no false successful noerror noerrors keinfehler keinefehler
+            """
+        ),
     ]
 
     /// In FileMaker's languages, without accents.
