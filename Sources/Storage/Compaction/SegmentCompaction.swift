@@ -100,6 +100,7 @@ package struct SegmentCompaction<D: Disk> {
         guard search.changes else {
             var tally: SegmentTally = try search.finish()
             tally.inputBytes -= savedBytes
+            tally.outputBytes = tally.inputBytes
             return Output(
                 descriptor: input, written: nil, tally: tally,
                 removals: search.removals, leaves: [])

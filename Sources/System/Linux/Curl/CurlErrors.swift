@@ -57,6 +57,13 @@ extension CurlSession {
             if text.contains("wrong version number") {
                 return CurlError("TLS: \(server) does not speak TLS (wrong version number)")
             }
+            // Under TLS 1.3 the server's refusal can be lost when it closes the connection.
+            let closings = ["Broken pipe", "getpeername()"]
+            if route.scheme == "https", closings.contains(where: { text.contains($0) }) {
+                return CurlError(
+                    "TLS: the server closed the connection, as one does that refuses this client",
+                    kind: .clientCertificate)
+            }
             return CurlError(code == CurlCode.handshake.rawValue ? "TLS: \(text)" : text)
         }
     }
