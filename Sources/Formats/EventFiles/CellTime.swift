@@ -13,9 +13,20 @@ enum CellTime {
         return readings.contains { (try? $0.moment(time)) != nil } ? time : nil
     }
 
+    /// Whether it is a time only if its column is named like one: ids and amounts look the same.
+    static func isNumber(_ text: String) -> Bool {
+        text.utf8.allSatisfy { (0x30...0x39).contains($0) || $0 == 0x2E }
+            && !ForeignTime.isNative(text)
+    }
+
     private static func numeric(_ text: String) -> [UInt8] {
-        let hasName: Bool = MonthDate.mayHaveName(ArraySlice(text.utf8.prefix(Limits.timeBytes)))
-        return Array(((hasName ? MonthDate.numeric(text) : nil) ?? text).utf8)
+        guard text.utf8.prefix(Limits.timeBytes).count(where: { (0x30...0x39).contains($0) }) >= 3
+        else { return [] }
+        let native = ForeignTime.native(text)
+        // A zone that is not known is refused later, by its name.
+        let zone = native.split(separator: " ").dropFirst(2).last ?? ""
+        let hasZone = (3...5).contains(zone.count) && zone.allSatisfy(\.isUppercase)
+        return Array(native.utf8.dropLast(hasZone ? zone.utf8.count : 0))
     }
 
     static func isOvernight(_ start: String, _ stop: String) -> Bool {

@@ -13,15 +13,7 @@ struct ColumnGuess {
     private static let names: [String] = ["script_name", "host_name", "file_name"]
     /// In the order in which they are suggested.
     private static let parameters: [String] =
-        [EventParameter.uniqueID] + names + EventParameter.times
-    /// How the keys of columns begin.
-    private static let hints: [String: [String]] = [
-        "script_name": ["script", "skript", "job", "task", "process", "name"],
-        "host_name": ["host", "server", "serveur", "machine", "computer"],
-        "file_name": ["file", "database", "datei", "fichier"],
-        "start_time": ["start", "begin", "anfang", "début", "debut", "inicio", "inizio"],
-        "stop_time": ["stop", "end", "fin", "complet"],
-    ]
+        [EventParameter.uniqueID] + names + EventParameter.times + RunDuration.units.map(\.name)
     private static let idKeys: [String] = [
         "uniqueid", "primarykey", "uuid", "id", "pk", "recordid", "logid", "serial",
     ]
@@ -29,11 +21,6 @@ struct ColumnGuess {
     /// Columns that change with each export, and must not be part of a derived id.
     private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
     private static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
-    /// Columns with an error that the outcome does not know by their names.
-    private static let errorKeys: [String] = [
-        "fehler", "fehlercode", "fehlernummer", "erreur", "errore", "fout", "err", "errcode",
-        "errorno", "errornr", "errornum", "errornumber", "errormessage", "rc", "returncode",
-    ]
 
     private let sample: TableSample
     private let options: EventFile.Options
@@ -45,20 +32,25 @@ struct ColumnGuess {
     private let firstRowStart: Int
     private let rows: [[String]]
     private let keys: [String]
+    private let hints: [ColumnHints]
     private var width: Int { rows[0].count }
     private var columns: Range<Int> { 0..<min(width, Self.columnLimit) }
 
     /// nil if no rows have a date.
     init?(_ sample: TableSample, _ options: EventFile.Options) {
         var best: (separator: UInt8, all: [TableSample.Row], dated: [Int], width: Int)?
-        for separator in sample.separators {
-            let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
-            let dated: [Int] = all.indices.filter { index in
-                all[index].cells.prefix(Self.columnLimit).contains { CellTime.time($0) != nil }
-            }
-            for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count })
-            where (rows.count, width) > (best?.dated.count ?? 0, best?.width ?? 0) {
-                best = (separator, all, rows, width)
+        for allowsNumbers in [false, true] where best == nil {
+            for separator in sample.separators {
+                let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
+                let dated: [Int] = all.indices.filter { index in
+                    all[index].cells.prefix(Self.columnLimit).contains {
+                        CellTime.time($0) != nil && (allowsNumbers || !CellTime.isNumber($0))
+                    }
+                }
+                for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count })
+                where (rows.count, width) > (best?.dated.count ?? 0, best?.width ?? 0) {
+                    best = (separator, all, rows, width)
+                }
             }
         }
         guard let best else { return nil }
@@ -76,7 +68,14 @@ struct ColumnGuess {
         self.header = header
         firstRowStart = above?.end ?? sample.start
         bodyStart = isData ? nil : above?.end
-        keys = header?.cells.map { ColumnKey($0).text } ?? Array(repeating: "", count: best.width)
+        let names = header?.cells ?? Array(repeating: "", count: best.width)
+        let keys = names.map { ColumnKey($0).text }
+        self.keys = keys
+        // `Hosts::Name` differs from `Scripts::Name` only by its table.
+        let isQualified = keys.count { $0 == "name" } > 1
+        hints = zip(names, keys).prefix(Self.columnLimit + 2).map {
+            ColumnHints($0, isQualified: isQualified && $1 == "name")
+        }
     }
 
     /// The words of a command line; nil if no guess works.
@@ -189,8 +188,6 @@ struct ColumnGuess {
     private func otherUses(besides used: Set<Int>) -> [(target: String, column: Int)] {
         let omitted: [String] = omissions.map { ColumnKey($0).text }
         let free: [Int] = columns.filter { !used.contains($0) && !omitted.contains(keys[$0]) }
-        let hasOutcome: Bool = keys.contains(where: NotesObject.decidesOutcome)
-        let error: Int? = free.first { !hasOutcome && Self.errorKeys.contains(keys[$0]) }
         let rowNumber: Int? = free.first { column in
             Self.rowNumberKeys.contains(keys[column])
                 && zip(rows, rows.dropFirst()).allSatisfy { above, row in
@@ -202,8 +199,39 @@ struct ColumnGuess {
             keys[column] == "application"
                 && rows.contains { $0[column].contains { $0.isUppercase || " .".contains($0) } }
         }
-        return [("notes.error", error), ("notes.Application", application), ("", rowNumber)]
+        return outcomeUses(among: free)
+            + [("notes.Application", application), ("", rowNumber)]
             .compactMap { target, column in column.map { (target, $0) } }
+    }
+
+    /// Columns that tell how a run ended, under names that the outcome's rules do not know.
+    private func outcomeUses(among free: [Int]) -> [(target: String, column: Int)] {
+        let deciding = columns.filter { hints[$0].decidesOutcome }
+        guard !deciding.contains(where: { keys[$0] == "success" || isStatus($0) }) else {
+            return []
+        }
+        let others = free.filter { !deciding.contains($0) }
+        let names = OutcomeDecision.statusNames.filter { !keys.contains($0) }
+        var uses = zip(names, others.filter(isStatus)).map { (target: "notes.\($0)", column: $1) }
+        if uses.isEmpty, !keys.contains("error"),
+            let error = others.first(where: { hints[$0].isError })
+        {
+            uses = [("notes.error", error)]
+        }
+        let message = others.first { column in
+            hints[column].isMessage
+                && rows.contains { OutcomeDecision.reportsFailure(status: $0[column]) }
+        }
+        guard let message, uses.isEmpty, deciding.isEmpty else { return uses }
+        return [(EventParameter.notes, message)]
+    }
+
+    /// Whether most of its values are words such as `OK` and `FAILED`.
+    private func isStatus(_ column: Int) -> Bool {
+        let cells = rows.map { $0[column] }.filter {
+            !["", "true", "false"].contains($0.lowercased())
+        }
+        return 2 * cells.count { StatusWords.isShort($0) && StatusWords.isStatus($0) } > rows.count
     }
 
     /// A column has one name here. A stop in one column takes the date of its start by itself.
@@ -225,14 +253,29 @@ struct ColumnGuess {
         let starts: [[Int]] = times.filter { source in
             2 * rows.count { CellTime.time(text(source, $0)) != nil } > rows.count
         }
-        guard
-            let start: [Int] = starts.first(where: { $0[0] == stated("start_time") })
-                ?? starts.first(where: { isHinted($0[0], "start_time") })
-                ?? starts.first(where: { !isHinted($0[0], "stop_time") }) ?? starts.first
-        else { return nil }
+        // A record's creation is not the start of its run.
+        func rank(_ source: [Int]) -> Int {
+            let hint = hints[source[0]]
+            if source[0] == stated("start_time") { return 0 }
+            if hint.isStart { return hint.isBookkeeping ? 2 : 1 }
+            return hint.isStop || hint.isModification ? 5 : hint.isBookkeeping ? 4 : 3
+        }
+        guard let start = starts.min(by: { rank($0) < rank($1) }) else { return nil }
         var sources: [String: [Int]] = ["start_time": start]
-        sources["stop_time"] = stop(after: start, among: times)
-        let timed: Set<Int> = Set(times.joined()).union(sources["stop_time"] ?? [])
+        sources["stop_time"] = stop(after: start, among: times, isNamed: true)
+        if sources["stop_time"] == nil, let (target, column) = duration(besides: start) {
+            sources[target] = [column]
+            if hints[start[0]].isStop { sources["stop_time"] = start }
+        } else if sources["stop_time"] == nil {
+            // An empty column for stops means that nothing has finished.
+            let hasStops = columns.contains { column in
+                hints[column].isStop && rows.allSatisfy { ForeignTime.isBlank($0[column]) }
+            }
+            sources["stop_time"] =
+                stop(after: start, among: times, isNamed: false)
+                ?? (hasStops || header == nil ? nil : start)
+        }
+        let timed = Set(times.joined()).union(sources.values.joined())
         var free: [Int] = columns.filter { !timed.contains($0) }
         func take(_ parameter: String, _ column: Int?) {
             guard sources[parameter] == nil, let column else { return }
@@ -248,7 +291,13 @@ struct ColumnGuess {
             take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
         }
         for name in open {
-            take(name, free.first { (header == nil || isHinted($0, name)) && isName($0) })
+            let ranked = free.filter { isName($0) && (header == nil || !isStatus($0)) }.compactMap {
+                column in
+                (header == nil ? 0 : hints[column].rank(as: name)).map {
+                    (rank: $0, column: column)
+                }
+            }
+            take(name, ranked.min { $0.rank < $1.rank }?.column)
         }
         return sources
     }
@@ -264,60 +313,78 @@ struct ColumnGuess {
         return wanted.compactMap { $0.isEmpty ? nil : keys.firstIndex(of: $0) }.first
     }
 
-    private func isHinted(_ column: Int, _ parameter: String) -> Bool {
-        // `Account Name` and `Profile` end like hints too.
-        let isTime: Bool = EventParameter.times.contains(parameter)
-        var key: String = keys[column]
-        // `Hosts::Name` differs from `Scripts::Name` only by its table.
-        if key == "name", keys.count(where: { $0 == "name" }) > 1,
-            let table: Substring = header?.cells[column].split(separator: "::").first
-        {
-            key = ColumnKey(String(table)).text
-        }
-        return Self.hints[parameter, default: []].contains {
-            key.hasPrefix($0) || (isTime || $0 == "script") && key.hasSuffix($0)
-        }
-    }
-
     /// Columns with dates, each with the next column if that has their time of day. A duration is skipped.
     private func timeColumns() -> [[Int]] {
-        columns.filter { column in rows.contains { CellTime.time($0[column]) != nil } }.map {
-            column in
-            let isDuration: Bool =
-                column + 1 < width
-                && ["duration", "dauer", "elapsed"].contains(where: keys[column + 1].hasPrefix)
+        let dated = columns.filter { column in
+            let isNamed = header == nil || hints[column].isTime
+            return rows.contains {
+                CellTime.time($0[column]) != nil && (isNamed || !CellTime.isNumber($0[column]))
+            }
+        }
+        return dated.map { column in
+            let isDuration =
+                column + 1 < width && hints[column + 1].durationTarget != nil
+                && keys[column + 1] != "runtime"
             let pair: [Int] = [column, column + (isDuration ? 2 : 1)]
+            // A number after a date is a time of day only by its name.
             let isPair: Bool =
-                pair[1] < width && rows.contains { CellTime.time(text(pair, $0)) != nil }
+                pair[1] < width
+                && rows.contains {
+                    CellTime.time(text(pair, $0)) != nil
+                        && (!CellTime.isNumber($0[pair[1]])
+                            || $0[pair[1]].count(where: { $0 == "." }) == 2
+                            || hints[pair[1]].isTime)
+                }
             return isPair ? pair : [column]
         }
     }
 
-    private func stop(after start: [Int], among times: [[Int]]) -> [Int]? {
-        func isNamed(_ source: [Int]) -> Bool {
-            source.contains {
-                $0 != start[0] && ($0 == stated("stop_time") || isHinted($0, "stop_time"))
-            }
-        }
+    /// `isNamed`: its name must say so. Otherwise the order of the times is the only sign.
+    private func stop(after start: [Int], among times: [[Int]], isNamed: Bool) -> [Int]? {
         let dated: [[Int]] = times.filter { $0 != start }
         let undated: [[Int]] =
             start.count < 2 ? [] : columns.filter { !start.contains($0) }.map { [start[0], $0] }
-        var candidates: [[Int]] = (dated + undated).filter(isNamed)
-        // Names in another language say no more than none.
-        if !isHinted(start[0], "start_time") {
-            candidates += dated.filter { !keys[$0[0]].contains("next") }
+        var candidates = (dated + undated).filter { source in
+            isNamed
+                && source.contains {
+                    $0 != start[0] && ($0 == stated("stop_time") || hints[$0].isStop)
+                }
         }
-        if header == nil { candidates += undated.filter { $0[1] == start[1] + 1 } }
+        if !isNamed {
+            // Names in another language say no more than none.
+            candidates = dated.filter {
+                hints[$0[0]].isModification
+                    || !hints[start[0]].isStart && !hints[$0[0]].isBookkeeping
+            }
+            if header == nil { candidates += undated.filter { $0[1] == start[1] + 1 } }
+        }
         return candidates.first { source in
-            let filled: [[String]] = rows.filter { !text(source, $0).isEmpty }
+            let filled = rows.filter { !ForeignTime.isBlank($0[source[source.count - 1]]) }
             let early: [[String]] = filled.filter {
                 !CellTime.isOrdered(text(start, $0), text(source, $0))
             }
-            return !filled.isEmpty && (isNamed(source) || 2 * early.count < filled.count)
-                && early.allSatisfy {
-                    source[0] == start[0] && CellTime.isOvernight(text(start, $0), text(source, $0))
-                }
+            let areOvernight = early.allSatisfy {
+                source[0] == start[0] && CellTime.isOvernight(text(start, $0), text(source, $0))
+            }
+            // A few wrong stops are refused by their lines, which is better than to drop all stops.
+            let isMostly = 2 * early.count < filled.count
+            return !filled.isEmpty
+                && (isNamed ? areOvernight || isMostly : areOvernight && isMostly)
         }
+    }
+
+    private func duration(besides start: [Int]) -> (target: String, column: Int)? {
+        // SQL Server Agent writes 1:30 as 130.
+        let isAgent = start.count == 2 && start.allSatisfy { CellTime.isNumber(rows[0][$0]) }
+        return columns.lazy.compactMap { column -> (String, Int)? in
+            guard !start.contains(column), !isAgent, let target = hints[column].durationTarget
+            else {
+                return nil
+            }
+            let cells = rows.map { $0[column] }.filter { !ForeignTime.isBlank($0) }
+            let valid = cells.count { RunDuration.microseconds($0, as: target) != nil }
+            return 2 * valid > cells.count ? (target, column) : nil
+        }.first
     }
 
     /// A column that evidently is the table's key. A wrong guess would make revisions of different
@@ -342,7 +409,9 @@ struct ColumnGuess {
     private func suits(_ column: Int, _ parameter: String) -> Bool {
         rows.map { $0[column] }.allSatisfy { cell in
             if cell.isEmpty || parameter == EventParameter.notes { return true }
-            if EventParameter.times.contains(parameter) { return CellTime.time(cell) != nil }
+            if EventParameter.times.contains(parameter) {
+                return CellTime.time(cell) != nil || ForeignTime.isBlank(cell)
+            }
             guard parameter == EventParameter.uniqueID else { return Self.fits(cell) }
             return Self.fits(cell) && CellTime.time(cell) == nil
                 && !cell.utf8.contains { $0 < 0x20 }
@@ -350,7 +419,9 @@ struct ColumnGuess {
     }
 
     private func isName(_ column: Int) -> Bool {
-        rows.allSatisfy { row in Self.fits(row[column]) && row[column].contains { $0.isLetter } }
+        let cells = rows.map { $0[column] }.filter { header == nil || !$0.isEmpty }
+        return 2 * cells.count > rows.count
+            && cells.allSatisfy { Self.fits($0) && $0.contains(where: \.isLetter) }
     }
 
     private static func fits(_ cell: String) -> Bool {

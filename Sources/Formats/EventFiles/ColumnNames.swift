@@ -14,6 +14,10 @@ package struct ColumnTarget: Equatable, Sendable {
         } else if parts.count == 2, ColumnKey(parts[0]).text == EventParameter.notes {
             parameter = EventParameter.notes
             member = parts[1]
+        } else if let unit = RunDuration.units.first(where: {
+            ColumnKey($0.name) == ColumnKey(name)
+        }) {
+            parameter = unit.name
         } else {
             return nil
         }
@@ -118,7 +122,8 @@ package enum ColumnNames: Equatable, Sendable {
             if name.isEmpty {
                 guard !column.isEmpty else { continue }
                 new = ColumnAssignment(target: nil, column: column)
-            } else if ColumnTarget(name, parameters) == nil,
+            } else if ColumnTarget(name, parameters).map({ RunDuration.isTarget($0.parameter) })
+                != false,
                 let reversed: EventParameter = ColumnKey(column).parameter(among: parameters)
             {
                 // People write it the other way round, too.

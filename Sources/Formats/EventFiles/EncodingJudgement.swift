@@ -13,6 +13,8 @@ enum EncodingJudgement {
         "shift_jis", "shift-jis", "shiftjis", "sjis", "x-sjis", "ms_kanji", "csshiftjis",
     ]
 
+    static let latin1Names: Set<String> = ["latin1", "latin-1", "l1", "iso-8859-1", "iso8859-1"]
+
     /// The encoding's name, and bytes of the byte order mark. `asked`: what the user says, which counts
     /// where there is no mark.
     static func judge(

@@ -36,8 +36,8 @@ package struct EventConstant: Equatable, Sendable {
     }
 }
 
-/// Adds to an event what its file lacks: constants, further notes and an id. Dates lose their month
-/// names.
+/// Adds to an event what its file lacks: constants, further notes and an id. Members of JSON get
+/// the names of `--columns`, and times a form that gateways read.
 struct EventCompletion {
     private struct Constant {
         let name: String
@@ -54,8 +54,15 @@ struct EventCompletion {
     private var constants: [Constant] = []
     /// The names of `=COLUMN`.
     private let omitted: Set<ColumnKey>
-    /// Those that no event has had; nil unless JSON is read.
-    private var unseenOmissions: [String]?
+    /// Those of all names in `--columns`, in order.
+    private let assignedKeys: [ColumnKey]
+    /// The members in `--columns` that no event has had; nil unless JSON is read.
+    private var unseen: [String]?
+    /// Of the last event, in microseconds, or why it has none.
+    private(set) var duration: Int?
+    private(set) var durationFault: String?
+    /// The first duration whose unit was assumed.
+    private var durationWithoutUnit: String?
     private let hash: SHA256 = .init()
     private var document: JSONDocument = .init()
     /// Of events with a derived id.
@@ -65,6 +72,7 @@ struct EventCompletion {
     init(_ options: EventFile.Options) {
         self.options = options
         known = Set(options.parameters.map(\.name))
+        assignedKeys = options.assignments.map { ColumnKey($0.column) }
         omitted = Set(options.omissions.map { ColumnKey($0) })
         for parameter in options.parameters.sorted(by: { $0.name < $1.name }) {
             guard let text: String = options.constant(parameter.name) else { continue }
@@ -85,15 +93,32 @@ struct EventCompletion {
     }
 
     var warnings: [String] {
-        let unseen: [String] = (unseenOmissions ?? []).map {
-            "the events have no member \($0.abbreviated) to leave out"
+        var warnings = (unseen ?? []).map {
+            "the events have no member \($0.abbreviated)"
+                + (omitted.contains(ColumnKey($0)) ? " to leave out" : "")
         }
-        guard hasStopped, let firstRunningLine else { return unseen }
-        return unseen + [
+        if let text = durationWithoutUnit {
+            warnings.append(
+                "durations such as \(text) are read as seconds. If not, name the column duration_ms, "
+                    + "duration_min or duration_h; duration_s confirms it")
+        }
+        guard hasStopped, let firstRunningLine else { return warnings }
+        return warnings + [
             "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
                 + "another derived id and becomes a second event: import the table's own key as "
                 + "unique_id, or export only finished runs"
         ]
+    }
+
+    mutating func read(duration text: String, as target: String) {
+        let isBlank = ForeignTime.isBlank(text)
+        duration = isBlank ? nil : RunDuration.microseconds(text, as: target)
+        durationFault = isBlank || duration != nil ? nil : "“\(text.abbreviated)” is not a duration"
+        if duration != nil, target == "duration", durationWithoutUnit == nil,
+            RunDuration.lacksUnit(text)
+        {
+            durationWithoutUnit = text
+        }
     }
 
     /// Completes a JSON object without line breaks.
@@ -105,8 +130,12 @@ struct EventCompletion {
         guard (try? document.parse(event.span)) != nil else { return event }
         var others = NotesObject()
         // A table's layout has left out its columns already.
-        if row == nil { unseenOmissions = unseenOmissions ?? options.omissions }
-        var members: [(name: String, json: [UInt8])] = members(of: event, others: &others)
+        if row == nil { unseen = unseen ?? options.assignments.map(\.column) }
+        var members = members(of: event, others: &others)
+        members.removeAll { name, json in
+            name == "stop_time" && json.count > 2 && json.first == 0x22
+                && ForeignTime.isBlank(Self.text(of: json))
+        }
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
         var identity: [UInt8] = []
         for constant in constants where !has(constant.name) {
@@ -121,7 +150,7 @@ struct EventCompletion {
             Self.appendPart(own, to: &identity)
             let digits: String = Hex.encode(Array(hash.hash(identity).prefix(Self.idBytes)))
             members.append((EventParameter.uniqueID, Array("\"row-\(digits)\"".utf8)))
-            if has("stop_time") {
+            if has("stop_time") || duration != nil {
                 hasStopped = true
             } else {
                 firstRunningLine = firstRunningLine ?? line
@@ -132,7 +161,7 @@ struct EventCompletion {
         var writer = JSONObjectWriter(to: &output)
         for (name, json) in members {
             writer.name(name, to: &output)
-            output += EventParameter.times.contains(name) ? numericTime(json) : json
+            output += EventParameter.times.contains(name) ? nativeTime(json) : json
         }
         writer.close(to: &output)
         return output
@@ -148,19 +177,26 @@ struct EventCompletion {
     private mutating func members(
         of event: [UInt8], others: inout NotesObject
     ) -> [(name: String, json: [UInt8])] {
-        var members: [(name: String, json: [UInt8])] = []
+        var (members, renamed) = unseen == nil ? ([], []) : rename(in: event, others: &others)
+        let assigned = members.map(\.name)
         var next: Int? = document.firstChild(of: document.root)
         while let node: Int = next {
             next = document.nextName(after: node, in: document.root)
             let name: String = document.string(node, from: event.span) ?? ""
-            if unseenOmissions != nil, !omitted.isEmpty, omitted.contains(ColumnKey(name)) {
-                unseenOmissions?.removeAll { ColumnKey($0) == ColumnKey(name) }
+            // A member that was given another use keeps its own.
+            if renamed.contains(node),
+                !known.contains(name) || omitted.contains(ColumnKey(name))
+                    || name == EventParameter.notes
+            {
                 continue
             }
             let value: Int = document.value(of: node)
             let json: [UInt8] = Array(event[document[value].range])
             let isEmpty: Bool = document.kind(value) == .null || json == [0x22, 0x22]
-            if known.contains(name) || !options.keepsOtherColumns {
+            if assigned.contains(name), renamed.contains(node) || !options.keepsOtherColumns {
+                continue
+            }
+            if known.contains(name) && !assigned.contains(name) || !options.keepsOtherColumns {
                 let isReplaced: Bool =
                     name == EventParameter.notes && options.keepsOtherColumns
                     || name == EventParameter.uniqueID && options.derivesID
@@ -173,6 +209,65 @@ struct EventCompletion {
             }
         }
         return members
+    }
+
+    /// Applies `--columns` to the parsed object. Returns the parameters, and the names that were used.
+    private mutating func rename(in event: [UInt8], others: inout NotesObject) -> (
+        members: [(name: String, json: [UInt8])], used: Set<Int>
+    ) {
+        guard !options.assignments.isEmpty else { return ([], []) }
+        var nodes: [ColumnKey: [Int]] = [:]
+        var next = document.firstChild(of: document.root)
+        while let node = next {
+            next = document.nextName(after: node, in: document.root)
+            nodes[ColumnKey(document.string(node, from: event.span) ?? ""), default: []].append(
+                node)
+        }
+        var (members, used): ([(name: String, json: [UInt8])], Set<Int>) = ([], [])
+        (duration, durationFault) = (nil, nil)
+        for (assignment, key) in zip(options.assignments, assignedKeys) {
+            let found = nodes[key] ?? assignment.dateAndTime?.compactMap { nodes[$0]?.first } ?? []
+            guard !found.isEmpty else { continue }
+            unseen?.removeAll { $0 == assignment.column }
+            used.formUnion(found)
+            let values = (nodes[key] == nil ? found : [found[0]]).map(document.value(of:))
+            guard let target = assignment.target,
+                !values.contains(where: { document.kind($0) == .null })
+            else { continue }
+            let json = Array(event[document[values[0]].range])
+            let text = values.map { Self.text(of: Array(event[document[$0].range])) }.joined(
+                separator: " ")
+            if let name = target.member, json.first == 0x22 {
+                others.add(NotesObject.Member(name), text: Array(text.utf8))
+            } else if let name = target.member {
+                others.add(NotesObject.Member(name), json: json)
+            } else if RunDuration.isTarget(target.parameter) {
+                read(duration: text, as: target.parameter)
+            } else if target.parameter == EventParameter.notes {
+                let isArray = json.first == UInt8(ascii: "[")
+                if json.count > 2 {
+                    Self.add(
+                        isArray ? Array(json.dropFirst().dropLast()) : json, toNotesOf: &members)
+                }
+            } else if !text.isEmpty {
+                var string: [UInt8] = []
+                JSONWriter.append(text, to: &string)
+                members.append(
+                    (target.parameter, target.parameter == "expected_revision" ? json : string))
+            }
+        }
+        return (members, used)
+    }
+
+    /// A string without its escapes, and any other value as it is written.
+    private static func text(of json: [UInt8]) -> String {
+        guard json.first == 0x22 else { return String(decoding: json, as: UTF8.self) }
+        guard json.contains(0x5C) else {
+            return String(decoding: json.dropFirst().dropLast(), as: UTF8.self)
+        }
+        var document = JSONDocument()
+        guard (try? document.parse(json.span)) != nil else { return "" }
+        return document.string(document.root, from: json.span) ?? ""
     }
 
     private static func add(
@@ -191,14 +286,13 @@ struct EventCompletion {
         members[index].json = extended + object + [0x5D]
     }
 
-    /// The JSON value of a time, with a number for the name of its month.
-    private mutating func numericTime(_ json: [UInt8]) -> [UInt8] {
-        guard MonthDate.mayHaveName(json[...]), (try? document.parse(json.span)) != nil,
-            let text: String = document.string(document.root, from: json.span),
-            let numeric: String = MonthDate.numeric(text, isYearFirst: options.isYearFirst)
-        else { return json }
+    /// The JSON value of a time, as gateways read it.
+    private func nativeTime(_ json: [UInt8]) -> [UInt8] {
+        let text = Self.text(of: json)
+        let native = ForeignTime.native(text, isYearFirst: options.isYearFirst)
+        guard native != text else { return json }
         var output: [UInt8] = []
-        JSONWriter.append(numeric, to: &output)
+        JSONWriter.append(native, to: &output)
         return output
     }
 }

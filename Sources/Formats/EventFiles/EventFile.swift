@@ -80,6 +80,10 @@ package struct EventFile {
     private var lastEventEnd = FilePlace()
     /// Where reading begins; nil once it has.
     private var start: FilePlace?
+    /// Rows with a date that stand above the header, and are not read.
+    package private(set) var skippedRows: UInt64 = 0
+    /// Warnings that do not depend on the form's state.
+    private var remarks: [String] = []
 
     package init(_ options: Options, from start: FilePlace? = nil) {
         self.options = options
@@ -146,7 +150,7 @@ package struct EventFile {
                 "line \(lastEventEnd.line): no event in the next \(Self.endlessBytes >> 20) MiB; "
                     + "still reading")
         }
-        return warnings
+        return remarks + warnings
     }
 
     /// The next event. nil when more bytes must come first, or none are left.
@@ -192,6 +196,14 @@ package struct EventFile {
 
     private mutating func decode(isAtEnd: Bool) {
         text.compact()
+        let remark =
+            "the file has control characters that are €, dashes or quotes on Windows: "
+            + "--encoding windows-1252 reads them so"
+        if EncodingJudgement.latin1Names.contains(encodingName), !remarks.contains(remark),
+            bytes.contains(where: { $0 & 0xE0 == 0x80 })
+        {
+            remarks.append(remark)
+        }
         decoding?.decode(bytes, isAtEnd: isAtEnd, to: &text.bytes)
         bytes.removeAll(keepingCapacity: true)
         text.isAtEnd = isAtEnd
@@ -266,8 +278,7 @@ package struct EventFile {
     private mutating func judgeForm() throws(UnreadableFile) -> Form {
         let content = text.bytes.drop { $0 <= 0x20 }
         if let name = ForeignFormat.markup(content) { throw UnreadableFile(name) }
-        let isJSON = content.first == UInt8(ascii: "{") || content.first == UInt8(ascii: "[")
-        if !isJSON, !content.isEmpty {
+        if !JSONSample.isJSON(content), !content.isEmpty {
             let sample = TableSample(text)
             let columns: TableColumns?
             do throws(UnreadableFile) {
@@ -275,26 +286,54 @@ package struct EventFile {
             } catch {
                 throw TableColumns.error(sample, options, cause: error)
             }
-            if let columns { return .table(table(columns)) }
+            if let columns {
+                noteRows(above: columns, sample)
+                return .table(table(columns))
+            }
             // Comments may stand above the first object, or a line that was cut off.
-            guard hasObjectLine, !sample.isServerLog else {
+            guard hasObjectLine(sample), !sample.isServerLog else {
                 throw TableColumns.error(sample, options, cause: nil)
             }
         }
-        if let path = WrappedEvents.path(content, options.parameters) {
-            let member = path.dropFirst().filter { $0 != "[" && $0 != "]" }
-            throw UnreadableFile(
-                "has its events under \(member): extract them with "
-                    + "jq -c '\(path)' FILE | daybook append -")
-        }
-        return .json(JSONEvents(options))
+        return .json(try json())
     }
 
-    private var hasObjectLine: Bool {
-        text.bytes.split(separator: text.lineEnd).contains {
-            let first = $0.first { $0 > 0x20 }
-            return first == UInt8(ascii: "{") || first == UInt8(ascii: "[")
+    private mutating func json() throws(UnreadableFile) -> JSONEvents {
+        let wrapped = WrappedEvents(text.bytes, options)
+        let member = wrapped?.path.dropFirst().filter { $0 != "[" && $0 != "]" }.abbreviated
+        if let wrapped, let member, wrapped.arrayStart == nil {
+            throw UnreadableFile(
+                "has its events under \(member): extract them with "
+                    + "jq -c '\(wrapped.path)' FILE | daybook append -")
         }
+        let start = wrapped?.arrayStart ?? 0
+        if let error = JSONSample(text.bytes, from: start).error(options) { throw error }
+        if let member { remarks.append("only the objects under \(member) are read") }
+        if case .inOrder? = options.columns {
+            remarks.append("--columns is ignored: for JSON, write PARAMETER=MEMBER")
+        }
+        text.read(to: start)
+        return JSONEvents(options, isWrapped: wrapped != nil)
+    }
+
+    /// A cell of a table can have such a line too, but JSON in it has its quotes doubled.
+    private func hasObjectLine(_ sample: TableSample) -> Bool {
+        let lines = text.bytes.split(separator: text.lineEnd).map { $0.drop { $0 <= 0x20 } }.filter
+        {
+            $0.first == UInt8(ascii: "{") || $0.first == UInt8(ascii: "[")
+        }
+        guard !lines.isEmpty, ColumnGuess(sample, options) != nil else { return !lines.isEmpty }
+        return lines.contains { JSONSample(text.bytes, from: $0.startIndex).hasTimes }
+    }
+
+    private mutating func noteRows(above columns: TableColumns, _ sample: TableSample) {
+        skippedRows = UInt64(columns.dataRowsAbove(in: sample))
+        guard skippedRows > 0 else { return }
+        remarks.append(
+            "line \(text.line(at: columns.start - 1)) is read as the header, so "
+                + "\(Counted.text(skippedRows, "row")) with a date up to there "
+                + "\(skippedRows == 1 ? "is" : "are") not imported: put a header into the first line"
+        )
     }
 
     private mutating func table(_ columns: TableColumns) -> TableEvents {

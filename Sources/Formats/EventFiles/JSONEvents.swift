@@ -28,10 +28,16 @@ struct JSONEvents {
     private var arrayLine: UInt64 = 0
     private var skip: Skip?
     private let keepsOtherMembers: Bool
+    private let renamesMembers: Bool
+    /// Whether the array is a member of an object, whose rest is skipped.
+    private let isWrapped: Bool
+    private var isAfterArray: Bool = false
     private(set) var completion: EventCompletion
 
-    init(_ options: EventFile.Options) {
-        names = ParameterNames(options.parameters)
+    init(_ options: EventFile.Options, isWrapped: Bool = false) {
+        self.isWrapped = isWrapped
+        renamesMembers = !options.assignments.isEmpty
+        names = ParameterNames(options.parameters, assignments: options.assignments)
         keepsOtherMembers = options.keepsOtherColumns
         completion = EventCompletion(options)
     }
@@ -45,6 +51,10 @@ struct JSONEvents {
     /// nil where the text must go on first, or is over.
     mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {
         while true {
+            guard !isAfterArray else {
+                text.read(to: text.bytes.count)
+                return nil
+            }
             if let fault = try continueSkip(&text) { return fault }
             guard skip == nil else { return nil }
             var offset = text.offset
@@ -56,6 +66,9 @@ struct JSONEvents {
                 // The closing line of an export was skipped.
                 if text.offset > offset { continue }
             case .unknown, .nothing: return text.isAtEnd ? unclosedArray(text) : nil
+            case .other where isWrapped && depth == 0:
+                isAfterArray = true
+                continue
             case .other: skipOther(&text)
             }
             guard skip != nil else { return nil }
@@ -141,23 +154,30 @@ struct JSONEvents {
         if !keepsOtherMembers { names.check(document, text.bytes.span, line: line) }
         var content = Self.onOneLine(text.bytes[range])
         if content.count <= EventFile.eventBytes,
-            completion.isRequested || mayHaveMonthName("start_time", text.bytes)
-                || mayHaveMonthName("stop_time", text.bytes)
+            completion.isRequested || renamesMembers || isForeignTime("start_time", text.bytes)
+                || isForeignTime("stop_time", text.bytes)
         {
             content = completion.complete(content, line: line)
         }
         guard content.count <= EventFile.eventBytes else {
             return fault(&text, EventFile.tooLong, behind: next)
         }
+        if let reason = completion.durationFault { return fault(&text, reason, behind: next) }
         text.read(to: next)
-        return FileEvent(line: line, .event(content), next: text.place, nextLine: text.nextLine)
+        var event = FileEvent(
+            line: line, .event(content), next: text.place, nextLine: text.nextLine)
+        event.duration = completion.duration
+        return event
     }
 
-    private func mayHaveMonthName(_ name: StaticString, _ bytes: [UInt8]) -> Bool {
-        guard let node: Int = document.member(name, of: document.root, in: bytes.span),
-            document.kind(node) == .string
-        else { return false }
-        return MonthDate.mayHaveName(bytes[document[node].content])
+    private func isForeignTime(_ name: StaticString, _ bytes: [UInt8]) -> Bool {
+        guard let node = document.member(name, of: document.root, in: bytes.span) else {
+            return false
+        }
+        let isText = document.kind(node) == .string && !document[node].content.isEmpty
+        return isText
+            ? !ForeignTime.isNative(bytes.span, document[node].content)
+            : document.kind(node) == .number
     }
 
     /// Whether the object is `{"export":{"rows":…}}`.

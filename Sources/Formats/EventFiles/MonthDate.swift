@@ -69,17 +69,6 @@ enum MonthDate {
         }
     }
 
-    /// A quick test: false for the times that gateways read, unless they name a zone.
-    static func mayHaveName(_ text: ArraySlice<UInt8>) -> Bool {
-        var letters: Int = 0
-        for byte in text {
-            letters = byte >= 0x80 || (0x61...0x7A).contains(byte | 0x20) ? letters + 1 : 0
-            // JSON may write any letter as an escape.
-            if letters == 3 || byte == UInt8(ascii: "\\") { return true }
-        }
-        return false
-    }
-
     /// `2026-11-24 3:11 PM` for `November 24, 2026 3:11 PM`; nil if the text begins with no such date.
     /// `isYearFirst`: `26-Nov-24` is in 2026. Whether the day exists is for the gateway to say.
     static func numeric(_ text: String, isYearFirst: Bool = false) -> String? {

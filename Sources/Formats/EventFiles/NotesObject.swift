@@ -20,7 +20,8 @@ struct NotesObject {
         }
     }
 
-    /// The members that docs/reference/outcome.md lists, as column keys.
+    /// The members that version 1 of the outcome's rules knew, as column keys. The lists here decide the
+    /// bytes of an event, and never change: a repeated import must be a duplicate.
     private static let outcomeKeys: Set<String> = [
         "outcome", "status", "result", "level", "success", "ok", "error", "errors", "errorcode",
         "lasterror", "exitcode",

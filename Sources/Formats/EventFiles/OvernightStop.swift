@@ -25,9 +25,7 @@ package enum OvernightStop {
         guard begin < moved, moved.microseconds - begin.microseconds <= longestMicroseconds else {
             return nil
         }
-        guard !last.namesZone else { return RFC3339.text(moved) }
-        let text: Substring = RFC3339.text(moved).dropLast()
-        let time: Substring = text.hasSuffix(".000000") ? text.dropLast(7) : text
-        return String(time.map { $0 == "T" ? " " : $0 })
+        return RunDuration.time(
+            stop, plus: dayMicroseconds, order: reading.order(of: last.date, beside: first.date))
     }
 }

@@ -30,12 +30,17 @@ struct ParameterNames {
     ]
 
     private let known: [[UInt8]]
+    private let assigned: Set<ColumnKey>
     private var seen: Set<String> = []
     private var found: [UnknownName] = []
     /// Whether there were more than `limit`.
     private(set) var hasUnlisted = false
 
-    init(_ parameters: [EventParameter]) { known = parameters.map { Array($0.name.utf8) } }
+    /// `assignments` give a use to further names.
+    init(_ parameters: [EventParameter], assignments: [ColumnAssignment] = []) {
+        known = parameters.map { Array($0.name.utf8) }
+        assigned = Set(assignments.flatMap { [ColumnKey($0.column)] + ($0.dateAndTime ?? []) })
+    }
 
     /// Those that were found since the last call.
     mutating func take() -> [UnknownName] {
@@ -54,7 +59,9 @@ struct ParameterNames {
                 let isExported: Bool =
                     Self.exportedNames.contains(text)
                     && document.member("leaf_hash", of: document.root, in: bytes) != nil
-                if !isExported { add(text, line: line) }
+                if !isExported, assigned.isEmpty || !assigned.contains(ColumnKey(text)) {
+                    add(text, line: line)
+                }
             }
             name = document.nextName(after: current, in: document.root)
         }

@@ -17,6 +17,7 @@ struct RowConversion {
 
     private let fields: [Field]
     private let members: [(column: Int, member: NotesObject.Member)]
+    private let durationColumn: TableLayout.Named?
     private let identity: [TableLayout.Named]
     /// Whether the table is Daybook's own export.
     private let isExport: Bool
@@ -25,7 +26,7 @@ struct RowConversion {
     /// Whether flags have chosen columns, but none for a stop.
     private let lacksStop: Bool
     private var serialID: String?
-    private var completion: EventCompletion
+    private(set) var completion: EventCompletion
     private var document: JSONDocument = .init()
     /// The text of one cell.
     private var text: [UInt8] = []
@@ -44,7 +45,7 @@ struct RowConversion {
                 name: Array("\"\($0.parameter.name)\":".utf8))
         }
         members = layout.members.map { (column: $0.column, member: NotesObject.Member($0.name)) }
-        identity = layout.identity
+        (identity, durationColumn) = (layout.identity, layout.duration)
         self.isExport = isExport
         recordedTimes = (isExport ? EventParameter.times : []).compactMap { time in
             columns.names.firstIndex { ColumnKey($0) == ColumnKey("\(time)_utc") }
@@ -53,6 +54,7 @@ struct RowConversion {
         lacksStop =
             (options.derivesID || options.keepsOtherColumns) && options.constant("stop_time") == nil
             && !layout.fields.contains { $0.parameter.name == "stop_time" }
+            && layout.duration == nil
         completion = EventCompletion(options)
     }
 
@@ -61,7 +63,7 @@ struct RowConversion {
         if lacksStop {
             warnings.append(
                 "no column is the stop_time, so runs without an outcome count as running. With "
-                    + "one time only, name its column for both")
+                    + "one time only, name its column for both, or name a duration")
         }
         if let serialID {
             warnings.append(
@@ -76,13 +78,18 @@ struct RowConversion {
     ) -> FileEvent.Content {
         var content: [UInt8] = []
         content.reserveCapacity(256)
-        var hasMonthName: Bool = false
+        var hasForeignTime = false
         for field in fields {
             // A date is no value without its time of day: a run that has not stopped may have one.
             let last: Int = field.columns[field.columns.count - 1]
             guard last < cells.count, !cells[last].isEmpty else { continue }
             guard read(field.columns, cells, bytes, after: content.count) else {
                 return .fault(EventFile.tooLong)
+            }
+            if field.columns.count == 2, field.isTime,
+                ForeignTime.isBlank(TableRows.text(cells[last], bytes))
+            {
+                continue
             }
             if let date: Int = field.dateColumn, Self.isTimeOfDay(text),
                 !read([date, last], cells, bytes, after: content.count)
@@ -98,7 +105,7 @@ struct RowConversion {
                     "\(String(decoding: text, as: UTF8.self).abbreviated) is a number that the "
                         + "spreadsheet has shortened: format the column as text")
             }
-            if field.isTime, MonthDate.mayHaveName(text[...]) { hasMonthName = true }
+            if field.isTime, !isNativeTime { hasForeignTime = true }
             content.append(content.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
             content.append(contentsOf: field.name)
             append(field.form, to: &content)
@@ -112,12 +119,24 @@ struct RowConversion {
         }
         guard !content.isEmpty else { return .fault("the row has no value in any imported column") }
         content.append(UInt8(ascii: "}"))
-        if completion.isRequested || hasMonthName || notes.byteCount > 0 {
+        if let durationColumn {
+            let cell = cells.dropFirst(durationColumn.column).first.map {
+                TableRows.text($0, bytes)
+            }
+            completion.read(duration: cell ?? "", as: durationColumn.name)
+            if let reason = completion.durationFault { return .fault(reason) }
+        }
+        if completion.isRequested || hasForeignTime || notes.byteCount > 0 {
             let row: [UInt8] = identity(of: cells, bytes)
             content = completion.complete(content, line: line, row: row, notes: notes.json)
         }
         appendRecordedTimes(cells, bytes, to: &content)
         return content.count <= EventFile.eventBytes ? .event(content) : .fault(EventFile.tooLong)
+    }
+
+    private var isNativeTime: Bool {
+        let text = text
+        return ForeignTime.isNative(text.span, 0..<text.count)
     }
 
     /// As an export in JSON has them. They show in which order its dates were read.

@@ -16,6 +16,16 @@ struct TableColumns {
     let names: [String]
     let layout: TableLayout
 
+    /// How many of the rows above the header have a date among several cells, as titles do not.
+    func dataRowsAbove(in sample: TableSample) -> Int {
+        sample.rows(separator).filter { $0.end <= start }.count { row in
+            row.cells.count { !$0.isEmpty } > 2
+                && row.cells.prefix(256).contains {
+                    !CellTime.isNumber($0) && CellTime.time($0) != nil
+                }
+        }
+    }
+
     /// The columns by the first bytes of a text; nil when no row names them.
     static func find(
         _ sample: TableSample, _ options: EventFile.Options

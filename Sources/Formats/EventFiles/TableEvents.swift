@@ -16,6 +16,9 @@ struct TableEvents {
     private var hasMixedLineEnds = false
     /// Of the last quote that was taken as text because nothing closed it within the limit.
     private var unclosedQuoteLine: UInt64?
+    /// The first row that may be several, and a last row that may be cut off.
+    private var joinedLine: UInt64?
+    private var cutLine: UInt64?
 
     /// Cells beyond the last column that may have line breaks.
     private static let surplusCells = 64
@@ -49,6 +52,16 @@ struct TableEvents {
         if let line: UInt64 = unclosedQuoteLine {
             warnings.append(
                 "line \(line): missing closing quote; the opening quote is read as text")
+        }
+        if let joinedLine {
+            warnings.append(
+                "line \(joinedLine): a quoted cell has line breaks and as many tabs as a row. If its "
+                    + "quotes are text, several rows are read as one: remove the first quote")
+        }
+        if let cutLine {
+            warnings.append(
+                "line \(cutLine): the last row lacks cells and a line end. If the file was cut off, "
+                    + "its last value is incomplete")
         }
         return warnings + (export?.warnings(isAtEnd: isAtEnd) ?? [])
     }
@@ -155,12 +168,24 @@ struct TableEvents {
         let content: FileEvent.Content = conversion.event(
             rows.cells, text.bytes, line: text.place.line)
         if case .fault(let reason) = content { return fault(&text, reason, to: end) }
-        // A last row that nothing ends may go on: it is read again the next time.
         let start = text.place
+        if !isEnded, rows.cells.count < width { cutLine = start.line }
+        if separator == 0x09, joinedLine == nil, rows.cells.contains(where: { holdsRow($0, text) })
+        {
+            joinedLine = start.line
+        }
         text.read(to: end)
-        return FileEvent(
+        // A last row that nothing ends may go on: it is read again the next time.
+        var event = FileEvent(
             line: start.line, content, next: isEnded ? text.place : start,
             nextLine: isEnded ? text.place.line : start.line)
+        event.duration = conversion.completion.duration
+        return event
+    }
+
+    private func holdsRow(_ cell: TableRows.Cell, _ text: TextWindow) -> Bool {
+        cell.isQuoted && text.bytes[cell.range].contains(text.lineEnd)
+            && text.bytes[cell.range].count { $0 == separator } >= width - 1
     }
 
     /// Why the cells cannot be those of one row. A quote that is missing joins rows to one, in which others

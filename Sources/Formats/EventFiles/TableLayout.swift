@@ -19,6 +19,8 @@ struct TableLayout {
     private(set) var hasChosenID: Bool = false
     /// In the order of their columns.
     private(set) var fields: [Field] = []
+    /// The column with the length of a run, named as in `--columns`.
+    private(set) var duration: Named?
     /// The members of the object that is added to notes. Their names differ.
     private(set) var members: [Named] = []
     /// What a derived id covers, sorted by name. The names differ.
@@ -104,6 +106,8 @@ struct TableLayout {
                 || options.keepsOtherColumns && NotesObject.decidesOutcome(names[column])
             if let name: String = target.member {
                 members.append(Named(column: column, name: name))
+            } else if RunDuration.isTarget(target.parameter) {
+                duration = Named(column: column, name: target.parameter)
             } else if target.parameter == EventParameter.notes, isMember {
                 members.append(member(column))
             } else if let index: Int = fields.firstIndex(where: {

@@ -1,49 +1,63 @@
-/// Finds events that stand under members of one object, such as `{"events":[…]}`.
+/// Finds events that stand under members of one object, such as `{"runs":[…]}`.
 struct WrappedEvents {
-    private var path: [String] = []
-    private var isInArray: [Bool] = []
+    /// Where they are, as `jq` writes it.
+    private(set) var path: String = ""
+    /// The offset of their array; nil unless they all stand in one.
+    private(set) var arrayStart: Int?
+
+    private var open: [(name: String, arrayStart: Int?)] = []
     /// The name whose value comes next.
-    private var name = ""
+    private var name: String = ""
 
-    /// Where the events are, as `jq` writes it; nil where the first object of `text` is an event itself, or
-    /// none was found. `text` may be cut off.
-    static func path(_ text: ArraySlice<UInt8>, _ parameters: [EventParameter]) -> String? {
-        var search = WrappedEvents()
-        return search.find(text.drop { $0 != UInt8(ascii: "{") }, parameters)
-    }
-
-    private mutating func find(
-        _ text: ArraySlice<UInt8>, _ parameters: [EventParameter]
-    ) -> String? {
-        var offset = text.startIndex
-        while offset < text.endIndex {
-            switch text[offset] {
+    /// nil where the first object of `bytes` is an event or a row itself, or none was found. The text may
+    /// be cut off.
+    init?(_ bytes: [UInt8], _ options: EventFile.Options) {
+        guard var offset = bytes.firstIndex(of: UInt8(ascii: "{")) else { return nil }
+        let isAlone = !bytes[..<offset].contains(UInt8(ascii: "["))
+        while offset < bytes.count {
+            switch bytes[offset] {
             case UInt8(ascii: "{"), UInt8(ascii: "["):
-                path.append(name)
-                isInArray.append(text[offset] == UInt8(ascii: "["))
+                open.append((name, bytes[offset] == UInt8(ascii: "[") ? offset : nil))
                 name = ""
+                // A log with other names is known by its times.
+                if isAlone, path.isEmpty, isOnlyArray, open.count <= 4,
+                    options.constant("start_time") == nil, JSONSample(bytes, from: offset).hasTimes
+                {
+                    (path, arrayStart) = (written, offset)
+                }
             case UInt8(ascii: "}"), UInt8(ascii: "]"):
-                if path.count <= 1 { return nil }
-                path.removeLast()
-                isInArray.removeLast()
+                guard open.count > 1 else {
+                    if path.isEmpty || bytes[offset...].contains(UInt8(ascii: "{")) { return nil }
+                    return
+                }
+                open.removeLast()
                 name = ""
             case UInt8(ascii: "\""):
-                guard let found = Self.string(text, &offset) else { return nil }
-                let next = text[offset...].dropFirst().first { $0 > 0x20 }
-                guard next == UInt8(ascii: ":") else { break }
+                guard let found = Self.string(bytes, &offset),
+                    bytes[offset...].dropFirst().first(where: { $0 > 0x20 }) == UInt8(ascii: ":")
+                else { break }
                 name = found
-                let isParameter = parameters.contains { $0.name == found && $0.isRequired }
-                if path.count == 1, parameters.contains(where: { $0.name == found }) { return nil }
-                if isParameter { return written }
+                guard let parameter = options.parameters.first(where: { $0.name == found }) else {
+                    break
+                }
+                if open.count == 1 { return nil }
+                if path.isEmpty, parameter.isRequired {
+                    path = written
+                    return
+                }
             default: break
             }
             offset += 1
         }
-        return nil
+        if path.isEmpty { return nil }
+    }
+
+    private var isOnlyArray: Bool {
+        open.last?.arrayStart != nil && open.dropLast().allSatisfy { $0.arrayStart == nil }
     }
 
     /// `offset` is then at the last quote.
-    private static func string(_ text: ArraySlice<UInt8>, _ offset: inout Int) -> String? {
+    private static func string(_ text: [UInt8], _ offset: inout Int) -> String? {
         let start = offset + 1
         offset = start
         while offset < text.endIndex, text[offset] != UInt8(ascii: "\"") {
@@ -53,8 +67,9 @@ struct WrappedEvents {
     }
 
     private var written: String {
-        zip(path, isInArray).dropFirst().map { name, isArray in
-            (name.isEmpty ? "" : "." + name) + (isArray ? "[]" : "")
-        }.joined()
+        open.dropFirst().map {
+            ($0.name.isEmpty ? "" : "." + $0.name) + ($0.arrayStart == nil ? "" : "[]")
+        }
+        .joined()
     }
 }

@@ -11,8 +11,8 @@ package enum AppendCommand {
                 Sends the events in file order, and retries until each is recorded or refused.
                 Repeating a run is safe: events that are already recorded are not recorded again.
                 Events need unique_id, script_name, host_name, file_name and start_time. In --columns,
-                DATE+TIME joins two columns, notes may take several, notes.NAME renames one, and
-                =COLUMN leaves one out. See docs/guides/importing.md.
+                DATE+TIME joins two columns, duration=COLUMN gives the stop, notes may take several,
+                notes.NAME renames one, and =COLUMN leaves one out. See docs/guides/importing.md.
                 """,
             flags: Flag.connection + [
                 Flag.wait,
@@ -77,9 +77,10 @@ package enum AppendCommand {
         let milliseconds = (Clock.monotonicNanoseconds() - now) / 1_000_000
         if arguments.isSet("json") {
             StandardStream.output.write(
-                run.totals.json(milliseconds: milliseconds, nextLine: run.place.nextLine))
+                run.totals.json(run.rows, milliseconds: milliseconds, nextLine: run.place.nextLine))
         } else if run.totals.events > 0 || end == nil {
-            StandardStream.output.write(run.totals.text)
+            StandardStream.output.write(
+                run.rows.text(skipped: run.totals.skipped) + run.totals.text)
         }
         let advice: String =
             arguments.value("checkpoint") != nil && input != "-"

@@ -22,6 +22,7 @@ struct AppendRun: ~Copyable {
     /// An event that was read and found no room in the window.
     private var held: FileEvent?
     private(set) var totals = AppendTotals()
+    private(set) var rows: RowTally
     /// Everything in front of it is recorded or refused.
     private(set) var place = AppendCheckpoint.Place()
 
@@ -31,6 +32,7 @@ struct AppendRun: ~Copyable {
     ) {
         self.input = input
         self.poster = poster
+        rows = RowTally(reader.options)
         self.reader = reader
         self.plan = plan
         self.checkpoint = checkpoint
@@ -57,6 +59,8 @@ struct AppendRun: ~Copyable {
             StandardStream.error.write(
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
         }
+        totals.skipped = reader.skippedRows
+        rows.printWarnings(derivesID: plan.derivesID)
         explainDuplicates(isResumed: start.nextLine > 1)
         if failure != nil { countRest() }
         do throws(SystemError) {
@@ -80,11 +84,6 @@ struct AppendRun: ~Copyable {
             tell(
                 "events that were already there keep their application and times, and do not move "
                     + "to \(application)")
-        }
-        if totals.duplicates > 0, totals.recorded > 0, plan.derivesID {
-            tell(
-                "rows that are the same in every column have one derived id: all but the first "
-                    + "count as already there")
         }
     }
 
@@ -215,6 +214,7 @@ struct AppendRun: ~Copyable {
         switch answer {
         case .refused(let refusal): report(event.line, refusal.description)
         case .unreadable(let reason): report(event.line, reason)
+        case .recorded, .duplicate: rows.add(event)
         default: break
         }
         place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)

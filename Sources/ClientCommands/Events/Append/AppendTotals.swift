@@ -9,6 +9,8 @@ struct AppendTotals: Equatable {
     var erased: UInt64 = 0
     var refused: UInt64 = 0
     var notRecorded: UInt64 = 0
+    /// Rows above the header, which are no events.
+    var skipped: UInt64 = 0
     var lastSequence: UInt64?
 
     var events: UInt64 { recorded + duplicates + erased + refused + notRecorded }
@@ -34,7 +36,7 @@ struct AppendTotals: Equatable {
             + (notRecorded > 0 ? ", \(notRecorded) not recorded" : "") + "\n"
     }
 
-    func json(milliseconds: UInt64, nextLine: UInt64) -> [UInt8] {
+    func json(_ rows: RowTally, milliseconds: UInt64, nextLine: UInt64) -> [UInt8] {
         var line: [UInt8] = []
         var object = JSONObjectWriter(to: &line)
         object.member("lines", events, to: &line)
@@ -49,6 +51,7 @@ struct AppendTotals: Equatable {
         object.name("last_sequence", to: &line)
         line.append(contentsOf: (lastSequence.map { "\($0)" } ?? "null").utf8)
         object.member("next_line", nextLine, to: &line)
+        rows.append(skipped: skipped, in: &object, to: &line)
         object.close(to: &line)
         return line + [0x0A]
     }

@@ -13,6 +13,7 @@ struct DryRun: ~Copyable {
     private let isJSON: Bool
     private var reader: EventReader
     private var plan: ImportPlan
+    private var rows: RowTally
     private var batch: [FileEvent] = []
     private var batchBytes = 0
     private var eventCount: UInt64 = 0
@@ -26,6 +27,7 @@ struct DryRun: ~Copyable {
         self.isJSON = arguments.isSet("json")
         self.reader = reader
         self.plan = plan
+        rows = RowTally(options)
     }
 
     mutating func carryOut(fromLine: UInt64) throws -> ExitCode {
@@ -39,6 +41,7 @@ struct DryRun: ~Copyable {
         } catch let refused as EventPreview.Refused {
             throw refused.failure
         }
+        rows.printWarnings(derivesID: plan.derivesID)
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
     }
@@ -89,7 +92,9 @@ struct DryRun: ~Copyable {
         for event in batch {
             switch event.content {
             case .fault(let reason): show(event.line, .refused(reason))
-            case .event: show(event.line, results.removeFirst())
+            case .event:
+                if case .event? = results.first { rows.add(event) }
+                show(event.line, results.removeFirst())
             }
         }
         (batch, batchBytes) = ([], 0)
@@ -114,6 +119,7 @@ struct DryRun: ~Copyable {
         if let (sample, order) = plan.ambiguousDate {
             text += Printable.text("Dates such as \(sample) are read \(order.phrase).") + "\n"
         }
+        text += rows.text(skipped: reader.skippedRows)
         text += "\(Counted.text(eventCount, "event")) read, none recorded."
         guard refusedCount > 0 else { return text + "\n" }
         let limit = AppendRun.reportLimit

@@ -36,14 +36,27 @@ struct EventMembers {
             .map(unescaped)
     }
 
-    /// `event`, which was read last, with its stop on the next day if it came after midnight.
-    mutating func movingOvernightStop(of event: FileEvent, order: DateOrder) -> FileEvent {
-        guard let start = text("start_time"), let stop = text("stop_time"),
-            let moved: String = OvernightStop.moved(
-                start: unescaped(start), stop: unescaped(stop), order: order)
-        else { return event }
-        var content: [UInt8] = bytes
-        content.replaceSubrange(document[stop].range, with: "\"\(moved)\"".utf8)
+    /// `event`, which was read last, with the time that its duration gives. `sharesDate`: its stop moves to
+    /// the next day if it came after midnight.
+    mutating func finishing(_ event: FileEvent, sharesDate: Bool, order: DateOrder) -> FileEvent {
+        guard sharesDate || event.duration != nil, let start = text("start_time") else {
+            return event
+        }
+        let (stop, time) = (text("stop_time"), unescaped(start))
+        var content = bytes
+        func set(_ node: Int?, to text: String?) {
+            guard let text else { return }
+            let json = node == nil ? "\"stop_time\":\"\(text)\"," : "\"\(text)\""
+            content.replaceSubrange(node.map { document[$0].range } ?? 1..<1, with: json.utf8)
+        }
+        if let duration = event.duration, stop == nil {
+            set(member("stop_time"), to: RunDuration.time(time, plus: duration, order: order))
+        } else if let duration = event.duration, stop.map(unescaped) == time {
+            // The log has only the end of each run.
+            set(start, to: RunDuration.time(time, plus: -duration, order: order))
+        } else if sharesDate, let stop {
+            set(stop, to: OvernightStop.moved(start: time, stop: unescaped(stop), order: order))
+        }
         let result = FileEvent(
             line: event.line, .event(content), next: event.next, nextLine: event.nextLine)
         return read(result) ? result : event

@@ -7,7 +7,7 @@ struct EventReader: ~Copyable {
     /// How long a pipe may be silent before it is judged by what has come.
     static let silenceMilliseconds: Int32 = 100
 
-    private let options: EventFile.Options
+    let options: EventFile.Options
     private var input: InputFile
     private var file: EventFile
     private var isAtEnd = false
@@ -26,6 +26,7 @@ struct EventReader: ~Copyable {
     var size: UInt64? { input.size }
     /// How the file is read; known behind the first event.
     var summary: String { file.summary }
+    var skippedRows: UInt64 { file.skippedRows }
 
     init(
         _ path: String, _ options: EventFile.Options, from place: FilePlace?

@@ -195,10 +195,8 @@ struct ImportPlan {
         } else if recorded != DateOrder.allCases, requestOrder.map(recorded.contains) != true {
             eventOrder = recorded[0]
         }
-        if sharesDate {
-            let order: DateOrder = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
-            event = members.movingOvernightStop(of: event, order: order)
-        }
+        let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
+        event = members.finishing(event, sharesDate: sharesDate, order: order)
         guard let application else { return event }
         return members.event(event, application: application)
     }

@@ -45,11 +45,9 @@ package struct LocalImport: ~Copyable {
         while var event: FileEvent = try reader.next(mayWait: true) {
             for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
             guard event.line >= fromLine else { continue }
-            if sharesDate, members.read(event) {
-                event = members.movingOvernightStop(of: event, order: order)
-            }
-            guard let application, members.read(event) else { return event }
-            return members.event(event, application: application)
+            guard members.read(event) else { return event }
+            event = members.finishing(event, sharesDate: sharesDate, order: order)
+            return application.map { members.event(event, application: $0) } ?? event
         }
         return nil
     }

@@ -1,0 +1,176 @@
+import Bytes
+import EventFiles
+import JSON
+import Records
+
+/// What the accepted rows of an import say: their outcomes, and whatever suggests that they were misread.
+struct RowTally {
+    /// Different values, or columns, that one warning names.
+    private static let namedLimit: Int = 10
+    /// unique_ids that are remembered. Repetitions of further ones are not noticed.
+    private static let idLimit: Int = 2_000_000
+
+    private struct Finding {
+        let line: UInt64
+        let text: String
+        var count: UInt64 = 0
+    }
+
+    /// Whether flags have made the notes of columns, any of which may be the status.
+    private let hasColumns: Bool
+    private var document: JSONDocument = .init()
+    private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
+    /// By the status as it is quoted.
+    private var unknownStatuses: [String: Finding] = [:]
+    /// By the name of the member.
+    private var ignoredFailures: [String: Finding] = [:]
+    /// The hash of the first start_time, by that of the unique_id.
+    private var starts: [Int: Int] = [:]
+    private var movedID: Finding?
+    private var repeatedCount: UInt64 = 0
+
+    init(_ options: EventFile.Options) {
+        hasColumns = options.keepsOtherColumns || options.columns != nil
+    }
+
+    mutating func add(_ event: FileEvent) {
+        guard case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil
+        else {
+            return
+        }
+        let document = document
+        func member(_ name: StaticString) -> Int? {
+            document.member(name, of: document.root, in: bytes.span).flatMap {
+                document.kind($0) == .null || document[$0].range.count == 2 ? nil : $0
+            }
+        }
+        let notes = member("notes")
+        let decision = OutcomeDecision(
+            notes: bytes.span.extracting(notes.map { document[$0].range } ?? 0..<0),
+            hasStopTime: member("stop_time") != nil)
+        outcomes[Int(decision.outcome.rawValue)] += 1
+        if decision.reason == nil, let notes {
+            inspect(notes, of: bytes, decision.outcome, line: event.line)
+        }
+        guard let id = member("unique_id"), let start = member("start_time") else { return }
+        let (key, time) = (
+            bytes[document[id].range].hashValue, bytes[document[start].range].hashValue
+        )
+        guard let first = starts[key] else {
+            if starts.count < Self.idLimit { starts[key] = time }
+            return
+        }
+        repeatedCount += 1
+        guard first != time else { return }
+        movedID =
+            movedID ?? Finding(line: event.line, text: document.string(id, from: bytes.span) ?? "")
+        movedID?.count += 1
+    }
+
+    /// Looks at the members of a row that no rule has failed.
+    private mutating func inspect(
+        _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
+    ) {
+        var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
+        for (name, text) in members(of: notes, bytes) where !text.isEmpty {
+            let key = name.lowercased().filter { $0 != "_" }
+            if key == "outcome" || OutcomeDecision.statusNames.contains(key) {
+                let agrees =
+                    outcome == .ok ? StatusWords.isGood(text) : StatusWords.isUnfinished(text)
+                isVouched = isVouched || agrees
+                guard !agrees else { continue }
+                let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
+                Self.count(Finding(line: line, text: quoted), as: quoted, in: &unknownStatuses)
+            } else if ["success", "ok"].contains(key) {
+                isVouched = true
+            } else if hasColumns, OutcomeDecision.reportsFailure(status: text) {
+                failures.append((name, text))
+            }
+        }
+        for (name, text) in failures where !isVouched || StatusWords.isShort(text) {
+            let finding = Finding(line: line, text: Table.shorten(text, to: 40))
+            Self.count(finding, as: name, in: &ignoredFailures)
+        }
+    }
+
+    /// Those of the objects in the notes that are no containers, and not null.
+    private func members(of notes: Int, _ bytes: [UInt8]) -> [(name: String, text: String)] {
+        var found: [(name: String, text: String)] = []
+        var note = document.kind(notes) == .array ? document.firstChild(of: notes) : nil
+        while let object = note {
+            note = document.next(after: object, in: notes)
+            var next = document.kind(object) == .object ? document.firstChild(of: object) : nil
+            while let name = next {
+                next = document.nextName(after: name, in: object)
+                let value = document.value(of: name)
+                guard ![.null, .object, .array].contains(document.kind(value)) else { continue }
+                let text =
+                    document.string(value, from: bytes.span)
+                    ?? String(decoding: bytes[document[value].range], as: UTF8.self)
+                found.append((document.string(name, from: bytes.span) ?? "", text))
+            }
+        }
+        return found
+    }
+
+    /// Beyond the limit, all count under one empty key.
+    private static func count(_ finding: Finding, as key: String, in all: inout [String: Finding]) {
+        all[all[key] != nil || all.count < namedLimit ? key : "", default: finding].count += 1
+    }
+
+    // MARK: Results
+
+    /// Empty without rows.
+    func text(skipped: UInt64) -> String {
+        let counts = EventOutcome.allCases.map { "\(outcomes[Int($0.rawValue)]) \($0.name)" }
+        guard outcomes.contains(where: { $0 > 0 }) else { return "" }
+        return "outcomes: \(counts.joined(separator: ", "))"
+            + (skipped > 0 ? "; \(Counted.text(skipped, "row")) skipped" : "") + "\n"
+    }
+
+    func append(skipped: UInt64, in object: inout JSONObjectWriter, to output: inout [UInt8]) {
+        object.member("skipped", skipped, to: &output)
+        object.name("outcomes", to: &output)
+        var counts = JSONObjectWriter(to: &output)
+        for outcome in EventOutcome.allCases {
+            counts.name(outcome.name, to: &output)
+            JSONWriter.append(outcomes[Int(outcome.rawValue)], to: &output)
+        }
+        counts.close(to: &output)
+    }
+
+    /// `derivesID`: a repeated id is then a repeated row.
+    func printWarnings(derivesID: Bool) {
+        func sorted(_ all: [String: Finding]) -> [(key: String, value: Finding)] {
+            all.sorted { ($0.value.line, $0.key) < ($1.value.line, $1.key) }
+        }
+        func rows(_ finding: Finding) -> String {
+            "\(Counted.text(finding.count, "row")), first in line \(finding.line)"
+        }
+        let statuses = sorted(unknownStatuses).map {
+            "\($0.isEmpty ? "further values" : $0) (\(rows($1)))"
+        }
+        if !statuses.isEmpty {
+            Warnings.print(
+                "warning: these status values do not decide an outcome, so the stop_time does. They "
+                    + "count: \(statuses.joined(separator: "; ")). For a column of exit codes, use "
+                    + "--columns notes.exit_code=COLUMN")
+        }
+        for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
+            Warnings.print(
+                "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
+                    + "count as failed (\(rows(finding))). If it should decide, add "
+                    + "notes.status=\(name) to --columns")
+        }
+        if let movedID {
+            Warnings.print(
+                "warning: unique_id \(Table.shorten(movedID.text, to: 64)) comes again with another "
+                    + "start_time. Such rows (\(rows(movedID))) are revisions that replace the earlier "
+                    + "one. If they are runs of their own, use --derive-id instead")
+        } else if derivesID, repeatedCount > 0 {
+            Warnings.print(
+                "warning: \(Counted.text(repeatedCount, "row is", "rows are")) the same in every column "
+                    + "as an earlier one, and so no further event")
+        }
+    }
+}

@@ -1,0 +1,127 @@
+import Records
+
+/// What the name of a column suggests, by its words: `jobStartTime` has job, start and time.
+struct ColumnHints {
+    /// Each list of words that a name can begin with is better than the next.
+    private static let names: [String: [[String]]] = [
+        "script_name": [
+            ["script", "skript"],
+            [
+                "job", "task", "tarea", "tarefa", "process", "proces", "prozess", "procedure",
+                "workflow",
+            ],
+            ["pipeline", "dag", "flow", "package", "program", "robot", "command", "cmd"],
+            ["name", "nome", "nombre", "nom"],
+            [
+                "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
+                "module",
+            ],
+            ["source", "table", "dataset", "mode", "event"],
+        ],
+        "host_name": [["host", "server", "serveur", "servidor", "machine", "computer", "node"]],
+        "file_name": [["file", "database", "datei", "fichier"]],
+    ]
+    private static let attributes: Set<String> = [
+        "id", "type", "status", "state", "count", "size", "version", "message", "result", "path",
+        "url",
+    ]
+    private static let starts: [String] = [
+        "start", "begin", "began", "anfang", "début", "debut", "inicio", "início", "inizio",
+    ]
+    private static let stops: [String] = [
+        "stop", "end", "fin", "fim", "complet", "termin", "término",
+    ]
+    private static let bookkeeping: [String] = [
+        "creat", "modif", "updat", "insert", "submit", "queue", "schedul", "next", "last",
+        "erstell",
+    ]
+    private static let times: [String] = [
+        "time", "date", "datum", "zeit", "fecha", "data", "hora", "ts", "at", "when", "epoch",
+    ]
+    private static let lengths: [String] = [
+        "dura", "durée", "dauer", "elapsed", "laufzeit", "runtime", "walltime", "took", "timetaken",
+        "exectime", "executiontime", "processingtime", "totaltime", "tempo", "tiempo",
+    ]
+    private static let otherLengths: [String] = [
+        "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "us", "ns", "days",
+    ]
+    private static let units: [(target: String, words: Set<String>)] = [
+        ("duration_ms", ["ms", "msec", "millis", "millisecond", "milliseconds"]),
+        (
+            "duration_s",
+            ["s", "sec", "secs", "second", "seconds", "seg", "segundos", "sek", "sekunden"]
+        ),
+        ("duration_min", ["min", "mins", "minute", "minutes", "minutos", "minuten"]),
+        ("duration_h", ["h", "hrs", "hours", "horas", "stunden"]),
+    ]
+    private static let errorKeys: Set<String> = [
+        "fehler", "fehlercode", "fehlernummer", "erreur", "errore", "erro", "fout", "err",
+        "errcode",
+        "errorno", "errornr", "errornum", "errornumber", "errormessage", "errormsg", "exception",
+        "failurereason", "rc", "returncode", "retcode", "exit", "exitval", "exitstatus",
+    ]
+
+    let key: String
+    private let words: [String]
+
+    /// `isQualified`: the table's name before `::` counts too.
+    init(_ text: String, isQualified: Bool) {
+        key = ColumnKey(text).text
+        var (words, previous): ([String], Character) = ([], " ")
+        for next in (isQualified ? text : ColumnKey.field(of: text)).prefix(200) {
+            if next.isLetter, !previous.isLetter || next.isUppercase && previous.isLowercase {
+                words.append("")
+            }
+            if next.isLetter { words[words.count - 1] += next.lowercased() }
+            previous = next
+        }
+        self.words = words
+    }
+
+    private func hasWord(beginning prefixes: [String]) -> Bool {
+        words.contains { word in prefixes.contains { word.hasPrefix($0) } }
+    }
+
+    private func has(_ hints: [String]) -> Bool {
+        hasWord(beginning: hints) || hints.contains { key.hasSuffix($0) }
+    }
+
+    /// How well it suits `script_name`, `host_name` or `file_name`: less is better; nil for not at all.
+    func rank(as parameter: String) -> Int? {
+        let isNamed = key.hasSuffix("name")
+        let level = Self.names[parameter]?.firstIndex { hints in
+            // `Account Name` names no script, and `Profile` no file.
+            hints.contains { key.hasPrefix($0) } || hints[0] != "name" && hasWord(beginning: hints)
+        }
+        guard let level else { return nil }
+        let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
+        guard !isAttribute || words.last == "id" || words.last == "path" else { return nil }
+        return (isAttribute ? 9 : 0) + 2 * level + (isNamed || words.count == 1 ? 0 : 1)
+    }
+
+    var isStart: Bool { has(Self.starts) }
+    var isStop: Bool { has(Self.stops) }
+    /// The time of the record, or of something else than the run.
+    var isBookkeeping: Bool { hasWord(beginning: Self.bookkeeping) }
+    var isModification: Bool { hasWord(beginning: ["modif", "updat"]) }
+    var isTime: Bool { isStart || isStop || isBookkeeping || has(Self.times) }
+    var isError: Bool { Self.errorKeys.contains(key) }
+    var isMessage: Bool { ["message", "msg", "meldung", "mensaje", "mensagem"].contains(key) }
+
+    /// Whether the outcome's rules know it.
+    var decidesOutcome: Bool {
+        NotesObject.decidesOutcome(key) || OutcomeDecision.statusNames.contains(key)
+    }
+
+    /// What `--columns` calls it if it is the duration of a run.
+    var durationTarget: String? {
+        let unit = Self.units.first { !$0.words.isDisjoint(with: words.suffix(1)) }?.target
+        let isLength =
+            Self.lengths.contains { key.contains($0) } || unit != nil && words.contains("time")
+            || ["seconds", "secs"].contains(key)
+        guard isLength, !words.contains(where: Self.otherLengths.contains), !key.contains("limit"),
+            !key.contains("cpu")
+        else { return nil }
+        return unit ?? "duration"
+    }
+}

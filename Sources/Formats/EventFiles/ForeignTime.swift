@@ -1,0 +1,106 @@
+import Records
+import Times
+
+// Invariant: a time that gateways read is never rewritten, because a repeated import must be a duplicate.
+
+/// Times as logs write them and no gateway reads them: Unix times, `20261124T080000Z`, names of months and zones.
+enum ForeignTime {
+    /// What databases and programs write for no value.
+    private static let blanks: Set<String> = [
+        "", "null", "(null)", "\\n", "n/a", "#n/a", "na", "nan", "nat", "nil", "none", "unknown",
+        "?",
+        "-", "--", "0000-00-00 00:00:00",
+    ]
+    /// Without the names that stand for several zones, such as CST and IST.
+    private static let zones: [String: String] = [
+        "WET": "+00", "WEST": "+01", "CET": "+01", "CEST": "+02", "MEZ": "+01", "MESZ": "+02",
+        "EET": "+02", "EEST": "+03", "MSK": "+03", "WIB": "+07", "SGT": "+08", "HKT": "+08",
+        "JST": "+09", "KST": "+09", "AEST": "+10", "AEDT": "+11", "NZST": "+12", "NZDT": "+13",
+        "BRT": "-03", "EDT": "-04", "EST": "-05", "CDT": "-05", "MDT": "-06", "MST": "-07",
+        "PDT": "-07", "PST": "-08",
+    ]
+
+    static func isBlank(_ text: String) -> Bool {
+        text.utf8.count <= 19 && blanks.contains(text.lowercased())
+    }
+
+    static func isNative(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {
+        (try? WrittenTime(bytes, range)) != nil
+    }
+
+    static func isNative(_ text: String) -> Bool {
+        let bytes = Array(text.utf8)
+        return isNative(bytes.span, 0..<bytes.count)
+    }
+
+    /// The time as gateways read it; the text itself if it is none, or needs no change.
+    /// `isYearFirst`: `26-Nov-24` is in 2026.
+    static func native(_ text: String, isYearFirst: Bool = false) -> String {
+        guard text.utf8.count <= 128, !isNative(text) else { return text }
+        let numeric = MonthDate.numeric(text, isYearFirst: isYearFirst) ?? text
+        guard !isNative(numeric) else { return numeric }
+        let plain = withoutWords(numeric)
+        let candidates = [plain, compact(plain), unixTime(plain)].compactMap(\.self)
+        return candidates.first(where: isNative) ?? numeric
+    }
+
+    /// Without a dash between date and time, `Uhr`, and the name of a zone, which may become an offset.
+    private static func withoutWords(_ text: String) -> String {
+        // Java writes `+01:00[Europe/Vienna]`, and Go `+0100 CET`.
+        var words = text.prefix { $0 != "[" }.split(separator: " ").map(String.init)
+        words.removeAll { ["-", "uhr", "uur", "at", "um"].contains($0.lowercased()) }
+        guard words.count > 1, let last = words.last else { return words.joined() }
+        if words[words.count - 2].first.map("+-".contains) == true {
+            words.removeLast()
+        } else if let offset = zones[last] {
+            words[words.count - 1] = offset
+        }
+        let joined = words.joined(separator: " ")
+        return text.contains("[") && !joined.contains(where: "+Z".contains) ? text : joined
+    }
+
+    /// `20261124T080000Z`, `20261124_080000`, `2026-11-24_08-00-00`, and SQL Server's `20261124 80000`.
+    private static func compact(_ text: String) -> String? {
+        var rest = text[...]
+        func digits(_ count: Int, after separators: String = "") -> Substring? {
+            var ahead = rest
+            if ahead.first.map(separators.contains) == true { ahead.removeFirst() }
+            let found = ahead.prefix(count)
+            guard found.count == count, found.allSatisfy({ ("0"..."9").contains($0) }) else {
+                return nil
+            }
+            rest = ahead.dropFirst(count)
+            return found
+        }
+        guard let year = digits(4), (1990...2099).contains(Int(year) ?? 0),
+            let month = digits(2, after: "-_:"), (1...12).contains(Int(month) ?? 0),
+            let day = digits(2, after: "-_:"), (1...31).contains(Int(day) ?? 0)
+        else { return nil }
+        let date = "\(year)-\(month)-\(day)"
+        guard !rest.isEmpty else { return date }
+        if rest.first == " ", rest.count < 7, UInt32(rest.dropFirst()) != nil {
+            rest = (String(repeating: "0", count: 7 - rest.count) + rest.dropFirst())[...]
+        }
+        guard let hour = digits(2, after: "T _-"), let minute = digits(2, after: ":-_") else {
+            return nil
+        }
+        let second = digits(2, after: ":-_") ?? "00"
+        return "\(date) \(hour):\(minute):\(second)\(rest)"
+    }
+
+    /// Seconds, milliseconds, microseconds or nanoseconds from 2001 on, also in .NET's `/Date(…)/`.
+    private static func unixTime(_ text: String) -> String? {
+        let number =
+            text.hasPrefix("/Date(") ? text.dropFirst(6).prefix(while: \.isNumber) : text[...]
+        let parts = number.split(separator: ".", omittingEmptySubsequences: false)
+        let digits = parts.joined()
+        // `2026112408` is a date with its hour.
+        guard parts.count <= 2, [10, 13, 16, 19].contains(parts[0].count),
+            digits.allSatisfy({ ("0"..."9").contains($0) }), digits.first != "0",
+            parts[0].count > 10 || compact(String(digits.prefix(8))) == nil,
+            let microseconds = Int64((digits + "000000").prefix(16)),
+            microseconds < 4_000_000_000_000_000
+        else { return nil }
+        return RFC3339.text(Timestamp(microseconds: microseconds))
+    }
+}

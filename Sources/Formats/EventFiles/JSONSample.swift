@@ -1,0 +1,73 @@
+import JSON
+
+/// The first objects of a JSON text, to tell a log with other names from a file of events.
+struct JSONSample {
+    private static let objectLimit: Int = 200
+    private static let nameLimit: Int = 256
+
+    /// In the order in which they first occur.
+    private var names: [String] = []
+    private var objects: [[String: String]] = []
+
+    /// Whether the text begins as JSON does, and not as `[Start],[End]` or `{6F9619FF-…}`.
+    static func isJSON(_ text: ArraySlice<UInt8>) -> Bool {
+        guard text.first == UInt8(ascii: "{") || text.first == UInt8(ascii: "[") else {
+            return false
+        }
+        let next = text.first { $0 > 0x20 && !"{[,".utf8.contains($0) }
+        return next.map { "\"}]/#".utf8.contains($0) } ?? true
+    }
+
+    /// Reads from `start` to the first thing that is no object.
+    init(_ bytes: [UInt8], from start: Int) {
+        var (document, offset) = (JSONDocument(), start)
+        while objects.count < Self.objectLimit,
+            let first = bytes[offset...].firstIndex(where: { $0 > 0x20 && !"[,".utf8.contains($0) }
+            ),
+            bytes[first] == UInt8(ascii: "{"),
+            let end = try? document.parseFirst(bytes.span, in: first..<bytes.count)
+        {
+            var (object, next): ([String: String], Int?) = (
+                [:], document.firstChild(of: document.root)
+            )
+            while let node = next {
+                next = document.nextName(after: node, in: document.root)
+                let (name, value) = (
+                    document.string(node, from: bytes.span) ?? "", document.value(of: node)
+                )
+                if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
+                guard ![.null, .object, .array].contains(document.kind(value)) else { continue }
+                object[name] =
+                    document.string(value, from: bytes.span)
+                    ?? String(decoding: bytes[document[value].range], as: UTF8.self)
+            }
+            objects.append(object)
+            offset = end
+        }
+    }
+
+    var hasTimes: Bool { objects.contains { $0.values.contains { CellTime.time($0) != nil } } }
+
+    /// With flags that read it, if no object comes close to an event.
+    func error(_ options: EventFile.Options) -> UnreadableFile? {
+        let assigned = Set(options.assignments.compactMap { $0.target?.parameter })
+        let lacking = options.neededParameters.filter {
+            !assigned.contains($0) && !names.contains($0)
+        }
+        guard lacking.count >= 2, let flags = ColumnGuess(table, options)?.flags(),
+            flags[1].contains("=")
+        else { return nil }
+        return UnreadableFile(
+            "has objects without \(lacking.joined(separator: ", "))", suggestion: flags)
+    }
+
+    private var table: TableSample {
+        var text = TextWindow()
+        for row in [names] + objects.map({ object in names.map { object[$0] ?? "" } }) {
+            let cells = row.map { "\"\($0.replacing("\"", with: "\"\""))\"" }
+            text.bytes += (cells.joined(separator: ",") + "\n").utf8
+        }
+        text.isAtEnd = true
+        return TableSample(text)
+    }
+}

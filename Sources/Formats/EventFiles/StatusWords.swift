@@ -1,0 +1,36 @@
+import Records
+
+/// What the values of a status column say, beyond the failures that the outcome's rules know.
+package enum StatusWords {
+    private static let good: Set<String> = [
+        "ok", "okay", "success", "successful", "succeeded", "completed", "complete", "done",
+        "finished",
+        "passed", "pass", "info", "information", "debug", "true", "erfolg", "erfolgreich", "fertig",
+        "succès", "réussi", "sucesso", "concluído", "concluido", "éxito", "exito", "exitoso",
+        "completado", "successo", "geslaagd", "成功", "성공",
+    ]
+    private static let unfinished: Set<String> = [
+        "running", "started", "start", "starting", "pending", "queued", "in", "inprogress",
+        "executing",
+    ]
+
+    /// `Success`, or `OK: 12 rows`.
+    package static func isGood(_ text: String) -> Bool { good.contains(firstWord(text)) }
+
+    package static func isUnfinished(_ text: String) -> Bool {
+        unfinished.contains(firstWord(text))
+    }
+
+    static func isStatus(_ text: String) -> Bool {
+        isGood(text) || isUnfinished(text) || OutcomeDecision.reportsFailure(status: text)
+    }
+
+    /// Whether it is a word or two, and no message.
+    package static func isShort(_ text: String) -> Bool {
+        text.utf8.count <= 24 && text.split { !$0.isLetter && !$0.isNumber }.count <= 2
+    }
+
+    private static func firstWord(_ text: String) -> String {
+        text.prefix(32).drop { !$0.isLetter && !$0.isNumber }.prefix(while: \.isLetter).lowercased()
+    }
+}
