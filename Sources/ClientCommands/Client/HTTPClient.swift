@@ -1,3 +1,4 @@
+import Bytes
 import HTTPWire
 import Linux
 import Synchronization
@@ -13,8 +14,17 @@ struct HTTPRequest: Sendable {
     /// Whether it selects events by `q` or `outcome`, which older gateways ignore.
     var hasQuery: Bool = false
 
-    /// Fails if a successful response does not confirm the query.
+    /// Each page of a result repeats them.
+    private static let printedHints: Mutex<Set<String>> = Mutex([])
+
+    /// Fails if a successful response does not confirm the query, and prints its hint.
     func validateQuery(in head: HTTPResponseHead) throws(CommandFailure) {
+        if let hint = head.value("daybook-query-hint"),
+            Self.printedHints.withLock({ $0.insert(hint).inserted }),
+            let text = PercentEncoding.decode(Array(hint.utf8))
+        {
+            Warnings.print("hint: " + String(decoding: text, as: UTF8.self))
+        }
         guard hasQuery, head.value("daybook-query-time") == nil else { return }
         throw CommandFailure(
             .refused,

@@ -155,6 +155,20 @@ package struct Arguments: Sendable {
         return number
     }
 
+    /// Refuses a second value where dropping the first would select other events. `removesEvents`: that
+    /// goes for every flag but those of the connection.
+    package func refuseRepeats(removesEvents: Bool) throws(UsageError) {
+        let selects = ["query", "failed-query", "search"]
+        for name in overridden.keys.sorted()
+        where !Flag.connection.contains(where: { $0.name == name }) {
+            guard removesEvents || selects.contains(name) else { continue }
+            throw UsageError(
+                "--\(name) is given more than once"
+                    + (selects.contains(name)
+                        ? ": join the conditions in one query, with AND or OR" : ""))
+        }
+    }
+
     // MARK: Reading
 
     private mutating func take(

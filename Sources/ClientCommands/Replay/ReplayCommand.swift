@@ -1,3 +1,4 @@
+import Bytes
 import ExportFormat
 import HTTPWire
 import JSON

@@ -158,10 +158,12 @@ package enum ReportCommand {
         ])
         for (row, length) in zip(rows, lengths) {
             let value = answer.text("value", row)
+            let hasFinished = number("count", row) > number("running", row)
             table.append([
                 answer.text("count", row), answer.text("running", row),
-                DurationText.text(measured: average(row)) ?? "-",
-                answer.duration("longest_seconds", row) ?? "-", value.isEmpty ? "-" : value,
+                hasFinished ? DurationText.text(measured: average(row)) ?? "-" : "-",
+                hasFinished ? answer.duration("longest_seconds", row) ?? "-" : "-",
+                value.isEmpty ? "-" : value,
                 bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
                 answer.duration("median_seconds", row) ?? "-",
                 answer.duration("p95_seconds", row) ?? "-",

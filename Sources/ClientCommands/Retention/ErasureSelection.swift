@@ -1,6 +1,8 @@
+import JSON
 import Linux
 import Queries
 import Records
+import Times
 
 /// What `--search`, `--filter` and `--query` of an erasure find: events, and the cluster's own records.
 struct ErasureSelection {
@@ -11,6 +13,8 @@ struct ErasureSelection {
     /// The search term, or else the values of the filters.
     private let texts: [String]
     private let client: HTTPClient
+    /// All conditions as the gateway has read them.
+    private let understood: [String]
 
     init(_ arguments: Arguments, _ client: HTTPClient) throws {
         var replay = try ReplayQuery(arguments)
@@ -19,10 +23,36 @@ struct ErasureSelection {
         replay.conditions.append(("purpose", "erasure"))
         let query: String? = arguments.value("query")
         listing = query == nil || hasConditions ? replay : nil
+        let filters = try arguments.filters.map { try Self.understand(filter: $0, client) }
         matches = try query.map { try QueryMatches($0, client) }
         term = arguments.value("search")
         texts = Self.texts(arguments)
         self.client = client
+        let place = arguments.value("attribute").map { " in \($0)" } ?? ""
+        let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
+        understood = ([text] + filters + [matches?.understood]).compactMap(\.self)
+    }
+
+    /// A time is read in the zone of the token's application, which only the gateway knows.
+    private static func understand(filter: String, _ client: HTTPClient) throws -> String {
+        guard let (condition, value) = EventCondition.named(in: filter), let value else {
+            return filter
+        }
+        switch condition.meaning {
+        case .since, .until: break
+        default: return filter
+        }
+        let bytes = Array(value.utf8)
+        guard let time = try? WrittenTime(bytes.span, 0..<bytes.count) else { return filter }
+        guard !time.date.isAmbiguous else {
+            throw UsageError(
+                "--filter \(filter) can be read as more than one date: write it as YYYY-MM-DD")
+        }
+        let term = "\(condition.name):\(EventQuery.quote(value))"
+        let request = IdempotentRequest.post("/v1/erasures/plan", [("q", term)])
+        // Older gateways cannot tell. Any other failure recurs when the events are listed.
+        guard let plan = try? JSONAnswer(try client.answer(to: request)) else { return filter }
+        return plan.optionalText("understood", plan.document.root) ?? filter
     }
 
     private static func texts(_ arguments: Arguments) -> [String] {
@@ -36,6 +66,8 @@ struct ErasureSelection {
     }
 
     func printWarnings(reason: String, explains: Bool) {
+        let conditions = understood.count > 1 ? understood.map { "(\($0))" } : understood
+        Warnings.print("selecting events with \(conditions.joined(separator: " AND "))")
         let texts = texts + (matches?.texts ?? [])
         let isQuoted: Bool = texts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
@@ -63,6 +95,7 @@ struct ErasureSelection {
             patience: Patience(
                 seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
         try replay.carryOut()
+        if matched.ids.isEmpty { SearchCommand.hint(at: term) }
         return matches?.matched(within: matched) ?? matched
     }
 

@@ -12,6 +12,8 @@ struct QueryMatches {
     let query: String
     /// The texts of events that the query quotes.
     let texts: [String]
+    /// With absolute times.
+    let understood: String
     /// In the order of the log, each with the sequences of the revisions that matched.
     private var events: [(id: String, sequences: [UInt64])] = []
 
@@ -20,6 +22,7 @@ struct QueryMatches {
         let lines = try Self.fetch(query, client).split(separator: 0x0A)
         let head = try JSONAnswer(Array(lines.first ?? []))
         texts = head.texts("texts", head.document.root)
+        understood = head.optionalText("understood", head.document.root) ?? query
         for line in lines.dropFirst() {
             let row = try JSONAnswer(Array(line))
             let sequences = row.elements("sequences", row.document.root).compactMap {

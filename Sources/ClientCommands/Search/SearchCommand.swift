@@ -1,6 +1,9 @@
 import Bytes
 import JSON
 import Linux
+import Queries
+import Records
+import Times
 
 /// `daybook search`: the newest revisions of events that match.
 package enum SearchCommand {
@@ -50,6 +53,21 @@ package enum SearchCommand {
             ? try count(query, client) : try list(query, client, arguments)
     }
 
+    /// After an empty result: a term is one text, also if it looks like a query.
+    static func hint(at term: String?) {
+        guard let term, let typed = try? TypedQuery(term, now: .now, times: TimeReading()) else {
+            return
+        }
+        if case .term(.word(let word)) = typed.query.expression, typed.hint == nil,
+            word.folded.count == term.utf8.count
+        {
+            return
+        }
+        Warnings.print(
+            "hint: \(EventQuery.quote(term)) was searched for as one text; for a query, use "
+                + "--query \(ShellWord.quoted(typed.hint?.query ?? term))")
+    }
+
     /// Prints rows until there are as many as wanted, or no more.
     private static func list(
         _ query: SearchQuery, _ client: HTTPClient, _ arguments: Arguments
@@ -84,6 +102,7 @@ package enum SearchCommand {
         if !arguments.isSet("json") {
             StandardStream.output.write(table.text())
         }
+        if shown == 0, arguments.value("after") == nil { hint(at: query.term) }
         // Newest first, the expired events would come last.
         if query.after == nil || query.order == "asc" { expiry?.print() }
         if let after = query.after {
@@ -110,6 +129,7 @@ package enum SearchCommand {
             expiry = page.expiry ?? expiry
             if page.isComplete || page.next == nil {
                 StandardStream.output.write("\(page.count)\n")
+                if page.count == "0" { hint(at: query.term) }
                 expiry?.print()
                 return .done
             }

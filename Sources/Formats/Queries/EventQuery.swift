@@ -7,6 +7,8 @@ package struct EventQuery: Equatable, Sendable {
     package let expression: QueryExpression
     /// Whether the expression depends on `now`.
     package let hasRelativeTime: Bool
+    /// A date in it whose day and month could be read the other way round.
+    package let ambiguousDate: String?
 
     /// Without `now`, a relative time is an error.
     package init(parsing text: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
@@ -15,6 +17,7 @@ package struct EventQuery: Equatable, Sendable {
         var parser = QueryParser(scanner, ranges: RangeParser(now: now, times: times))
         expression = scanner.isAtEnd ? .all([]) : try parser.query()
         hasRelativeTime = parser.ranges.hasRelativeTime
+        ambiguousDate = parser.ranges.ambiguousDate
     }
 
     /// The same query with its durations as release 0.3.0 spells them. An invalid one is unchanged.
@@ -23,11 +26,8 @@ package struct EventQuery: Equatable, Sendable {
         var parser = QueryParser(
             scanner, ranges: RangeParser(now: Timestamp(microseconds: 0), times: TimeReading()))
         guard (try? parser.query()) != nil else { return text }
-        var scalars = Array(text.unicodeScalars)
-        for (value, spelling) in parser.ranges.respellings.reversed() {
-            scalars.replaceSubrange(value.start..<value.end, with: spelling.unicodeScalars)
-        }
-        return String(String.UnicodeScalarView(scalars))
+        return scanner.replacing(
+            parser.ranges.respellings.map { ($0.value.start..<$0.value.end, $0.text) })
     }
 
     /// Whether the text had no condition.
@@ -53,7 +53,7 @@ package struct QueryError: Error, Equatable, Sendable, CustomStringConvertible {
     package let suggestion: String?
 
     /// `offset` counts from 0.
-    init(at offset: Int, _ message: String, suggestion: String? = nil) {
+    package init(at offset: Int, _ message: String, suggestion: String? = nil) {
         position = offset + 1
         self.message = message
         self.suggestion = suggestion

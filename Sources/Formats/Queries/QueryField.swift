@@ -27,6 +27,9 @@ enum QueryField: Equatable, Sendable {
         self = known.field
     }
 
+    /// The short name; `notes` for a member.
+    var name: String { Self.named.first { $0.field == self }?.name ?? "notes" }
+
     /// The field that `name` is a misspelling of.
     static func nearest(to name: String) -> String? {
         Spelling.nearest(to: name, among: named.map(\.name))

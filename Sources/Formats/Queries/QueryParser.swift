@@ -183,7 +183,7 @@ struct QueryParser {
                 let names: [String] = EventOutcome.allCases.map(\.name)
                 throw QueryError(
                     at: start, "an outcome is ok, failed or running",
-                    suggestion: Spelling.nearest(to: name, among: names) ?? "failed")
+                    suggestion: Spelling.nearest(to: name, among: names))
             }
             return .term(.outcome(outcome))
         }
@@ -206,17 +206,7 @@ struct QueryParser {
     /// The rest of `"name": value`, which JSON writers space in three ways.
     private mutating func pastedMember(named name: String) throws(QueryError) -> QueryExpression? {
         var ahead: QueryScanner = scanner
-        ahead.skipSpace()
-        guard ahead.take(":") else { return nil }
-        ahead.skipSpace()
-        let value: String
-        if let string = try ahead.quoted() {
-            value = "\"\(string)\""
-        } else if ahead.isAt("AND") || ahead.isAt("OR") || ahead.isAt("NOT") {
-            value = ""
-        } else {
-            value = ahead.word()
-        }
+        guard let value = try ahead.pastedValue() else { return nil }
         scanner = ahead
         let colons: [String] = value.isEmpty ? [":", " :"] : [":", ": ", " : "]
         return .any(

@@ -48,6 +48,19 @@ struct QueryScanner {
         return text
     }
 
+    /// The whole text with these replacements, which are in ascending order.
+    func replacing(_ edits: [(range: Range<Int>, text: String)]) -> String {
+        var result = scalars
+        for edit in edits.reversed() {
+            result.replaceSubrange(edit.range, with: edit.text.unicodeScalars)
+        }
+        return String(String.UnicodeScalarView(result))
+    }
+
+    func isSpace(at index: Int) -> Bool { Self.isSpace(scalars[index]) }
+
+    mutating func skipToEnd() { offset = scalars.count }
+
     private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
         scalar == " " || (9...13).contains(scalar.value) || scalar == "\u{A0}"
             || scalar == "\u{3000}"
@@ -63,6 +76,16 @@ struct QueryScanner {
         return true
     }
 
+    mutating func take(sign: String) -> Bool {
+        guard scalars[offset...].starts(with: sign.unicodeScalars) else { return false }
+        offset += sign.unicodeScalars.count
+        return true
+    }
+
+    private func isAt(oneOf signs: [String]) -> Bool {
+        signs.contains { scalars[offset...].starts(with: $0.unicodeScalars) }
+    }
+
     // MARK: Operators
 
     /// Whether the operator is next, as a word of its own.
@@ -73,9 +96,7 @@ struct QueryScanner {
 
     mutating func take(keyword: String) -> Bool {
         var ahead: QueryScanner = self
-        for scalar in keyword.unicodeScalars {
-            guard ahead.take(scalar) else { return false }
-        }
+        guard ahead.take(sign: keyword) else { return false }
         guard ahead.isAtBoundary || ahead.peek() == "(" || ahead.peek() == "\"" else {
             return false
         }
@@ -108,11 +129,11 @@ struct QueryScanner {
         return text(from: start)
     }
 
-    /// Reads to a space, or to a closing parenthesis that the word did not open.
-    mutating func word() -> String {
+    /// Reads to a space, to a closing parenthesis that the word did not open, or to one of `signs`.
+    mutating func word(before signs: [String] = []) -> String {
         let start: Int = offset
         var depth: Int = 0
-        while takeCharacter(&depth) != nil {}
+        while !isAt(oneOf: signs), takeCharacter(&depth) != nil {}
         return text(from: start)
     }
 
@@ -139,7 +160,7 @@ struct QueryScanner {
     }
 
     /// Like a word, but it may have quoted pieces and wildcards.
-    mutating func value() throws(QueryError) -> Value {
+    mutating func value(before signs: [String] = []) throws(QueryError) -> Value {
         let start: Int = offset
         var parts: [String] = [""]
         var depth: Int = 0
@@ -148,7 +169,7 @@ struct QueryScanner {
                 parts[parts.count - 1] += piece
             } else if take("*") {
                 parts.append("")
-            } else if let next = takeCharacter(&depth) {
+            } else if !isAt(oneOf: signs), let next = takeCharacter(&depth) {
                 parts[parts.count - 1].unicodeScalars.append(next)
             } else {
                 guard offset > start else { throw QueryError(at: start, "a value is missing") }
@@ -173,6 +194,15 @@ struct QueryScanner {
             (self, value) = (ahead, Value(start: value.start, end: ahead.offset, parts: [text]))
         }
         return value
+    }
+
+    /// What follows the name in a pasted `"name": value`, which may be empty. nil if no colon is next.
+    mutating func pastedValue() throws(QueryError) -> String? {
+        skipSpace()
+        guard take(":") else { return nil }
+        skipSpace()
+        if let string = try quoted() { return "\"\(string)\"" }
+        return isAt("AND") || isAt("OR") || isAt("NOT") ? "" : word()
     }
 
     /// The names in `.a."b c":`, and the colon. nil if something else is next.

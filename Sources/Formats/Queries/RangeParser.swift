@@ -6,6 +6,7 @@ struct RangeParser {
     private let now: Timestamp?
     private let times: TimeReading
     private(set) var hasRelativeTime: Bool = false
+    private(set) var ambiguousDate: String?
     /// The values that release 0.3.0 does not read, each with a spelling that it does.
     private(set) var respellings: [(value: QueryScanner.Value, text: String)] = []
 
@@ -34,7 +35,9 @@ struct RangeParser {
             first = try relativeBase(value).advanced(byMicroseconds: -Int(length)).microseconds
         } else {
             do throws(TimeDefect) {
-                first = try times.moment(try WrittenTime(text.span, 0..<text.count)).microseconds
+                let written = try WrittenTime(text.span, 0..<text.count)
+                first = try times.moment(written).microseconds
+                if written.date.isAmbiguous { ambiguousDate = value.text }
             } catch {
                 let isLength: Bool = (try? DurationText.parse(value.text)) != nil
                 throw QueryError(

@@ -34,7 +34,8 @@ package struct TimeReading: Sendable {
     /// How far the application's clocks are ahead of UTC; nil if the machine does not know its zone.
     package func secondsAhead(at moment: Timestamp) -> Int? { zone?.secondsAhead(at: moment) }
 
-    private func order(
+    /// The order in which a date is read. `other` is the stop to a start, or the other way round.
+    package func order(
         of date: WrittenTime.Date, beside other: WrittenTime.Date?
     ) -> TimeConventions.DateOrder {
         if let order = order(shownBy: date) { return order }

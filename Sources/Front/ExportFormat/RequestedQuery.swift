@@ -8,6 +8,8 @@ package struct RequestedQuery: Equatable, Sendable {
     package let time: Timestamp
     /// Whether another `time` would select other events.
     package let isRelative: Bool
+    /// How the query was read, or why it may not select what was meant.
+    package var remark: String?
 
     package init(_ text: String, time: Timestamp, isRelative: Bool = false) {
         self.text = String(decoding: TokenRedaction.redact(Array(text.utf8)), as: UTF8.self)

@@ -53,6 +53,8 @@ enum CommandLineProgram {
             return .done
         }
         try checkOperands(command, arguments)
+        try arguments.refuseRepeats(
+            removesEvents: ["erase", "compact", "retention set"].contains(command.name))
         for warning in arguments.warnings {
             _ = StandardStream.error.offer("daybook: warning: \(Printable.text(warning))\n")
         }

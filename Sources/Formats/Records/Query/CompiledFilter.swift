@@ -39,7 +39,8 @@ package struct CompiledFilter: Sendable {
     private var first: Int = CompiledFilter.accepted
     private var texts: [TextCondition] = []
     private var patterns: [TextPattern] = []
-    private var members: [NoteMember] = []
+    /// Alternatives with one path share one reading of the notes.
+    private var members: [(first: NoteMember, others: [NoteMember])] = []
     private var values: [UInt8] = []
 
     package init(_ filter: EventFilter) {
@@ -72,7 +73,15 @@ package struct CompiledFilter: Sendable {
             return next
         case .any(let operands):
             var next: Int = ifFalse
+            var paths: [[[UInt8]]: Int] = [:]
             for operand in Self.cheapFirst(operands).reversed() {
+                if case .term(.member(let member)) = operand {
+                    if let index = paths[member.path] {
+                        members[index].others.append(member)
+                        continue
+                    }
+                    paths[member.path] = members.count
+                }
                 next = compile(operand, ifTrue: ifTrue, ifFalse: next)
             }
             return next
@@ -104,7 +113,7 @@ package struct CompiledFilter: Sendable {
             patterns.append(pattern)
             return .pattern(attribute, patterns.count - 1)
         case .member(let member):
-            members.append(member)
+            members.append((member, []))
             return .member(members.count - 1)
         case .duration(let range): return .duration(range)
         case .started(let range): return .started(range)
@@ -169,8 +178,9 @@ package struct CompiledFilter: Sendable {
             return patterns[pattern].matches(range, of: bytes, hasEscapes: false)
         case .member(let member):
             guard let notes = record.notes else { return false }
-            work += notes.count
-            return members[member].matches(bytes.extracting(notes))
+            work += notes.count * (1 + members[member].others.count)
+            return members[member].first.matches(
+                bytes.extracting(notes), or: members[member].others)
         case .duration(let range):
             guard record.stoppedAt != .absent else { return false }
             let microseconds: Int64 = record.stoppedAt.microseconds &- record.startedAt.microseconds

@@ -44,14 +44,25 @@ package struct NoteMember: Equatable, Sendable {
 
     /// Reads the JSON text once, without a stack: values of other members are skipped, so every open
     /// object is on the path. Text that is not JSON gives some result, and no trap.
-    package func matches(_ notes: Span<UInt8>) -> Bool {
+    ///
+    /// `alternatives` have the same path, and one of them matching is enough too.
+    package func matches(_ notes: Span<UInt8>, or alternatives: [NoteMember] = []) -> Bool {
+        func accepts(_ value: Range<Int>, of notes: Span<UInt8>, isString: Bool) -> Bool {
+            if self.accepts(value, of: notes, isString: isString) { return true }
+            for other in alternatives where other.accepts(value, of: notes, isString: isString) {
+                return true
+            }
+            return false
+        }
         var depth: Int = 0
         var offset: Int = 0
         while offset < notes.count {
             let start: Int = offset
             switch notes[start] {
             case UInt8(ascii: "{") where depth == names.count:
-                if case .matches(let pattern) = test, pattern.matchesEverything { return true }
+                if matchesEverything || alternatives.contains(where: \.matchesEverything) {
+                    return true
+                }
                 offset = Self.endOfValue(notes, from: start)
             case UInt8(ascii: "{"): (depth, offset) = (depth + 1, start + 1)
             case UInt8(ascii: "}"): (depth, offset) = (max(0, depth - 1), start + 1)
@@ -75,6 +86,10 @@ package struct NoteMember: Equatable, Sendable {
             }
         }
         return false
+    }
+
+    private var matchesEverything: Bool {
+        if case .matches(let pattern) = test { pattern.matchesEverything } else { false }
     }
 
     private func accepts(_ value: Range<Int>, of notes: Span<UInt8>, isString: Bool) -> Bool {

@@ -15,6 +15,13 @@ package struct WrittenTime: Sendable {
         package var isYearFirst: Bool { firstDigits == 4 }
         /// The year has two digits.
         package var isShort: Bool { firstDigits <= 2 && thirdDigits <= 2 }
+
+        /// Whether another order of day, month and year makes it another date.
+        package var isAmbiguous: Bool {
+            guard !isYearFirst else { return false }
+            return isShort
+                || separator != UInt8(ascii: ".") && first != second && max(first, second) <= 12
+        }
     }
 
     package let date: Date

@@ -57,7 +57,7 @@ async function showHits(asked, query, warning, signal) {
   const results = new Results(query, signal);
   const overview = new Overview(query, results, signal);
   const live = may("events/replay") && !session.asksOneNode && liveButton(query, results, signal);
-  find("main").replaceChildren(form(asked, live), olderWarning(warning), overview.figure, overview.summary,
+  find("main").replaceChildren(form(asked, live), olderWarning(warning), results.remark, overview.figure, overview.summary,
     make("div", { class: "columns" }, overview.facets.element, results.element));
   await validate(query, signal);
   if (session.asksOneNode) {

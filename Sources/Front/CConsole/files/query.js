@@ -119,6 +119,12 @@ function translate({ filters: chips }) {
 }
 
 /**
+ * The query without the chips that become terms of the language.
+ * @param {Query} query @returns {Query}
+ */
+export function withoutTerms(query) { return { text: query.text, filters: translate(query).filters }; }
+
+/**
  * As parameters of a search or a count.
  * @param {Query} query
  */

@@ -7,6 +7,7 @@ import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodWords } from "./period.js";
 import { adding, address, bodyParameters, isByStart, removing, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
+import { queryRemark } from "./searchbox.js";
 import { may, who } from "./session.js";
 import { whole } from "./time.js";
 import { currentVisit } from "./visits.js";
@@ -22,6 +23,8 @@ export class Results {
   /** The rows of the previous search stay, dimmed, until the first page arrives. */
   body = make("tbody", { class: "old", "aria-busy": "true", inert: true }, [...document.querySelectorAll(".rows tr[data-id]")]);
   status = make("div", { class: "bar", role: "status" });
+  /** How the query was read, or why it may not select what was meant. */
+  remark = make("div", { id: "query-remark", role: "status" });
   #more = make("div", { class: "actions" });
   #total = make("span", { id: "total" });
   #visit = currentVisit();
@@ -90,6 +93,7 @@ export class Results {
         const size = Math.min(wanted - rows.length, LARGEST_PAGE);
         this.#page = await search({ ...bodyParameters(query), "page.size": size, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, "page.after": next }, this.#signal);
         query.time ??= this.#page.queryTime;
+        if (!next && query === this.#query) this.remark.replaceChildren(...queryRemark(this.#page, query));
         this.#append(this.#page.results);
         rows.push(...this.#page.results);
         next = this.#page.next;

@@ -2,6 +2,7 @@
 
 import { complete } from "./completion.js";
 import { find, make, plural } from "./dom.js";
+import { address, bodyParameters, withoutTerms } from "./query.js";
 
 /** @typedef {import("./completion.js").Completion} Completion */
 
@@ -105,4 +106,18 @@ export function syntaxError({ query, position, detail, suggestion }) {
   return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, "The query is not valid"), position ? ` ${reason}.` : `: ${reason}.`),
     position && make("pre", null, before, make("mark", null, wrong || " "), query.slice(before.length + wrong.length)),
     suggestion && make("p", null, "Try ", make("code", null, suggestion)));
+}
+
+/**
+ * The members `read_as` and `hint` of a search's first page.
+ * @param {import("./api.js").Row} page @param {import("./query.js").Query} query @returns {HTMLElement[]}
+ */
+export function queryRemark({ read_as: readAs, hint }, query) {
+  // The server has corrected the text together with the terms of the chips.
+  const base = bodyParameters(query).q === query.text.trim() ? query : withoutTerms(query);
+  return [
+    readAs && make("p", { class: "soft" }, "Read as ", make("code", null, readAs), ". To search for the text itself, put it in double quotes."),
+    hint && make("p", { class: "banner" }, make("span", null, make("b", null, "Hint:"), ` ${hint.message}.`),
+      hint.query && make("a", { href: address({ ...base, text: hint.query }) }, "Search for ", make("code", null, hint.query))),
+  ].filter(Boolean);
 }

@@ -228,7 +228,7 @@ private struct Operation {
         let takesQuery: Bool =
             route.query.contains { "\($0.name)" == ParameterName.queryTime.text }
             || route.parameters.contains { $0.name == .queryTime }
-        if code == 200, takesQuery { names.append("Daybook-Query-Time") }
+        if code == 200, takesQuery { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
         return names.map { (name: $0, isRequired: false) }
     }
 

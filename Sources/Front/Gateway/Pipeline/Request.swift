@@ -94,20 +94,7 @@ struct Request {
 
     /// nil unless the result is UTF-8 and not empty.
     private static func percentDecoded(_ text: [UInt8]) -> [UInt8]? {
-        var decoded: [UInt8] = []
-        var offset = 0
-        while offset < text.count {
-            if text[offset] == UInt8(ascii: "%") {
-                guard offset + 2 < text.count,
-                    let byte = Hex.decode(text.span.extracting((offset + 1)..<(offset + 3)))
-                else { return nil }
-                decoded.append(contentsOf: byte)
-                offset += 3
-            } else {
-                decoded.append(text[offset])
-                offset += 1
-            }
-        }
+        guard let decoded = PercentEncoding.decode(text) else { return nil }
         let isText = UTF8Validation.firstDefect(decoded.span, in: 0..<decoded.count) == nil
         return isText && !decoded.isEmpty ? decoded : nil
     }

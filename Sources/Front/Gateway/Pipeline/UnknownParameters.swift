@@ -123,23 +123,9 @@ struct UnknownParameters {
     /// out, after a name or after the list.
     var headerValue: String {
         let names: [String] = entries.map { entry in
-            entry.name.isEmpty ? "\"\"" : Self.percentEncoded(entry.name) + (entry.isCut ? "*" : "")
+            entry.name.isEmpty
+                ? "\"\"" : PercentEncoding.encode(entry.name) + (entry.isCut ? "*" : "")
         }
         return (names + (hasMore ? ["*"] : [])).joined(separator: ", ")
-    }
-
-    private static func percentEncoded(_ name: String) -> String {
-        let digits: [UInt8] = Array("0123456789ABCDEF".utf8)
-        var output: [UInt8] = []
-        for byte in name.utf8 {
-            let isAlphanumeric: Bool =
-                (0x61...0x7A).contains(byte | 0x20) || (0x30...0x39).contains(byte)
-            if isAlphanumeric || "-._~".utf8.contains(byte) {
-                output.append(byte)
-            } else {
-                output += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
-            }
-        }
-        return String(decoding: output, as: UTF8.self)
     }
 }

@@ -1,9 +1,9 @@
 import Bytes
 import Delivery
+import ExportFormat
 import JSON
 import Ledger
 import Monitoring
-import Queries
 import Records
 import Times
 
@@ -91,14 +91,8 @@ enum MonitorRequest {
     ) -> String {
         let text: String = members.text(name) ?? stored
         guard !text.allSatisfy(\.isWhitespace) else { return "" }
-        do throws(QueryError) {
-            _ = try EventQuery(parsing: text, now: nil, times: times)
-        } catch {
-            var fault = ParameterFault(name.text, .unrecognized, error.description)
-            (fault.position, fault.suggestion) = (error.position, error.suggestion)
-            members.reader.faults.append(fault)
-        }
-        return EventQuery.portable(text)
+        return RequestedQuery.storable(
+            text, as: name, stored: stored, times, &members.reader.faults)
     }
 
     // MARK: When they are due

@@ -271,7 +271,7 @@ package struct Replay: LogReader {
             stale + output.form.headers(until: cursor.range.until)
         headers += cursor.horizon?.headers ?? []
         if let query = output.form.query {
-            headers.append((RequestedQuery.timeHeader, RFC3339.text(query.time)))
+            headers += RequestedQuery.headers(time: query.time, remark: query.remark)
         }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream = StreamHead(

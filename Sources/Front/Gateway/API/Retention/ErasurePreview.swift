@@ -19,6 +19,7 @@ struct ErasurePreview: SliceReport {
 
     private let plan: ErasurePlan
     private let texts: [String]
+    private let understood: String
     private var part: Int = 0
     private var from: Sequence = .zero
     private var end: Sequence?
@@ -30,6 +31,7 @@ struct ErasurePreview: SliceReport {
     init(_ query: ErasureQuery) {
         plan = ErasurePlan(query.expression)
         texts = query.quoted.texts
+        understood = query.understood
     }
 
     var isOver: Bool { isMalformed || part == plan.parts.count }
@@ -89,12 +91,13 @@ struct ErasurePreview: SliceReport {
         }
     }
 
-    /// A line with the query's texts, then one for each event, in the order of the log.
+    /// A line with the query's texts and meaning, then one for each event, in the order of the log.
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         guard !isMalformed else { throw Refusal(.applicationCrash, "A node sent a malformed row.") }
         var body: [UInt8] = []
         var head = JSONObjectWriter(to: &body)
         head.member("texts", texts, to: &body)
+        head.member("understood", understood, to: &body)
         head.close(to: &body)
         let rows = events.map {
             (id: $0.key, sequences: Set(sequences(of: $0.value, in: plan.root) ?? []).sorted())

@@ -10,24 +10,29 @@ import Times
 struct ErasureQuery {
     let expression: QueryExpression
     let quoted: QuotedText
+    /// With every operator, and with absolute times.
+    let understood: String
 
-    /// Refuses a blank query, which would match every event.
+    /// Refuses a blank query, which would match every event, and one that may be misunderstood.
     init(
         _ text: String, now: Timestamp, _ request: Request, _ state: GatewayState
     ) throws(Refusal) {
         let times: TimeReading = state.times(of: request.credential.application)
-        let query: EventQuery
-        do throws(QueryError) {
-            query = try EventQuery(parsing: text, now: now, times: times)
-        } catch {
-            var fault = ParameterFault("q", .unrecognized, error.description)
-            (fault.position, fault.suggestion) = (error.position, error.suggestion)
-            throw Refusal.judging([fault])
+        let typed: TypedQuery
+        do throws(QueryError) { typed = try TypedQuery(text, now: now, times: times) } catch {
+            throw Refusal.judging([ParameterFault(.query, error)])
+        }
+        if let hint = typed.hint { throw Refusal.judging([ParameterFault(.query, hint)]) }
+        let query = typed.query
+        if let date = query.ambiguousDate {
+            let detail = "\(date) can be read as more than one date: write it as YYYY-MM-DD"
+            throw Refusal.judging([ParameterFault("q", .notATime, detail)])
         }
         guard !query.isBlank else {
             throw Refusal.judging([ParameterFault("q", .empty, "at least one condition")])
         }
         expression = query.expression
+        understood = expression.text(times)
         quoted = QuotedText(query: text, query.expression)
     }
 
@@ -38,7 +43,7 @@ struct ErasureQuery {
 
     static let planSchema: Schema = .object([
         .required("query_time", .time), .required("texts", .array(.text())),
-        .required("plan", .object([], isOpen: true)),
+        .required("plan", .object([], isOpen: true)), .required("understood", .text()),
     ])
 
     /// The response to `POST /v1/erasures/plan`, whose body was read.
@@ -51,6 +56,7 @@ struct ErasureQuery {
         var object = JSONObjectWriter(to: &output)
         object.member("query_time", RFC3339.text(now), to: &output)
         object.member("texts", query.quoted.texts, to: &output)
+        object.member("understood", query.understood, to: &output)
         object.name("plan", to: &output)
         ErasurePlan(query.expression).root.append(to: &output)
         object.close(to: &output)

@@ -75,9 +75,12 @@ enum EventSelection {
             faults.append(ParameterFault("q", .tooLong, detail))
             return nil
         }
-        let isRelative: Bool = RequestedQuery.require(text, now: now, times, in: &filter, &faults)
+        let typed = RequestedQuery.require(text, now: now, times, in: &filter, &faults)
         guard !text.isEmpty || filter.query != nil else { return nil }
-        return RequestedQuery(text, time: now, isRelative: isRelative)
+        var query = RequestedQuery(
+            text, time: now, isRelative: typed?.query.hasRelativeTime == true)
+        query.remark = typed?.remark(isResultEmpty: false)
+        return query
     }
 
     static func resources(
@@ -142,12 +145,13 @@ enum EventSelection {
             if state.zones.contains(zone) { conventions.timeZone = zone }
         }
         let times = TimeReading(conventions, zones: state.zones)
-        return (searchFilter(&request.parameters, wanted, times), wanted)
+        let filter = searchFilter(&request.parameters, &wanted, times)
+        return (filter, wanted)
     }
 
     /// Stops at the first invalid filter, and adds its error to `parameters`.
     static func searchFilter(
-        _ parameters: inout ParameterReader, _ request: IndexRequest, _ times: TimeReading
+        _ parameters: inout ParameterReader, _ request: inout IndexRequest, _ times: TimeReading
     ) -> EventFilter {
         var filter = EventFilter()
         if !request.term.isEmpty {
@@ -171,7 +175,7 @@ enum EventSelection {
                 break
             }
         }
-        RequestedQuery.require(
+        request.typedQuery = RequestedQuery.require(
             request.query, now: request.queryTime, times, in: &filter, &parameters.faults)
         return filter
     }

@@ -1,4 +1,5 @@
 import Bytes
+import Queries
 import Records
 
 /// What a request to an index asks for, whatever it is an index of.
@@ -21,6 +22,8 @@ struct IndexRequest {
     var query: String = ""
     /// The moment from which its relative times count; nil without a query, or if it may have none.
     var queryTime: Timestamp?
+    /// `query` as it was read.
+    var typedQuery: TypedQuery?
     var wantsCount = false
     var size = standardSize
     /// From 1; counts where no cursor is given.

@@ -1,3 +1,4 @@
+import Bytes
 import ExportFormat
 import Queries
 import Records
@@ -7,30 +8,60 @@ import Times
 
 extension RequestedQuery {
     /// Has `time`. Older gateways ignore `q` and `outcome`, so it also confirms that they apply.
-    static let timeHeader: StaticString = "Daybook-Query-Time"
+    private static let timeHeader: StaticString = "Daybook-Query-Time"
+
+    private static let remarkBytes: Int = 600
 
     /// The years 1970 to 9999, in microseconds.
     private static let validMicroseconds: Range<Int64> = 0..<253_402_300_800_000_000
 
-    /// Adds the conditions of `text` to `filter`, and returns whether it has a relative time. Without
-    /// `now` that is an error. After an error the filter matches nothing.
-    @discardableResult
+    /// The headers of a response to a query. A remark is cut, because proxies limit the size of headers.
+    static func headers(time: Timestamp, remark: String?) -> [(StaticString, String)] {
+        guard var remark else { return [(timeHeader, RFC3339.text(time))] }
+        if remark.utf8.count > remarkBytes {
+            remark = String(decoding: remark.utf8.prefix(remarkBytes), as: UTF8.self) + " …"
+        }
+        return [
+            (timeHeader, RFC3339.text(time)),
+            ("Daybook-Query-Hint", PercentEncoding.encode(sentence: remark)),
+        ]
+    }
+
+    /// Adds the conditions of `text` to `filter`. nil if it is empty, or after an error: then the filter
+    /// matches nothing.
     static func require(
         _ text: String, now: Timestamp?, _ times: TimeReading, in filter: inout EventFilter,
         _ faults: inout [ParameterFault]
-    ) -> Bool {
-        guard !text.isEmpty else { return false }
+    ) -> TypedQuery? {
+        guard !text.isEmpty else { return nil }
         do throws(QueryError) {
-            let query = try EventQuery(parsing: text, now: now, times: times)
-            filter.require(query.expression)
-            return query.hasRelativeTime
+            let typed = try TypedQuery(text, now: now, times: times)
+            filter.require(typed.query.expression)
+            return typed
         } catch {
-            var fault = ParameterFault(
-                ParameterName.query.text, .unrecognized, error.description)
-            (fault.position, fault.suggestion) = (error.position, error.suggestion)
-            faults.append(fault)
+            faults.append(ParameterFault(.query, error))
             filter.state = .neither
-            return false
+            return nil
+        }
+    }
+
+    /// The text to store for a query that somebody typed; empty if it is blank. Nobody would see a hint
+    /// later, so it is an error now. The text that is `stored` already keeps its meaning.
+    static func storable(
+        _ text: String, as name: ParameterName, stored: String?, _ times: TimeReading,
+        _ faults: inout [ParameterFault]
+    ) -> String {
+        do throws(QueryError) {
+            if let stored, EventQuery.portable(text).hasSameBytes(as: stored) {
+                _ = try EventQuery(parsing: stored, now: nil, times: times)
+                return stored
+            }
+            let typed = try TypedQuery(text, now: nil, times: times)
+            if let hint = typed.hint { faults.append(ParameterFault(name, hint)) }
+            return typed.query.isBlank ? "" : EventQuery.portable(typed.text)
+        } catch {
+            faults.append(ParameterFault(name, error))
+            return text
         }
     }
 
@@ -61,5 +92,17 @@ extension RequestedQuery {
             let time = parse(String(text[text.index(after: mark)...]))
         else { return (text, nil) }
         return (String(text[..<mark]), time)
+    }
+}
+
+extension ParameterFault {
+    init(_ name: ParameterName, _ error: QueryError) {
+        self.init(name.text, .unrecognized, error.description)
+        (position, suggestion) = (error.position, error.suggestion)
+    }
+
+    init(_ name: ParameterName, _ hint: TypedQuery.Hint) {
+        self.init(name.text, .unrecognized, hint.description)
+        suggestion = hint.query
     }
 }

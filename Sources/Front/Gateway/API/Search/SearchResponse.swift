@@ -1,6 +1,7 @@
 import ExportFormat
 import JSON
 import PeerWire
+import Queries
 package import Records
 
 /// The response to a finished `SearchRun`.
@@ -9,6 +10,8 @@ package enum SearchResponse {
         .required("results", .array(.either([EventJSON.schema, EventJSON.summary]))),
         .optional("count", .integer()), .required("complete", .flag), .optional("next", .text()),
         .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
+        .optional("read_as", .text()),
+        .optional("hint", .object([.required("message", .text()), .optional("query", .text())])),
     ])
 
     package static func response(
@@ -16,7 +19,7 @@ package enum SearchResponse {
     ) -> Response {
         do throws(Refusal) {
             return try report(of: search, requestID: requestID)
-                ?? dated(page(of: search, requestID: requestID, now: now, state), search)
+                ?? page(of: search, requestID: requestID, now: now, state)
         } catch {
             return dated(state.refuse(error, on: search.surface, requestID: requestID), search)
         }
@@ -29,10 +32,13 @@ package enum SearchResponse {
         }
     }
 
-    private static func dated(_ response: Response, _ search: SearchRun) -> Response {
+    private static func dated(_ response: Response, _ search: SearchRun, isEmpty: Bool = false)
+        -> Response
+    {
         var response = response
         if let time = search.request.queryTime {
-            response.headers.append((RequestedQuery.timeHeader, RFC3339.text(time)))
+            let remark = search.request.typedQuery?.remark(isResultEmpty: isEmpty)
+            response.headers += RequestedQuery.headers(time: time, remark: remark)
         }
         return response
     }
@@ -42,6 +48,9 @@ package enum SearchResponse {
     ) -> Response {
         let result: SearchRun.Result = search.finish()
         var names: WriterNames? = WriterNames(for: search.access.credential, now: now, state)
+        let isEmpty =
+            result.rows.isEmpty && result.isComplete && search.request.after == nil
+            && search.request.skipped == 0
         var body: [UInt8] = []
         Envelope.appendSuccess(
             message: result.isComplete
@@ -63,11 +72,29 @@ package enum SearchResponse {
             if let next = result.next {
                 object.member("next", search.binding.cursor(next), to: &output)
             }
+            if let query = search.request.typedQuery {
+                append(query, isEmpty: isEmpty, in: &object, to: &output)
+            }
             object.close(to: &output)
         }
-        return Response(
+        let response = Response(
             status: 200, contentType: Envelope.contentType, body: body,
             isCompressible: !search.views.hasToken)
+        return dated(response, search, isEmpty: isEmpty)
+    }
+
+    /// The members `read_as` and `hint`.
+    private static func append(
+        _ query: TypedQuery, isEmpty: Bool, in object: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
+        if query.isTranslated { object.member("read_as", query.text, to: &output) }
+        guard let hint = query.hint(isResultEmpty: isEmpty) else { return }
+        object.name("hint", to: &output)
+        var members = JSONObjectWriter(to: &output)
+        members.member("message", hint.message, to: &output)
+        if let corrected = hint.query { members.member("query", corrected, to: &output) }
+        members.close(to: &output)
     }
 
     static let searchedSchema: Schema = .object([

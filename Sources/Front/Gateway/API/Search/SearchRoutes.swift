@@ -27,7 +27,7 @@ enum SearchRoutes {
         let now: Timestamp = wanted.after.flatMap(SearchBinding.queryTime(in:)) ?? request.time.wall
         EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
         let times: TimeReading = state.times(of: request.credential.application)
-        var filter: EventFilter = EventSelection.searchFilter(&request.parameters, wanted, times)
+        var filter: EventFilter = EventSelection.searchFilter(&request.parameters, &wanted, times)
         let access = try EventAccess(request.credential, to: .index, state)
         filter.reach = access.reach
         var binding = SearchBinding(

@@ -12,10 +12,10 @@ enum SinkSettings {
         try request.readBody(bytes)
         let name: String = SubscriptionCreation.name(&request.parameters)
         let sink: Sink = readSink(&request.parameters, rules: state.logRules)
-        let filter = SubscriptionFilter(
-            &request, bytes, application: Sink.application, state)
-        let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.sink(name)
+        let filter = SubscriptionFilter(
+            &request, bytes, application: Sink.application, existing: existing, state)
+        let from: Sequence? = SubscriptionCreation.start(&request.parameters, bytes)
         if let existing, !(existing.hasSettings(of: sink) && filter.isThat(of: existing)) {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
@@ -44,7 +44,7 @@ enum SinkSettings {
         var update: SinkUpdate = readUpdate(
             &request.parameters, kind: row.sink?.kind, rules: state.logRules)
         let filter = SubscriptionFilter(
-            &request, bytes, application: Sink.application, state)
+            &request, bytes, application: Sink.application, existing: row, state)
         if request.parameters.set[.filters] != .absent { update.filters = filter.filters }
         if request.parameters.set[.searchTerm] != .absent { update.term = filter.term }
         if request.parameters.set[.query] != .absent { update.query = filter.query }

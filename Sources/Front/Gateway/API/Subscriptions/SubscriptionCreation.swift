@@ -10,11 +10,11 @@ enum SubscriptionCreation {
         try request.readBody(bytes)
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
-        let filter = SubscriptionFilter(
-            &request, bytes, application: credential.application, state)
-        let from: Sequence? = start(&request.parameters, bytes)
         let existing: SubscriptionRow? = state.directory?.subscription(
             name, of: credential.application)
+        let filter = SubscriptionFilter(
+            &request, bytes, application: credential.application, existing: existing, state)
+        let from: Sequence? = start(&request.parameters, bytes)
         if let existing, !filter.isThat(of: existing) {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }

@@ -1,4 +1,5 @@
 import Bytes
+import ExportFormat
 import PeerWire
 import Queries
 package import Records
@@ -26,7 +27,8 @@ package struct SubscriptionFilter {
     /// Reads them from the body, and adds their errors to the request's. Times are read as those of
     /// `application`, as they will be once they are stored.
     init(
-        _ request: inout Request, _ bytes: Span<UInt8>, application: String, _ state: GatewayState
+        _ request: inout Request, _ bytes: Span<UInt8>, application: String,
+        existing: SubscriptionRow?, _ state: GatewayState
     ) {
         term = request.parameters.text(.searchTerm) ?? ""
         filters = request.parameters.texts(.filters, bytes, limit: IndexRequest.filterLimit) ?? []
@@ -36,13 +38,13 @@ package struct SubscriptionFilter {
                 .filters, .tooLong, "\(GatewayLimits.storedFilterBytes) bytes in all at most")
         }
         let times: TimeReading = state.times(of: application)
-        let plain: EventFilter = Self.parse(filters, term, "", times, &request.parameters)
-        let hasQuery: Bool = Self.parse([], "", text, times, &request.parameters).query != nil
-        query = hasQuery ? EventQuery.portable(text) : ""
+        let plain: EventFilter = Self.parse(filters, term, times, &request.parameters)
+        query = RequestedQuery.storable(
+            text, as: .query, stored: existing?.query, times, &request.parameters.faults)
         // A gateway of release 0.2.0 would deliver as if these conditions were not there.
         guard state.logRules < .v4 else { return }
         let detail: String = "only after `daybook upgrade finish`"
-        if hasQuery { request.parameters.fault(.query, .notAllowed, detail) }
+        if !query.isEmpty { request.parameters.fault(.query, .notAllowed, detail) }
         if plain.query != nil {
             request.parameters.fault(.filters, .notAllowed, "outcome: \(detail)")
         }
@@ -59,19 +61,24 @@ package struct SubscriptionFilter {
         of row: SubscriptionRow, _ state: GatewayState
     ) throws(StoredConditionError) -> EventFilter {
         var parameters = ParameterReader(route: SubscriptionRoutes.create)
-        let filter: EventFilter = parse(
-            row.filters, row.term, row.query, state.times(of: row.application), &parameters)
-        guard let fault = parameters.faults.first else { return filter }
-        throw StoredConditionError(
-            message: "this gateway cannot parse the stored `\(fault.parameter)`")
+        let times = state.times(of: row.application)
+        var filter = parse(row.filters, row.term, times, &parameters)
+        guard parameters.faults.isEmpty,
+            let query = try? EventQuery(parsing: row.query, now: nil, times: times)
+        else {
+            let name = parameters.faults.first?.parameter ?? ParameterName.query.text
+            throw StoredConditionError(message: "this gateway cannot parse the stored `\(name)`")
+        }
+        filter.require(query.expression)
+        return filter
     }
 
     private static func parse(
-        _ filters: [String], _ term: String, _ query: String, _ times: TimeReading,
+        _ filters: [String], _ term: String, _ times: TimeReading,
         _ parameters: inout ParameterReader
     ) -> EventFilter {
         var search = IndexRequest()
-        (search.term, search.filters, search.query) = (term, filters, query)
-        return EventSelection.searchFilter(&parameters, search, times)
+        (search.term, search.filters) = (term, filters)
+        return EventSelection.searchFilter(&parameters, &search, times)
     }
 }

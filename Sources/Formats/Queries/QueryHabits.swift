@@ -1,0 +1,275 @@
+import Records
+import Times
+
+// Invariant: the translation of a translation is the same text.
+
+/// Translates the operators and words of other search tools. `ConditionHabit` translates field terms.
+struct QueryHabits {
+    struct Edit {
+        let range: Range<Int>
+        let text: String
+        /// Set if the typed text can also be meant as it stands.
+        var doubt: String?
+    }
+
+    private enum Item: Equatable {
+        /// A word may be part of a pasted sentence; a term is not.
+        case word, term, open, keyword
+        /// An operator that is not in upper case.
+        case lowercase(String, Range<Int>)
+    }
+
+    private static let keywords: [String] = ["AND", "OR", "NOT"]
+    private static let pipeCommands: Set<String> = [
+        "stats", "head", "tail", "sort", "table", "top", "count", "timechart", "chart", "fields",
+        "dedup", "limit", "eval", "rex", "summarize", "project", "take", "uniq", "json", "wc",
+    ]
+
+    /// In the order of the text.
+    private(set) var edits: [Edit] = []
+    private var scanner: QueryScanner
+    private let isResultEmpty: Bool
+    private var items: [Item] = []
+    /// The field of each open parenthesis.
+    private var groups: [QueryField?] = []
+
+    init(_ scanner: QueryScanner, isResultEmpty: Bool) {
+        self.scanner = scanner
+        self.isResultEmpty = isResultEmpty
+        self.scanner.skipSpace()
+        dropStatementHead()
+        while !self.scanner.isAtEnd {
+            readItem()
+            self.scanner.skipSpace()
+        }
+        translateLowercaseOperators()
+        edits.sort { $0.range.lowerBound < $1.range.lowerBound }
+    }
+
+    var translation: String {
+        let text = scanner.replacing(edits.map { ($0.range, $0.text) })
+        guard !edits.isEmpty else { return text }
+        return String(text.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
+    }
+
+    var firstDoubt: (edit: Edit, message: String)? {
+        edits.lazy.compactMap { edit in edit.doubt.map { (edit, $0) } }.first
+    }
+
+    /// What is wrong with the typed text, given the error of its translation. nil without an edit.
+    func error(_ failure: QueryError?) -> QueryError? {
+        if let (edit, message) = firstDoubt {
+            let now = Timestamp(microseconds: 1 << 51)
+            let suggestion = TypedQuery.repair(edit.text, now: now, times: TimeReading())
+            return QueryError(at: edit.range.lowerBound, message, suggestion: suggestion)
+        }
+        guard let failure, !edits.isEmpty else { return nil }
+        let full = scanner.replacing(edits.map { ($0.range, $0.text) })
+        var offset = failure.position - 1 + full.prefix { $0 == " " }.count
+        for edit in edits where edit.range.lowerBound < offset {
+            let end = offset - edit.text.unicodeScalars.count + edit.range.count
+            offset = end < edit.range.upperBound ? edit.range.lowerBound : end
+        }
+        return QueryError(at: offset, failure.message, suggestion: failure.suggestion)
+    }
+
+    // MARK: Items
+
+    private mutating func readItem() {
+        let (start, field) = (scanner.offset, groups.last ?? nil)
+        if scanner.take("(") {
+            groups.append(field)
+            items.append(.open)
+        } else if scanner.take(")") {
+            _ = groups.popLast()
+            items.append(.term)
+        } else if scanner.takeMinus()
+            || Self.keywords.contains(where: { scanner.take(keyword: $0) })
+        {
+            items.append(.keyword)
+        } else if let name = Self.keywords.first(where: { scanner.take(anyCase: $0) }) {
+            items.append(.lowercase(name, start..<scanner.offset))
+        } else if readSign(in: field) || dropClause() {
+            return
+        } else if let condition = ConditionHabit(scanner, in: field, isResultEmpty: isResultEmpty) {
+            scanner = condition.scanner
+            replace(from: start, by: condition.text, doubt: condition.doubt)
+            if let field = condition.openedGroup { groups.append(field) }
+            items.append(condition.openedGroup == nil ? .term : .open)
+        } else {
+            readText()
+        }
+    }
+
+    private mutating func replace(from start: Int, by text: String, doubt: String? = nil) {
+        guard text != scanner.text(from: start) else { return }
+        edits.append(Edit(range: start..<scanner.offset, text: text, doubt: doubt))
+    }
+
+    /// An operator needs spaces around it, which a sign does not.
+    private mutating func replace(from start: Int, byOperator name: String, doubt: String?) {
+        let before = start == 0 || scanner.isSpace(at: start - 1) ? "" : " "
+        replace(from: start, by: before + name + (scanner.isAtBoundary ? "" : " "), doubt: doubt)
+        items.append(.keyword)
+    }
+
+    private mutating func readSign(in field: QueryField?) -> Bool {
+        let start = scanner.offset
+        let followsTerm = [.word, .term].contains(items.last)
+        let isSpaced = start > 0 && scanner.isSpace(at: start - 1)
+        for (sign, name) in [("||", "OR"), ("&&", "AND"), ("|", "OR"), ("&", "AND"), (",", "AND")] {
+            var ahead = scanner
+            guard followsTerm, ahead.take(sign: sign), sign != "&" || ahead.isAtBoundary else {
+                continue
+            }
+            let isClear = sign.count == 2 && isSpaced && ahead.isAtBoundary
+            scanner = ahead
+            ahead.skipSpace()
+            let next = ahead.word().lowercased()
+            if next.isEmpty || sign == "|" && Self.pipeCommands.contains(next) {
+                dropRest(from: start, "a query has only conditions, so \(sign) was read as text")
+            } else if sign == "|", ["where", "search", "grep", "filter"].contains(next) {
+                scanner = ahead
+                replace(from: start, byOperator: "AND", doubt: "a query has no pipes")
+            } else {
+                replace(
+                    from: start, byOperator: field != nil && sign == "," ? "OR" : name,
+                    doubt: isClear ? nil : "\(sign) was read as text, not as an operator")
+            }
+            return true
+        }
+        return readPrefix()
+    }
+
+    /// `!` negates, and Lucene's `+` requires.
+    private mutating func readPrefix() -> Bool {
+        let start = scanner.offset
+        var ahead = scanner
+        let isNegation = ahead.take("!")
+        guard isNegation || ahead.take("+"), let next = ahead.peek(),
+            next.properties.isAlphabetic || next == "(" || next == "\""
+        else { return false }
+        let isClear =
+            !next.properties.isAlphabetic
+            || ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil
+        scanner = ahead
+        replace(
+            from: start, by: isNegation ? "-" : "",
+            doubt: isClear ? nil : "\(isNegation ? "!" : "+") was read as a part of the word")
+        items.append(.keyword)
+        return true
+    }
+
+    // MARK: Statements
+
+    /// `SELECT … WHERE`, and Splunk's `search`, before a condition.
+    private mutating func dropStatementHead() {
+        let start = scanner.offset
+        var ahead = scanner
+        if ahead.take(anyCase: "select") {
+            while !ahead.isAtEnd, !ahead.take(anyCase: "where") {
+                if ahead.word().isEmpty, !ahead.isAtEnd { ahead.offset += 1 }
+            }
+        } else if !ahead.take(anyCase: "where"), !ahead.take(anyCase: "search") {
+            return
+        }
+        ahead.skipSpace()
+        guard ahead.peek() == "(" || ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil
+        else { return }
+        scanner = ahead
+        replace(from: start, by: "", doubt: "a query has only conditions, and no statement")
+    }
+
+    /// `ORDER BY …`, `LIMIT 10` and a semicolon, after a condition.
+    private mutating func dropClause() -> Bool {
+        var ahead = scanner
+        let first = ahead.word().lowercased()
+        ahead.skipSpace()
+        let second = ahead.word().lowercased()
+        guard items.last == .term,
+            first == ";" && second.isEmpty || first == "limit" && Int(second) != nil
+                || ["order", "group", "sort"].contains(first) && second == "by"
+        else { return false }
+        dropRest(from: scanner.offset, "a query has only conditions, so \(first) was read as text")
+        return true
+    }
+
+    private mutating func dropRest(from start: Int, _ doubt: String) {
+        scanner.skipToEnd()
+        replace(from: start, by: "", doubt: doubt)
+    }
+
+    // MARK: Text
+
+    private mutating func readText() {
+        let start = scanner.offset
+        if let phrase = scanner.otherQuoted() {
+            replace(from: start, by: EventQuery.quote(phrase))
+        } else if scanner.peek() == "\"" {
+            readPhrase()
+        } else {
+            scanner.offset += scanner.peek() == "|" || scanner.peek() == "&" ? 1 : 0
+            _ = scanner.word(before: ["|", "&&"])
+            translate(word: scanner.text(from: start), at: start)
+            return items.append(.word)
+        }
+        items.append(.term)
+    }
+
+    private mutating func readPhrase() {
+        let start = scanner.offset
+        var escaped = scanner
+        if let phrase = escaped.quotedWithEscapes() {
+            scanner = escaped
+            let doubt = "a backslash escapes nothing: double a quote instead"
+            return replace(from: start, by: EventQuery.quote(phrase), doubt: doubt)
+        }
+        guard (try? scanner.quoted()) != nil else { return scanner.skipToEnd() }
+        let end = scanner.offset
+        if scanner.peek() == "~" || scanner.peek() == "^" {
+            _ = scanner.word()
+            return replace(from: end, by: "", doubt: "there is no fuzzy or weighted search")
+        }
+        while scanner.take("*") {}
+        var ahead = scanner
+        if (try? ahead.pastedValue()) != nil { scanner = ahead }
+    }
+
+    private mutating func translate(word: String, at start: Int) {
+        if word == "*:*" || word.allSatisfy({ $0 == "*" }) {
+            return replace(from: start, by: "id:*")
+        }
+        if let plain = Wildcards.withoutModifier(word) {
+            return replace(from: start, by: plain, doubt: "there is no fuzzy or weighted search")
+        }
+        let inner = String(word.drop { $0 == "*" }.reversed().drop { $0 == "*" }.reversed())
+        let parts =
+            Wildcards.parts(ofRegularExpression: word)
+            ?? (inner.contains("/") || inner.contains("=") ? nil : Wildcards.parts(ofWord: inner))
+        guard let words = parts?.filter({ !$0.isEmpty }), !words.isEmpty else { return }
+        let joined = words.map { Wildcards.spell([$0]) }.joined(separator: " ")
+        replace(
+            from: start, by: words.count > 1 ? "(\(joined))" : joined,
+            doubt: "a word is found anywhere in a text, and has no wildcards")
+    }
+
+    /// `a or b` has an operator, but "No such file or directory" and "not found" may be pasted.
+    private mutating func translateLowercaseOperators() {
+        let pairs = Array(zip(items, items.dropFirst()))
+        let hasSentence = pairs.contains { $0 == .word && $1 == .word }
+        for (index, item) in items.enumerated().dropLast() {
+            guard case .lowercase(let name, let range) = item, index > 0 || name == "NOT" else {
+                continue
+            }
+            let (previous, next) = (index > 0 ? items[index - 1] : .word, items[index + 1])
+            let isClear =
+                name == "NOT"
+                ? next != .word || ![.word, .term].contains(previous) && !hasSentence
+                : !hasSentence || previous != .word && next != .word
+            let doubt =
+                "\"\(name.lowercased())\" was read as a word: put a text in quotes, "
+                + "or write the operator in upper case"
+            edits.append(Edit(range: range, text: name, doubt: isClear ? nil : doubt))
+        }
+    }
+}

@@ -1,0 +1,129 @@
+package import Records
+package import Times
+
+// Invariants:
+// - `text` is in the language of `EventQuery`, which is all that stored queries are ever read in
+// - a query with a hint keeps the meaning that this language gives it
+
+/// A query as somebody typed it, perhaps with the habits of Kibana, Splunk, SQL or GitHub.
+package struct TypedQuery: Equatable, Sendable {
+    /// Why a query may not select what was meant.
+    package struct Hint: Equatable, Sendable, CustomStringConvertible {
+        package let message: String
+        /// The whole corrected query, if there is one.
+        package let query: String?
+
+        package var description: String { message + (query.map { "; try \($0)" } ?? "") }
+    }
+
+    /// What is searched for.
+    package let text: String
+    package let query: EventQuery
+    /// Whether `text` differs from what was typed.
+    package let isTranslated: Bool
+    package let hint: Hint?
+    private let now: Timestamp?
+
+    /// Without `now`, a relative time is an error.
+    package init(_ typed: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
+        let habits = QueryHabits(try QueryScanner(typed), isResultEmpty: false)
+        let (translated, doubt) = (habits.translation, habits.firstDoubt)
+        let meant = Result { () throws(QueryError) in
+            try EventQuery(parsing: translated, now: now, times: times)
+        }
+        self.now = now
+        if case .success(let query) = meant, doubt == nil {
+            (text, self.query, isTranslated) = (translated, query, !habits.edits.isEmpty)
+            hint = Self.contradiction(in: query.expression, times)
+            return
+        }
+        let failure: QueryError? = if case .failure(let error) = meant { error } else { nil }
+        do throws(QueryError) {
+            query = try EventQuery(parsing: typed, now: now, times: times)
+        } catch { throw habits.error(failure) ?? error }
+        (text, isTranslated) = (typed, false)
+        hint = Hint(
+            message: doubt?.message ?? "this was read as text, because \(failure?.message ?? "")",
+            query: Self.repair(translated, now: now, times: times))
+    }
+
+    /// What to tell the reader, in one sentence; nil if the query means what it says.
+    package func remark(isResultEmpty: Bool) -> String? {
+        let parts: [String?] = [
+            isTranslated ? "the query was read as \(text)" : nil,
+            hint(isResultEmpty: isResultEmpty)?.description,
+        ]
+        return parts == [nil, nil] ? nil : parts.compactMap(\.self).joined(separator: "; ")
+    }
+
+    /// An empty result also makes terms suspect that are often meant as they are written.
+    package func hint(isResultEmpty: Bool) -> Hint? {
+        guard hint == nil, isResultEmpty, let scanner = try? QueryScanner(text) else { return hint }
+        let habits = QueryHabits(scanner, isResultEmpty: true)
+        return habits.firstDoubt.map {
+            Hint(
+                message: $0.message,
+                query: Self.repair(habits.translation, now: now, times: TimeReading()))
+        }
+    }
+
+    /// Follows the suggestions of errors until the text is a query; nil if it does not become one.
+    static func repair(_ text: String, now: Timestamp?, times: TimeReading) -> String? {
+        var text = text
+        for _ in 0..<4 {
+            do throws(QueryError) {
+                return try EventQuery(parsing: text, now: now, times: times).isBlank ? nil : text
+            } catch {
+                guard let suggestion = error.suggestion, var scanner = try? QueryScanner(text)
+                else { return nil }
+                scanner.offset = error.position - 1
+                guard let value = try? scanner.timeValue() else { return nil }
+                text = scanner.replacing([(value.start..<value.end, suggestion)])
+            }
+        }
+        return nil
+    }
+
+    /// GitHub and Lucene take `host:a host:b` for either host.
+    private static func contradiction(in expression: QueryExpression, _ times: TimeReading) -> Hint?
+    {
+        var isFound = false
+        let either = withAlternatives(expression, &isFound)
+        guard isFound else { return nil }
+        return Hint(
+            message: "no event has two values in one field: join them with OR",
+            query: either.text(times))
+    }
+
+    private static func withAlternatives(_ expression: QueryExpression, _ isFound: inout Bool)
+        -> QueryExpression
+    {
+        switch expression {
+        case .term: return expression
+        case .not(let operand): return .not(withAlternatives(operand, &isFound))
+        case .any(let operands): return .any(operands.map { withAlternatives($0, &isFound) })
+        case .all:
+            var groups: [[QueryExpression]] = []
+            for operand in expression.conjuncts {
+                if let index = groups.firstIndex(where: { excludes($0[0], operand) }) {
+                    groups[index].append(operand)
+                    isFound = true
+                } else {
+                    groups.append([withAlternatives(operand, &isFound)])
+                }
+            }
+            return .all(groups.map { $0.count == 1 ? $0[0] : .any($0) })
+        }
+    }
+
+    private static func excludes(_ first: QueryExpression, _ second: QueryExpression) -> Bool {
+        switch (first, second) {
+        case (.term(.outcome(let one)), .term(.outcome(let other))): return one != other
+        case (.term(.pattern(let field, let one)), .term(.pattern(let otherField, let other))):
+            let value = other.parts[0]
+            guard field == otherField, !one.hasWildcard, !other.hasWildcard else { return false }
+            return !one.matches(value.span)
+        default: return false
+        }
+    }
+}
