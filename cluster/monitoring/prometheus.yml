@@ -12,9 +12,20 @@ scrape_configs:
   - job_name: daybook
     static_configs:
       - targets: ["10.0.0.8:7400", "10.0.0.9:7400"]
+        labels: {cluster: main}
+      # Give each further cluster an entry with its own label, or alerts and dashboard mix their nodes.
     # With HTTPS and an authority of your own:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/daybook-ca.pem}
+  # For the dashboard's panel of scripts, with a token that has audit_events_fmp/index:
+  # - job_name: daybook-scripts
+  #   scrape_interval: 2m
+  #   metrics_path: /v1/scripts
+  #   params: {format: [prometheus], limit: ["10000"]}
+  #   authorization: {credentials_file: daybook.token}
+  #   static_configs:
+  #     - targets: ["10.0.0.8:7400"]
+  #       labels: {cluster: main}
   # For the alert about backups, the node exporter of the host that makes them:
   # - job_name: node
   #   static_configs: [{targets: ["10.0.0.8:9100"]}]

@@ -23,6 +23,7 @@ LIMIT_FILES = (
 )
 METRICS = "docs/reference/metrics.md"
 BACKUPS = "docs/guides/backup.md"
+SCRIPT_GAUGES = "docs/reference/monitors-api.md"
 METRICS_FILES = (
     "Sources/Front/Gateway/API/Health/Metrics.swift",
     "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
@@ -209,7 +210,9 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
     taken = flags(texts(commands))
     for path in paths:
         if path.startswith(MONITORING):
-            yield from check_monitoring(path, read(path) or "", texts((METRICS, BACKUPS)), read)
+            yield from check_monitoring(
+                path, read(path) or "", texts((METRICS, BACKUPS, SCRIPT_GAUGES)), read
+            )
         if path.endswith(".md"):
             yield from check_examples(path, read(path) or "", taken)
     yield from check_architecture(targets, read(ARCHITECTURE) or "")

@@ -4,10 +4,12 @@ import json
 import math
 import re
 import subprocess
+from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote
 
 import pytest
+from support.expiry import record
 from support.harness import ROOT, require, until
 from support.load import Load
 from support.ports import allocate
@@ -46,12 +48,54 @@ def test_exactly_one_alert_covers_each_kind_of_finding(server):
     assert set(named) < set(kinds)
 
 
-def configure(directory, ports):
-    """The example for these gateways, scraped each second; alerts wait for a second too."""
-    text = (MONITORING / "prometheus.yml").read_text().replace("15s", "1s")
+def queries():
+    """The dashboard's queries with their panels' titles, for the cluster of the example."""
+    return [
+        (panel["title"], target["expr"].replace("$__rate_interval", "10s").replace("$cluster", "main"))
+        for panel in json.loads((MONITORING / "grafana.json").read_text())["panels"]
+        for target in panel["targets"]
+    ]
+
+
+def test_the_dashboard_reads_only_the_chosen_cluster():
+    for title, query in queries():
+        assert not re.search(r'\bdaybook_\w+\b(?!\{cluster="main")', query), title
+
+
+def test_the_dashboard_makes_up_no_values_and_ignores_another_cluster(scratch):
+    """No event is posted singly, and the growth is known only of the other cluster."""
+    series = {
+        'daybook_node_up{cluster="main",node="1"}': 0,
+        'daybook_node_up{cluster="other",node="1"}': 1,
+        'daybook_node_disk_free_bytes{cluster="other"}': 9,
+        'daybook_node_disk_watermark_bytes{cluster="other"}': 1,
+        'daybook_node_log_growth_bytes_per_day{cluster="other"}': 1,
+        'daybook_gateway_append_duration_seconds_bucket{cluster="main",le="1"}': 5,
+        'daybook_gateway_append_duration_seconds_bucket{cluster="main",le="+Inf"}': 5,
+    }
+    answering = next(query for title, query in queries() if title == "Nodes that answer")
+    expected = {answering: [{"labels": "{}", "value": 0}]}
+    expected |= {query: [] for title, query in queries() if title.startswith(("Days until", "Time until"))}
+    test = {
+        "interval": "1s",
+        "input_series": [{"series": name, "values": f"{value}+0x20"} for name, value in series.items()],
+        "promql_expr_test": [
+            {"expr": query, "eval_time": "20s", "exp_samples": samples} for query, samples in expected.items()
+        ],
+    }
+    (scratch / "dashboard.yml").write_text(json.dumps({"evaluation_interval": "1s", "tests": [test]}))
+    promtool("test", "rules", scratch / "dashboard.yml")
+
+
+def configure(directory, ports, token):
+    """The example for these gateways, with its job for scripts. Scrapes and alerts wait only a second."""
+    text = (MONITORING / "prometheus.yml").read_text()
+    (scripts,) = re.findall(r"  # - job_name: daybook-scripts\n(?:  #   .*\n)+", text)
+    (directory / "daybook.token").write_text(token)
+    text = re.sub(r"(?<=_interval: )\w+", "1s", text.replace(scripts, scripts.replace("  # ", "  ")))
     targets = json.dumps([f"127.0.0.1:{port}" for port in ports])
     text, count = re.subn(r"(?<=- targets: )\[.*\]", targets, text)
-    assert count == 1, "lists of targets"
+    assert count == 2, "lists of targets"
     path = directory / "prometheus.yml"
     path.write_text(text)
     alerts = (MONITORING / "alerts.yml").read_text()
@@ -71,11 +115,11 @@ class Prometheus:
     def has_value(self, query):
         """Whether each result is a number, and there is one."""
         rows = self.fetch(f"query?query={quote(query)}")["result"]
-        return bool(rows) and not any(math.isnan(float(row["value"][1])) for row in rows)
+        return bool(rows) and all(math.isfinite(float(row["value"][1])) for row in rows)
 
     def scrapes_both(self):
         try:
-            return self.has_value("sum(up) == 2")
+            return self.has_value('sum(up{job="daybook"}) == 2')
         except (OSError, Closed, AssertionError):
             return False
 
@@ -96,13 +140,18 @@ class Prometheus:
 
 @pytest.fixture(scope="class")
 def prometheus(cluster, scratch):
-    """Watches a cluster with two gateways, some load, and a sink to which no gateway delivers."""
+    """Watches a cluster with two gateways, some load, an incident, and a sink that gets nothing."""
     program, prometheus = require("prometheus"), Prometheus()
     sink = {"name": "siem", "kind": "splunk", "address": f"https://127.0.0.1:{allocate(1)}"}
     cluster.call("POST", "/v1/sinks", sink)
+    cluster.call("POST", "/v1/monitors", {"name": "backup", "query": "script:Backup"})
+    now = datetime.now(UTC).isoformat()
+    record(
+        cluster, "failed", script_name="Backup", start_time=now, stop_time=now, notes=[{"outcome": "failed"}]
+    )
     cluster.start("b")
     flags = (
-        f"--config.file={configure(scratch, map(cluster.gateway_port, 'ab'))}",
+        f"--config.file={configure(scratch, map(cluster.gateway_port, 'ab'), cluster.admin_token)}",
         f"--storage.tsdb.path={scratch}/series",
         f"--web.listen-address=127.0.0.1:{prometheus.port}",
     )
@@ -116,10 +165,16 @@ def prometheus(cluster, scratch):
 
 class TestScrapedCluster:
     def test_each_query_of_the_dashboard_gives_a_value(self, prometheus):
-        for panel in json.loads((MONITORING / "grafana.json").read_text())["panels"]:
-            for target in panel["targets"]:
-                query = target["expr"].replace("$__rate_interval", "10s")
-                until(lambda query=query: prometheus.has_value(query), 60, f"{panel['title']}: {query}", 0.1)
+        for title, query in queries():
+            # A new node does not know its growth yet.
+            known = re.sub(r"(?<=per_day\{cluster=\"main\"\}) > 0", " + 1", query)
+            until(lambda known=known: prometheus.has_value(known), 60, f"{title}: {query}", 0.1)
+
+    def test_the_dashboard_offers_the_cluster(self, prometheus):
+        variables = json.loads((MONITORING / "grafana.json").read_text())["templating"]["list"]
+        (query,) = (variable["query"] for variable in variables if variable["name"] == "cluster")
+        series, label = re.fullmatch(r"label_values\((.+), (\w+)\)", query).groups()
+        assert prometheus.fetch(f"label/{label}/values?match[]={quote(series)}") == ["main"]
 
     def test_an_alert_names_the_sink_that_gets_no_events(self, prometheus):
         prometheus.until_firing("DaybookSinkStuck", ["Sink siem gets no events."])
