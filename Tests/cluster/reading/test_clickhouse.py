@@ -14,7 +14,6 @@ from support.ports import allocate
 from support.restoring import restore
 from support.terminal import open_terminal
 
-PYTHON = Path(ROOT, ".build/clickhouse/bin/python")
 LOAD = "bash load-clickhouse"
 # Of a run that deletes something, up to its first look at the old parts.
 STATEMENTS = 10
@@ -103,14 +102,20 @@ def compared(rows):
     return [{name: row.get(name) for name in COMPARED} for row in rows]
 
 
-@pytest.fixture
-def recipe(start_cluster):
-    if not PYTHON.exists():
+def contents(rows):
+    names = (*COMPARED[3:-1], "revision", "updated_in")
+    return [{name: row.get(name) for name in names} for row in rows]
+
+
+@pytest.fixture(params=["clickhouse-oldest", "clickhouse"])
+def recipe(request, start_cluster):
+    python = Path(ROOT, ".build", request.param, "bin/python")
+    if not python.exists():
         pytest.skip("chDB is not installed")
     require("curl")
     cluster, port = start_cluster(**expiring()), allocate(1)
     with open_terminal(cluster.port) as terminal:
-        command = [PYTHON, "-I", Path(HERE, "support/clickhouse_engine.py")]
+        command = [python, "-I", Path(HERE, "support/clickhouse_engine.py")]
         command += [terminal.directory / "clickhouse", str(port)]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as engine:
             try:
@@ -126,8 +131,10 @@ def test_each_run_adds_only_the_new_revisions_and_the_view_has_the_newest(recipe
     record(cluster, "a", "b", script_name="Import", stop_time=None)
     recipe.load()
     record(cluster, "a", script_name="Import", notes=[{"rows": 12, "outcome": "failed"}])
-    record(cluster, "c", script_name="Prüfen", notes=[{"rows": 5}, 'x"\\\n\n;\0😀', 10**30, [[{}]]])
-    record(cluster, "far", script_name="Prüfen", start_time="0001-01-02", stop_time="9999-12-30")
+    record(cluster, "c", script_name="Prüfen", notes=[{"rows": 5}, 'x"\\\n\n;\0😀', [[{}]]])
+    record(
+        cluster, "far", script_name="Prüfen", start_time="1900-01-02", stop_time="2299-12-30", notes=[10**30]
+    )
     recipe.terminal.run(f"{LOAD} --new-only")
     recipe.assert_equal()
     counts = [list(row.values()) for row in recipe.select(block("JSONExtractInt"))]
@@ -135,6 +142,25 @@ def test_each_run_adds_only_the_new_revisions_and_the_view_has_the_newest(recipe
     recipe.terminal.run("clickhouse-client --query 'SYSTEM STOP MERGES'")
     recipe.load()
     assert len(recipe.loaded("revisions")) == 5, "a run without news has stored rows"
+    record(cluster, "further", start_time="0001-01-02", stop_time="9999-12-30")
+    recipe.terminal.run(LOAD)
+    further = recipe.loaded()[-1]
+    is_oldest = recipe.select("SELECT version() AS version")[0]["version"].startswith("25.8.")
+    days = ("1900-01-01", "2299-12-31") if is_oldest else ("0001-01-02", "9999-12-30")
+    assert (further["start_time_utc"][:10], further["stop_time_utc"][:10]) == days
+
+
+def test_recent_events_are_found_without_reading_the_older_ones(recipe):
+    recipe.set_up()
+    recipe.terminal.run(
+        """clickhouse-client --query "INSERT INTO daybook.revisions (sequence, recorded_at, unique_id)
+        SELECT number, toDateTime('2026-01-01', 'UTC') + number,
+            if(number < 1000, 'old', toString(number % 300)) FROM numbers(200000)" """
+    )
+    recent = "SELECT sequence FROM daybook.recent(since = '2026-01-03 07:25:00') ORDER BY sequence"
+    recipe.terminal.run("clickhouse-client --query 'SET max_rows_to_read = 50000'")
+    assert recipe.terminal.exit_code("clickhouse-client --query 'SELECT count() FROM daybook.events'") != 0
+    assert [int(row["sequence"]) for row in recipe.select(recent)] == list(range(199_700, 200_000))
 
 
 def test_erased_events_leave_the_files_and_a_token_that_misses_erasures_fails(recipe):
@@ -178,6 +204,7 @@ def test_compacted_and_expired_revisions_are_deleted_and_held_ones_stay(recipe):
     assert recipe.files_with(old) == []
 
 
+@pytest.mark.parametrize("recipe", ["clickhouse"], indirect=True)
 def test_an_interrupted_run_is_completed_by_the_next(recipe):
     """It stored part of its rows, or stopped after any statement."""
     recipe.set_up()
@@ -202,9 +229,17 @@ def test_an_interrupted_run_is_completed_by_the_next(recipe):
 def test_after_a_restore_the_script_stops_and_the_guide_saves_the_lost_events(recipe, scratch):
     require("jq")
     cluster = recipe.cluster
-    record(cluster, "saved")
+    cluster.call("POST", "/api/v1/applications/update", {"slug": "planox2", "time_zone": "Europe/Vienna"})
+    record(cluster, "saved", stop_time=None)
     cluster.run("backup", scratch / "backup")
-    record(cluster, "lost-1", "lost-2")
+    record(
+        cluster, "saved", notes=[{"outcome": "failed"}, 'x"\\\n\t\0😀', 10**30, [[{}]]], updated_in="Import"
+    )
+    record(cluster, "local", start_time="2026-07-01 02:00:00.25", stop_time=None, notes=None)
+    record(
+        cluster, 'utc "ü"\\', start_time="2026-01-01T01:00:00Z", stop_time="2026-01-01T01:00:05Z", notes=[]
+    )
+    lost = events(cluster)[1:]
     recipe.set_up()
     before = recipe.loaded()
     restore(cluster, scratch / "backup")
@@ -212,7 +247,8 @@ def test_after_a_restore_the_script_stops_and_the_guide_saves_the_lost_events(re
     assert recipe.terminal.exit_code(LOAD) != 0
     assert "error: 409" in recipe.terminal.output
     assert recipe.loaded() == before
-    lost = recipe.terminal.run(block("lost.ndjson") + "cat lost.ndjson").splitlines()
-    assert [json.loads(line)["unique_id"] for line in lost] == ["lost-1", "lost-2"]
+    recipe.terminal.run(block("> lost.ndjson"))
+    recipe.terminal.run(block("append lost.ndjson"))
+    assert contents(events(cluster)[11:]) == contents(lost)
     recipe.terminal.run(block("DROP DATABASE"))
     recipe.assert_equal()

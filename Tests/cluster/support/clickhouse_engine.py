@@ -6,6 +6,10 @@ ClickHouse merges and deletes parts in the background.
 
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from unittest.mock import Mock
+
+# chDB 3 imports Arrow, which only its data frames use.
+sys.modules["pyarrow"] = Mock()
 
 from chdb.session import Session
 
@@ -27,6 +31,9 @@ class Handler(BaseHTTPRequestHandler):
 
 
 if __name__ == "__main__":
+    # In a directory that it finds without databases, chDB 3 never ends a DROP … SYNC.
+    with Session(sys.argv[1]) as first:
+        first.query("CREATE DATABASE unused")
     session: Session = Session(sys.argv[1])
     # chDB waits for mutations by default; a server does not.
     session.query("SET mutations_sync = 0")
