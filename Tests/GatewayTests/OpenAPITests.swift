@@ -125,7 +125,7 @@ struct OpenAPITests {
         }
         #expect(Set(targets).count == targets.count)
         var schemas: [String: [UInt8]] = [:]
-        for (name, schema) in routes.flatMap(\.response.types).compactMap(\.schema).flatMap(
+        for (name, schema) in routes.flatMap(\.response.types).map(\.schema).flatMap(
             \.components)
         {
             var json: [UInt8] = []
@@ -144,7 +144,7 @@ struct OpenAPITests {
             ])
     }
 
-    @Test func `a path parameter is described, and a route that deletes is tagged`() {
+    @Test func `a path parameter is described, and a route that deletes is marked`() {
         for route in Router.standard.routes {
             let described = route.query.filter { $0.place == .path }.map { "{\($0.name)}" }
             #expect(described.count == (route.path.hasParameter ? 1 : 0), "\(route.label)")
@@ -155,7 +155,7 @@ struct OpenAPITests {
         }
     }
 
-    @Test func `what takes something away is tagged, and what comes in pieces`() {
+    @Test func `what takes something away is marked, and what comes in pieces`() {
         let destructive = Router.standard.routes.filter { $0.options.contains(.destructive) }.map(
             \.label)
         for label in [

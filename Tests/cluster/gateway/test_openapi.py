@@ -75,11 +75,11 @@ class TestDocument:
         assert found == set(documented_routes())
         assert len(found) > 50
 
-    def test_each_operation_has_its_own_id_a_summary_tags_and_responses(self, operations):
+    def test_each_operation_has_its_own_id_a_summary_one_tag_and_responses(self, operations):
         ids = [operation["operationId"] for operation in operations.values()]
         assert sorted(set(ids)) == sorted(ids)
         for route, operation in operations.items():
-            assert operation["summary"] and operation["tags"], route
+            assert operation["summary"] and len(operation["tags"]) == 1, route
             assert "200" in operation["responses"], route
 
     def test_no_response_is_an_open_object_that_anything_matches(self, operations):
@@ -102,6 +102,16 @@ class TestDocument:
             else:
                 assert response.status == 401, route
 
+    def test_a_bearer_token_is_enough_where_the_document_requires_no_parameter(self, cluster):
+        def post(route, body, token=cluster.admin_token):
+            headers = [*(bearer(token) if token else []), ("Content-Type", "application/json")]
+            return ask(cluster.port, "POST", f"/api/v1/{route}", body, headers).json["status"]
+
+        for route in ("audit_events_fmp/index", "audit_events_fmp/counts", "tokens/index"):
+            assert post(route, b"{}") == post(route, b"") == "action-successful", route
+            assert post(route, b"[]") == post(route, b"{}", token=None) == "no-params-decoded", route
+        assert post("audit_events_fmp/read", b"{}") == "no-params-decoded"
+
     def test_a_request_with_a_wrong_token_gets_401(self, cluster, operations):
         for route, operation in operations.items():
             if operation["security"]:
@@ -113,7 +123,7 @@ class TestDocument:
 @pytest.mark.parametrize("who", ["application", "administrator"])
 @pytest.mark.parametrize("surface", SURFACES)
 def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
-    """Routes tagged `streaming` and `destructive` are left out."""
+    """Operations with `x-streaming` or `x-destructive` are left out."""
     # A few events and an erasure, so that reads find something.
     for number in range(5):
         assert cluster.post(f"event-{number}", notes=[number]).status == 200
@@ -121,17 +131,18 @@ def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):
     token = cluster.token if who == "application" else cluster.admin_token
     paths, checks = SURFACES[surface]
     (configuration := scratch / "schemathesis.toml").write_text(CONFIGURATION)
+    left_out = [
+        operation["operationId"]
+        for item in ask(cluster.port, "GET", "/openapi.json").json["paths"].values()
+        for operation in item.values()
+        if operation.get("x-streaming") or operation.get("x-destructive")
+    ]
+    assert {"get_v1_export", "post_v1_erasures"} <= set(left_out)
     command = [
         *(Path(sys.executable).with_name("schemathesis"), "--config-file", configuration),
         *("run", f"{cluster.url}/openapi.json", "--checks", ",".join(checks), *paths),
-        *(
-            "--phases",
-            "examples,coverage,fuzzing",
-            "--exclude-tag",
-            "streaming",
-            "--exclude-tag",
-            "destructive",
-        ),
+        *("--phases", "examples,coverage,fuzzing"),
+        *(word for name in left_out for word in ("--exclude-operation-id", name)),
         *("-H", f"Authorization: Bearer {token}", "--seed", str(SEED), "--max-examples", str(EXAMPLES)),
         *(
             "--continue-on-failure",

@@ -61,7 +61,7 @@ package enum OpenAPIDocument {
         var schemas = JSONObjectWriter(to: &output)
         let used: [Schema] =
             [Problem.schema] + Envelope.refusalCodes.map(Envelope.schema(refusal:))
-            + routes.flatMap { $0.response.types.compactMap(\.schema) }
+            + routes.flatMap { $0.response.types.map(\.schema) }
         var names: Set<String> = []
         for (name, schema) in used.flatMap(\.components) where names.insert(name).inserted {
             schemas.name(name, to: &output)
@@ -94,7 +94,12 @@ private struct Operation {
         if let (resource, action) = route.permission {
             object.member("description", "Needs `\(resource)/\(action)`.", to: &output)
         }
-        object.member("tags", tags, to: &output)
+        // Only one: generators repeat an operation for each tag, which Go does not compile.
+        object.member("tags", [resource], to: &output)
+        if route.options.contains(.streaming) { object.member("x-streaming", true, to: &output) }
+        if route.options.contains(.destructive) {
+            object.member("x-destructive", true, to: &output)
+        }
         object.name("security", to: &output)
         output.append(contentsOf: security.utf8)
         appendParameters(&object, to: &output)
@@ -111,11 +116,9 @@ private struct Operation {
         return words.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.joined(separator: "_")
     }
 
-    private var tags: [String] {
+    private var resource: String {
         let parts = route.path.template.split(separator: "/").map(String.init)
-        let resource = isCompatible ? parts[2] : parts.count > 1 ? parts[1] : parts[0]
-        return [resource] + (route.options.contains(.streaming) ? ["streaming"] : [])
-            + (route.options.contains(.destructive) ? ["destructive"] : [])
+        return isCompatible ? parts[2] : parts.count > 1 ? parts[1] : parts[0]
     }
 
     private var security: String {
@@ -149,16 +152,17 @@ private struct Operation {
         case .parameters: content = [("application/json", parameters)]
         case .sensitive: content = [("text/plain", .base64(parameters))]
         case .events:
+            // Generated clients take the first schema, and send it as JSON whatever its media type.
             content = [
-                ("application/x-ndjson", .text()),
                 ("application/json", .array(.object([], isOpen: true))),
+                ("application/x-ndjson", .text()),
             ]
         }
         object.name("requestBody", to: &output)
         var body = JSONObjectWriter(to: &output)
         body.member("required", true, to: &output)
         body.name("content", to: &output)
-        append(content.map { ($0.mediaType, $0.schema) }, to: &output)
+        append(content, to: &output)
         body.close(to: &output)
     }
 
@@ -173,16 +177,14 @@ private struct Operation {
     }
 
     private func append(
-        _ content: [(mediaType: String, schema: Schema?)], to output: inout [UInt8]
+        _ content: [(mediaType: String, schema: Schema)], to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
         for (mediaType, schema) in content {
             object.name(mediaType, to: &output)
             var media = JSONObjectWriter(to: &output)
-            if let schema {
-                media.name("schema", to: &output)
-                schema.append(to: &output)
-            }
+            media.name("schema", to: &output)
+            schema.append(to: &output)
             media.close(to: &output)
         }
         object.close(to: &output)
@@ -208,16 +210,16 @@ private struct Operation {
         object.close(to: &output)
     }
 
-    private func content(_ code: Int) -> [(mediaType: String, schema: Schema?)] {
+    private func content(_ code: Int) -> [(mediaType: String, schema: Schema)] {
         if code == 200 || code == 503 && route.options.contains(.unreadyLikeSuccess) {
             return route.response.types
         }
-        let problem = ("application/problem+json", Schema?.some(Problem.schema))
+        let problem = ("application/problem+json", Problem.schema)
         if route.hasStrictLines(code) {
             return route.response.types + (code == 422 ? [] : [problem])
         }
         guard isCompatible, Envelope.refusalCodes.contains(code) else { return [problem] }
-        let refusal = ("application/json", Schema?.some(Envelope.schema(refusal: code)))
+        let refusal = ("application/json", Envelope.schema(refusal: code))
         // What is no HTTP request is refused before there is a route.
         return code == 400 ? [refusal, problem] : [refusal]
     }

@@ -26,6 +26,10 @@ indirect enum Schema: Sendable {
     case named(String, Schema)
     /// A string that is JSON in base64.
     case base64(Schema)
+    /// A whole body that is not text.
+    case binary
+    /// A whole body of NDJSON.
+    case lines
 
     struct Member: Sendable {
         let name: String
@@ -47,7 +51,7 @@ indirect enum Schema: Sendable {
         case .either(let schemas): schemas.flatMap(\.components)
         case .object(let members, _): members.flatMap(\.schema.components)
         case .any, .text, .name, .time, .hexadecimal, .words, .integer, .number, .flag, .constant,
-            .code, .null:
+            .code, .null, .binary, .lines:
             []
         }
     }
@@ -92,13 +96,31 @@ extension Schema {
             object.member("enum", words, to: &output)
         case .integer(let range):
             object.member("type", "integer", to: &output)
+            // Without a format, generated clients use 32 bits.
+            if range.upperBound > UInt64(Int32.max) {
+                object.member("format", "int64", to: &output)
+            }
             object.member("minimum", range.lowerBound, to: &output)
             if range.upperBound < .max {
                 object.member("maximum", range.upperBound, to: &output)
             }
-        case .number: object.member("type", "number", to: &output)
+        case .number:
+            object.member("type", "number", to: &output)
+            object.member("format", "double", to: &output)
         case .flag: object.member("type", "boolean", to: &output)
-        case .constant(let value): object.member("const", value, to: &output)
+        case .constant(let value):
+            // For a boolean `const`, openapi-python-client writes code that does not parse.
+            object.member("type", "boolean", to: &output)
+            object.name("enum", to: &output)
+            output.append(contentsOf: "[\(value)]".utf8)
+        case .binary:
+            object.member("type", "string", to: &output)
+            object.member("format", "binary", to: &output)
+        case .lines:
+            // openapi-generator's Python client reads NDJSON only as bytes, and openapi-python-client
+            // only as a string. This spelling is bytes to the first and a string to the second.
+            object.member("type", "string", to: &output)
+            object.member("contentMediaType", "application/octet-stream", to: &output)
         case .code(let code): object.member("const", UInt64(code), to: &output)
         case .null: object.member("type", "null", to: &output)
         case .named(let name, _):

@@ -154,7 +154,12 @@ package struct GatewayCore {
         let takesPassword: Bool = route.parameters.contains { $0.name == .password }
         defer { if takesPassword { parameters.text.wipe() } }
         guard route.body == .sensitive else {
-            try parameters.read(bytes, body: incoming.body, query: incoming.head.query)
+            var mayBeEmpty = false
+            if route.requiresOnlyToken {
+                mayBeEmpty = Credential.bearer(incoming.head, bytes) != nil
+            }
+            try parameters.read(
+                bytes, body: incoming.body, query: incoming.head.query, mayBeEmpty: mayBeEmpty)
             return try handle(route, incoming, bytes, bytes)
         }
         var decoded: [UInt8] = try BodyText.decodeBase64(bytes, incoming.body)

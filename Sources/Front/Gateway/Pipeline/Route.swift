@@ -81,6 +81,11 @@ package final class Route: Sendable {
 
     package var needsToken: Bool { access != .open }
 
+    /// Whether a request needs no parameter but its token.
+    var requiresOnlyToken: Bool {
+        needsToken && parameters.allSatisfy { !$0.isRequired || $0.name == .token }
+    }
+
     package var bodyLimit: Int {
         body == .events ? GatewayLimits.bulkBodyBytes : GatewayLimits.bodyBytes
     }
@@ -147,16 +152,22 @@ package final class Route: Sendable {
     }
 }
 
-/// The media types of a response, each with its schema if it has one.
+/// The media types of a response, each with its schema. Generated clients expect the first.
 struct ResponseContent: Sendable {
-    let types: [(mediaType: String, schema: Schema?)]
+    let types: [(mediaType: String, schema: Schema)]
 
     static func json(_ schema: Schema) -> ResponseContent {
         ResponseContent(types: [("application/json", schema)])
     }
 
     static func media(_ mediaType: String) -> ResponseContent {
-        ResponseContent(types: [(mediaType, nil)])
+        let schema: Schema =
+            switch mediaType {
+            case "application/x-ndjson": .lines
+            case _ where mediaType.hasPrefix("text/"): .text()
+            default: .binary
+            }
+        return ResponseContent(types: [(mediaType, schema)])
     }
 
     static func + (left: ResponseContent, right: ResponseContent) -> ResponseContent {

@@ -7,12 +7,13 @@ import Records
 enum ExportRoutes {
     static let all: [Route] = [export]
 
-    /// Without HEAD, because each export is recorded.
+    /// Without HEAD, because each export is recorded. NDJSON is listed first, so that generated clients
+    /// take every format as it comes.
     static let export: Route = .init(
         [.get], "/v1/export", summary: "Export events to a file; the export is recorded in the log",
         permission: ("events", "export"), query: EventSelection.parameters + parameters,
         options: .streaming,
-        response: .media("text/csv") + .media("application/x-ndjson") + .json(EventExport.schema)
+        response: .media("application/x-ndjson") + .media("text/csv") + .json(EventExport.schema)
             + .media("application/x-tar")
     ) { request, _, state, _ throws(Refusal) in
         let export = try ExportRequest(request, state)

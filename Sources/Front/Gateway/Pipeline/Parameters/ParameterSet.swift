@@ -46,10 +46,10 @@ struct ParameterSet {
     }
 
     /// Reads the parameters of a JSON body and a query string; the body wins. `queryBytes`: where the
-    /// query is, if that is not where the body is.
+    /// query is, if that is not where the body is. `mayBeEmpty`: an empty body or object will do.
     mutating func read(
         _ bytes: Span<UInt8>, body: Range<Int>, query queryRange: Range<Int>?,
-        in queryBytes: [UInt8]? = nil
+        in queryBytes: [UInt8]? = nil, mayBeEmpty: Bool = false
     ) throws(Refusal) {
         reset()
         if !query.parameters.isEmpty { try? query.parse(bytes, in: 0..<0) }
@@ -63,6 +63,7 @@ struct ParameterSet {
             }
         }
         nameCount += count
+        if mayBeEmpty, body.isEmpty || hasBodyObject { return }
         guard count > 0 else { throw Refusal(.noParamsDecoded) }
     }
 
