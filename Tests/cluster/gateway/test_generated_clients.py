@@ -1,0 +1,109 @@
+"""Clients that are generated from /openapi.json post, search, read, export, and understand refusals."""
+
+import csv
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+from support.harness import ROOT, require
+
+pytestmark = pytest.mark.cluster(nodes=1)
+
+TOOLS = Path(ROOT, ".build", "generators", "bin")
+# Each takes the same steps with its client, and prints what it got as one JSON object.
+PROGRAMS = Path(ROOT, "Tests", "cluster", "support", "generated_clients")
+ONLY_CODE = "apis,models,supportingFiles,apiDocs=false,modelDocs=false,apiTests=false,modelTests=false"
+
+
+def run(folder, *command, **environment):
+    done = subprocess.run(
+        command,
+        cwd=folder,
+        env={**os.environ, "no_proxy": "*", **environment},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=600,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout[-4000:] + done.stderr[-4000:]
+    return done.stdout
+
+
+def openapi_generator(folder, language, *flags):
+    require("java")
+    run(
+        folder,
+        *(TOOLS / "openapi-generator-cli", "generate", "-i", "openapi.json", "-g", language),
+        *("--global-property", ONLY_CODE, *flags),
+        # The run is too short for Java's optimizing compiler to pay off.
+        JAVA_OPTS="-XX:TieredStopAtLevel=1",
+    )
+
+
+def openapi_generator_go(folder, *arguments):
+    go = require("go")
+    openapi_generator(folder, "go", "-o", "src/daybook", "--package-name", "daybook")
+    # Without modules, so the client has only the standard library.
+    settings = {"GOPATH": str(folder), "GO111MODULE": "off", "GOFLAGS": "", "CGO_ENABLED": "0"}
+    settings |= {"GOCACHE": str(Path(ROOT, ".build", "go-cache")), "TMPDIR": str(folder)}
+    # Without optimization it compiles faster.
+    flags = "-gcflags=daybook=-N -l"
+    return run(folder, go, "run", flags, PROGRAMS / "with_generator.go", *arguments, **settings)
+
+
+def openapi_generator_python(folder, *arguments):
+    openapi_generator(folder, "python")
+    return run(folder, TOOLS / "python", PROGRAMS / "with_generator.py", *arguments, PYTHONPATH=str(folder))
+
+
+def openapi_python_client(folder, *arguments):
+    # Its hooks only format the code.
+    settings = {"content_type_overrides": {"application/x-ndjson": "text/plain"}, "post_hooks": []}
+    (folder / "settings.json").write_text(json.dumps(settings))
+    run(
+        folder,
+        *(TOOLS / "openapi-python-client", "generate", "--path", "openapi.json"),
+        *("--config", "settings.json", "--meta", "none", "--output-path", "daybook_client"),
+    )
+    program = PROGRAMS / "with_python_client.py"
+    return run(folder, TOOLS / "python", program, *arguments, PYTHONPATH=str(folder))
+
+
+def event(unique_id):
+    names = {"script_name": "Import", "host_name": "fms-01", "file_name": "Bücher"}
+    return {"unique_id": unique_id, **names, "start_time": "2026-11-24T10:00:00Z"}
+
+
+def lines(text):
+    return [json.loads(line) for line in text.splitlines() if line]
+
+
+@pytest.mark.parametrize("client", [openapi_generator_go, openapi_generator_python, openapi_python_client])
+def test_a_generated_client_works(cluster, scratch, client):
+    if not TOOLS.exists():
+        pytest.skip("the generators are not installed: tools/setup --checks")
+    (scratch / "openapi.json").write_bytes(cluster.ask("GET", "/openapi.json").body)
+    permissions = ("--permission", "audit_events_fmp/*", "--permission", "events/*")
+    cluster.run("token", "create", "--application", "planox2", *permissions, "--out", scratch / "token")
+    token = (scratch / "token").read_text().strip()
+    bulk = [event("many"), event("refused") | {"start_time": "soon"}]
+
+    got = json.loads(client(scratch, cluster.url, token, json.dumps(event("one")), json.dumps(bulk)))
+
+    assert got["revision"] == 1
+    assert got["first_search"] == ["one"]
+    taken, refused = lines(got["bulk"])
+    assert (taken["code"], refused["code"], refused["status"]) == (200, 400, "invalid-param")
+    assert [error["attr"] for error in refused["errors"]] == ["start_time"]
+    assert got["search"] == ["many"]
+    exported = csv.DictReader(got["csv"].removeprefix("\ufeff").splitlines())
+    for rows in (lines(got["replay"]), lines(got["ndjson"]), exported):
+        # An export ends with its totals.
+        found = [(row["unique_id"], row["file_name"]) for row in rows if row.get("unique_id")]
+        assert found == [("one", "Bücher"), ("many", "Bücher")]
+    assert got["refusal"] == [400, 400, "invalid-param"]
+    status, code, kind = got["problem"]
+    assert (status, code) == (403, 403) and kind.endswith("permission-denied")
