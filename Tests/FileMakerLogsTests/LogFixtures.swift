@@ -46,6 +46,10 @@ struct Logs {
         append("\(stamp(time))\tInformation\t\(id)\t\(Self.host)\t\(text)\n", to: name)
     }
 
+    mutating func error(_ time: Double, _ id: Int, _ text: String, level: String = "Error") {
+        append("\(stamp(time))\t\(level)\t\(id)\t\(Self.host)\t\(text)\n")
+    }
+
     mutating func schedule(_ time: Double, _ id: Int, _ name: String, _ text: String) {
         line(time, id, "Schedule \"\(name)\" \(text).")
     }

@@ -65,6 +65,22 @@ import Testing
         }
     }
 
+    @Test func `a habit is translated before it is stored, and a stored one keeps its meaning`() throws {
+        var gateway = Self.gateway()
+        let members = "\"name\":\"a\",\"q\":\"host=fm1\",\(Self.sink)"
+        try Self.apply(Self.post("/v1/sinks", members, to: &gateway), to: &gateway)
+        var row = try #require(gateway.core.state.directory?.sink("a"))
+        #expect(row.query == "host:fm1")
+        row.query = "host=fm1"
+        let terms = try SubscriptionFilter.filter(of: row, gateway.core.state).query?.terms
+        guard case .word? = terms?.first else {
+            Issue.record("\(terms ?? [])")
+            return
+        }
+        let hinted = Self.post("/v1/subscriptions", "\"name\":\"b\",\"q\":\"not found\"", to: &gateway)
+        #expect(Self.refusal(hinted)?.body.contains("try NOT found") == true)
+    }
+
     @Test func `updates that were planned from the same row keep each other's conditions`() throws {
         var gateway: TestGateway = Self.gateway()
         let creation: RequestPlan = Self.post(

@@ -9,7 +9,7 @@ from outcome_rules import WORDS
 # The query language reads these as words, in spite of their colons.
 PASTED: tuple[str, ...] = (
     *("12:30", "C:\\Data", "fm1:80", "Orders::Total", "https://example.com/a"),
-    *("Error:", "Error:301", "mailto:a@example.com", "Get(LastError)"),
+    *("Error:", "Get(LastError)"),
 )
 SENTENCES: tuple[str, ...] = (
     *("ok", "Error 401", "order 48213 shipped", 'Müller said "OR not" (twice)', "5 * 3\n-1", "no errors"),

@@ -183,7 +183,23 @@ def draw_tree(world: World, *, may_be_relative: bool = False) -> Expression:
         tree: Expression = drawer.tree(entry, world.random.choice((0, 1, 1, 2, 2, 3)))
         if len({tree.holds(each, drawer.context) for each in (entry, *sample)}) == 2:
             break
-    return tree
+    return draw_tree(world, may_be_relative=may_be_relative) if may_get_hint(tree) else tree
+
+
+def conjuncts(tree: Expression) -> list[Expression]:
+    while isinstance(tree, Not) and isinstance(tree.part, Not):
+        tree = tree.part.part
+    return [each for part in tree.parts for each in conjuncts(part)] if isinstance(tree, And) else [tree]
+
+
+def may_get_hint(tree: Expression) -> bool:
+    """Whether it requires two exact values of one field. Erasures and stored queries refuse that."""
+    parts: list[Expression] = conjuncts(tree)
+    fields: list[str] = ["outcome" for part in parts if isinstance(part, Outcome)]
+    fields += [part.attribute for part in parts if isinstance(part, Field) and len(part.pattern) == 1]
+    inner: list[Expression] = [part.part for part in parts if isinstance(part, Not)]
+    inner += [each for part in parts if isinstance(part, Or) for each in part.parts]
+    return len(set(fields)) < len(fields) or any(map(may_get_hint, inner))
 
 
 def draw(world: World, *, may_be_relative: bool = False) -> QueryText:

@@ -33,10 +33,13 @@ SHORT_NAMES: dict[str, str] = {
 TIME_NAMES: dict[str, str] = {"started": "start_time", "recorded": "recorded_at"}
 UNITS: dict[str, int] = {"ms": 1000, "s": times.SECOND, "m": times.MINUTE, "h": times.HOUR, "d": times.DAY}
 SPACES: tuple[str, ...] = (*" " * 12, "  ", "\t", "\n", "\u00a0", "\u3000")
-OPERATOR: re.Pattern[str] = re.compile(r'(AND|OR|NOT)($|")')
+# With the words that begin a habit of another tool.
+OPERATOR: re.Pattern[str] = re.compile(
+    r'(AND|OR|NOT|is|in|i?like|contains|between|select|where|search|limit|order|group|sort)($|")', re.IGNORECASE
+)
 # These need no quotes, unless they are an operator.
-BARE_VALUE: re.Pattern[str] = re.compile(r"[\w.@+%?#=;,\\][\w.@+%?#=;,\\/:-]*")
-BARE_WORD: re.Pattern[str] = re.compile(r'[^\s():"*-]([^\s():]*[^\s():*])?')
+BARE_VALUE: re.Pattern[str] = re.compile(r"[\w@#](\.?[\w@+#;/:-])*")
+BARE_WORD: re.Pattern[str] = re.compile(r'[\w{#@][\w{}#@."/-]*')
 
 
 class QueryText(str):

@@ -207,9 +207,10 @@ struct ColumnGuess {
     /// Columns that tell how a run ended, under names that the outcome's rules do not know.
     private func outcomeUses(among free: [Int]) -> [(target: String, column: Int)] {
         let deciding = columns.filter { hints[$0].decidesOutcome }
-        guard !deciding.contains(where: { keys[$0] == "success" || isStatus($0) }) else {
-            return []
+        let hasStatus = deciding.contains { column in
+            keys[column] == "success" || rows.contains { StatusWords.isGood($0[column]) }
         }
+        guard !hasStatus else { return [] }
         let others = free.filter { !deciding.contains($0) }
         let names = OutcomeDecision.statusNames.filter { !keys.contains($0) }
         var uses = zip(names, others.filter(isStatus)).map { (target: "notes.\($0)", column: $1) }
@@ -330,8 +331,7 @@ struct ColumnGuess {
             let isPair: Bool =
                 pair[1] < width
                 && rows.contains {
-                    CellTime.time(text(pair, $0)) != nil
-                        && (!CellTime.isNumber($0[pair[1]])
+                    $0[pair[1]].first?.isNumber == true && CellTime.time(text(pair, $0)) != nil && (!CellTime.isNumber($0[pair[1]])
                             || $0[pair[1]].count(where: { $0 == "." }) == 2
                             || hints[pair[1]].isTime)
                 }

@@ -201,7 +201,9 @@ struct EventCompletion {
                     name == EventParameter.notes && options.keepsOtherColumns
                     || name == EventParameter.uniqueID && options.derivesID
                     || constants.contains { $0.name == name }
-                if !(isEmpty && isReplaced) { members.append((name, json)) }
+                // A log's own member of this name is one note.
+                let isNote = name == EventParameter.notes && options.keepsOtherColumns && document.kind(value) != .array
+                if !(isEmpty && isReplaced) { members.append((name, isNote ? [0x5B] + json + [0x5D] : json)) }
             } else if let text: String = document.string(value, from: event.span) {
                 others.add(NotesObject.Member(name), text: Array(text.utf8))
             } else if !isEmpty {

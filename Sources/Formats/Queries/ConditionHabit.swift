@@ -22,10 +22,12 @@ struct ConditionHabit {
         guard let name = self.scanner.conditionName(), let relation = Relation(&self.scanner)
         else { return nil }
         let (lower, before) = (name.lowercased(), self)
+        // "File is locked" is a sentence.
+        guard !relation.isVerb || ["host", "script", "outcome", "status"].contains(lower) else { return nil }
         if let field = QueryField(name: lower) {
-            guard translateField(name, field, relation) else { return nil }
+            guard translateField(name, field, relation) || quote(after: relation) else { return nil }
         } else if lower.hasPrefix("notes"), ".[{".contains(name.dropFirst(5).first ?? "s") {
-            guard translateMember(path: name.dropFirst(5), typed: name, relation) else {
+            guard translateMember(path: name.dropFirst(5), typed: name, relation) || quote(after: relation) else {
                 return nil
             }
         } else if !translateFilter(lower, relation) {
@@ -37,6 +39,13 @@ struct ConditionHabit {
     }
 
     private var typed: String { scanner.text(from: start) }
+
+    /// A comparison that the field does not have stays text.
+    private mutating func quote(after relation: Relation) -> Bool {
+        guard case .compares = relation.kind, !scanner.word().isEmpty else { return false }
+        (text, doubt) = (EventQuery.quote(typed), ValueHabit.incomparable)
+        return true
+    }
 
     /// Reads the value, and writes the term.
     private mutating func translate(_ name: String?, _ field: QueryField, _ relation: Relation)
@@ -59,9 +68,9 @@ struct ConditionHabit {
         -> Bool
     {
         if relation.isSentence {
-            // In lower case this is an error, which has its own suggestion.
-            guard name != name.lowercased() else { return false }
-            doubt = "\(name): was read as a word, because a space follows it"
+            doubt = "a value must follow the colon without a space"
+        } else if relation.isVerb {
+            doubt = "\"is\" was read as a word"
         } else if name.lowercased() == "id", relation.kind == .equal, !relation.isSpaced {
             doubt = "id= was read as text: the event's own id is id:"
         }
@@ -122,7 +131,7 @@ struct ConditionHabit {
             }
             return translate("outcome", .outcome, relation)
         }
-        guard let meaning = EventCondition.named(in: "\(FieldAliases.filters[name] ?? name):")
+        guard let meaning = EventCondition.named(in: "\(FieldAliases.filters[name] ?? name):x")
         else { return false }
         let (target, field, kind): (String, QueryField, Relation.Kind)
         switch meaning.condition.meaning {

@@ -17,7 +17,7 @@ enum FieldAliases {
             ["status", "state", "result", "level", "severity", "conclusion", "event.outcome"]
         ),
         ("notes", ["message", "msg", "text", "body", "_raw", "_msg"]),
-        ("duration", ["elapsed", "runtime", "took", "lasted"]),
+        ("duration", ["duration_seconds", "elapsed", "runtime", "took", "lasted"]),
         (
             "started",
             stops.union([

@@ -14,12 +14,15 @@ struct QueryHabits {
 
     private enum Item: Equatable {
         /// A word may be part of a pasted sentence; a term is not.
-        case word, term, open, keyword
+        case word, term, open, keyword, negation
         /// An operator that is not in upper case.
         case lowercase(String, Range<Int>)
     }
 
     private static let keywords: [String] = ["AND", "OR", "NOT"]
+    private static let strayOperators: Set<String> = [
+        "=", "==", "!=", "<>", "<", "<=", ">", ">=", "LIKE", "BETWEEN", "NEAR", "XOR",
+    ]
     private static let pipeCommands: Set<String> = [
         "stats", "head", "tail", "sort", "table", "top", "count", "timechart", "chart", "fields",
         "dedup", "limit", "eval", "rex", "summarize", "project", "take", "uniq", "json", "wc",
@@ -30,8 +33,8 @@ struct QueryHabits {
     private var scanner: QueryScanner
     private let isResultEmpty: Bool
     private var items: [Item] = []
-    /// The field of each open parenthesis.
-    private var groups: [QueryField?] = []
+    /// The open parentheses.
+    private var groups: [(field: QueryField?, isNegated: Bool)] = []
 
     init(_ scanner: QueryScanner, isResultEmpty: Bool) {
         self.scanner = scanner
@@ -76,25 +79,27 @@ struct QueryHabits {
     // MARK: Items
 
     private mutating func readItem() {
-        let (start, field) = (scanner.offset, groups.last ?? nil)
+        let (start, field) = (scanner.offset, groups.last?.field)
+        // Widening a negated term finds less.
+        let isNegated = (groups.last?.isNegated == true) != (items.last == .negation)
         if scanner.take("(") {
-            groups.append(field)
+            groups.append((field, isNegated))
             items.append(.open)
         } else if scanner.take(")") {
             _ = groups.popLast()
             items.append(.term)
-        } else if scanner.takeMinus()
-            || Self.keywords.contains(where: { scanner.take(keyword: $0) })
-        {
+        } else if scanner.takeMinus() || scanner.take(keyword: "NOT") {
+            items.append(.negation)
+        } else if scanner.take(keyword: "AND") || scanner.take(keyword: "OR") {
             items.append(.keyword)
         } else if let name = Self.keywords.first(where: { scanner.take(anyCase: $0) }) {
             items.append(.lowercase(name, start..<scanner.offset))
         } else if readSign(in: field) || dropClause() {
             return
-        } else if let condition = ConditionHabit(scanner, in: field, isResultEmpty: isResultEmpty) {
+        } else if let condition = ConditionHabit(scanner, in: field, isResultEmpty: isResultEmpty && !isNegated) {
             scanner = condition.scanner
             replace(from: start, by: condition.text, doubt: condition.doubt)
-            if let field = condition.openedGroup { groups.append(field) }
+            if let field = condition.openedGroup { groups.append((field, isNegated)) }
             items.append(condition.openedGroup == nil ? .term : .open)
         } else {
             readText()
@@ -145,7 +150,15 @@ struct QueryHabits {
     private mutating func readPrefix() -> Bool {
         let start = scanner.offset
         var ahead = scanner
-        let isNegation = ahead.take("!")
+        let isNegation = ahead.take("!") || ahead.take("-")
+        if isNegation, ahead.isAtBoundary {
+            ahead.skipSpace()
+            guard ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil else { return false }
+            scanner = ahead
+            replace(from: start, by: "-", doubt: "a sign negates only without a space after it")
+            items.append(.negation)
+            return true
+        }
         guard isNegation || ahead.take("+"), let next = ahead.peek(),
             next.properties.isAlphabetic || next == "(" || next == "\""
         else { return false }
@@ -238,6 +251,11 @@ struct QueryHabits {
     private mutating func translate(word: String, at start: Int) {
         if word == "*:*" || word.allSatisfy({ $0 == "*" }) {
             return replace(from: start, by: "id:*")
+        }
+        if Self.strayOperators.contains(word) {
+            return replace(
+                from: start, by: EventQuery.quote(word),
+                doubt: "\(word) was read as text: a condition is FIELD:VALUE")
         }
         if let plain = Wildcards.withoutModifier(word) {
             return replace(from: start, by: plain, doubt: "there is no fuzzy or weighted search")

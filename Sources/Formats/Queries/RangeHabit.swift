@@ -152,7 +152,7 @@ struct RangeHabit {
         if (try? DurationText.parse(text)) != nil { return text }
         let number = text.prefix { $0.isNumber || $0 == "." }
         let name = String(text.dropFirst(number.count).drop { $0 == " " })
-        guard let unit = Self.longUnits.first(where: { $0.names.contains(name) }),
+        guard isTime, let unit = Self.longUnits.first(where: { $0.names.contains(name) }),
             let days = Double(number).flatMap({ Int(exactly: ($0 * unit.days).rounded()) })
         else { return nil }
         if unit.days > 7 {

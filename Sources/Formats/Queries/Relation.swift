@@ -14,7 +14,7 @@ struct Relation {
         ("!=", .equal), ("<>", .equal), ("!~", .regularExpression), ("==", .equal),
         ("=~", .regularExpression), (":~", .regularExpression), (":=", .equal),
         (">=", .compares(.greaterOrEqual)), ("<=", .compares(.lessOrEqual)), ("=", .equal),
-        (">", .compares(.greater)), ("<", .compares(.less)), (":", .colon),
+        (">", .compares(.greater)), ("<", .compares(.less)), ("~", .regularExpression), (":", .colon),
     ]
 
     private(set) var kind: Kind
@@ -23,6 +23,9 @@ struct Relation {
     private(set) var isSpaced: Bool = false
     /// A colon with a space after it only, as in "Error: 301".
     private(set) var isSentence: Bool = false
+
+    /// `is` before a value other than `null`.
+    private(set) var isVerb: Bool = false
 
     init(_ kind: Kind, isNegated: Bool = false) { (self.kind, self.isNegated) = (kind, isNegated) }
 
@@ -65,7 +68,8 @@ struct Relation {
                 ("between", .between),
             ]
         guard let found = words.first(where: { scanner.take(anyCase: $0.word) }) else {
-            return false
+            (kind, isVerb) = (.equal, true)
+            return isNullTest
         }
         kind = found.kind
         var ahead = scanner

@@ -112,7 +112,8 @@ package struct TypedQuery: Equatable, Sendable {
                     groups.append([withAlternatives(operand, &isFound)])
                 }
             }
-            return .all(groups.map { $0.count == 1 ? $0[0] : .any($0) })
+            let operands = groups.map { $0.count == 1 ? $0[0] : .any($0) }
+            return operands.count == 1 ? operands[0] : .all(operands)
         }
     }
 

@@ -6,6 +6,8 @@ struct ValueHabit {
     /// The term for events with a stop_time.
     static let finished: String = "duration:>=0s"
 
+    static let incomparable: String = "only numbers in notes, durations and times can be compared"
+
     private static let outcomes: [(name: String, synonyms: Set<String>)] = [
         ("ok", ["success", "successful", "succeeded", "passed", "pass", "good"]),
         ("failed", ["failure", "fail", "failing", "error", "errors", "errored"]),
@@ -55,7 +57,9 @@ struct ValueHabit {
         }
         switch relation.kind {
         case .between, .compares, .bound: return nil
-        default: return isOrdered ? nil : list(relation.kind)
+        default:
+            let isComparison = isMember && (scanner.peek() == "<" || scanner.peek() == ">")
+            return isOrdered || isComparison ? nil : list(relation.kind)
         }
     }
 
@@ -130,7 +134,8 @@ struct ValueHabit {
         case .contains: return spell(["", text, ""])
         case .regularExpression:
             doubt = "there are no regular expressions, only the wildcard *"
-            return spell(Wildcards.parts(ofExpression: text))
+            let isEnclosed = text.first == "/" && text.last == "/"
+            return spell(Wildcards.parts(ofExpression: isEnclosed ? String(text.dropFirst().dropLast()) : text))
         default:
             let typed = scanner.text(from: start)
             if !typed.contains("\""), !typed.contains("'"), let parts = suspectParts(of: text) {
@@ -152,8 +157,12 @@ struct ValueHabit {
     private mutating func suspectParts(of text: String) -> [String]? {
         let isFreeText = isMember || field == .notes || field == .attribute(.fileName)
         if text.first == ">" || text.first == "<", !isFreeText {
-            doubt = "only numbers in notes, durations and times can be compared"
+            doubt = Self.incomparable
             return [text]
+        }
+        if text.last == ";", text.count > 1, scanner.isAtEnd {
+            doubt = "the semicolon was read as a part of the value"
+            return Wildcards.split(String(text.dropLast()), at: "*")
         }
         let hasClass = text.contains("[") && text.last == "]"
         let hasDotStar = zip(text, text.dropFirst()).contains { $0 == "." && $1 == "*" }

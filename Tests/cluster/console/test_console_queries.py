@@ -73,6 +73,22 @@ def test_the_search_box_takes_the_language_and_marks_matches_late_in_the_notes(s
     expect(page.locator("tbody mark")).to_have_text(["fm1"])
 
 
+def test_a_habit_is_translated_or_gets_a_hint_that_leads_to_the_result(scene):
+    page = scene.page
+    scene.open()
+    look_for(page, "host=fm1")
+    scene.shows("fm1")
+    expect(page.locator("#query-remark")).to_contain_text("Read as host:fm1")
+    scene.take("query-read-as")
+    look_for(page, "host:(fm1 fm2) -fm1")
+    expect(page.locator("#query-remark")).to_contain_text("join them with OR")
+    accessible(page, "query-hint")
+    scene.take("query-hint")
+    page.locator("#query-remark a").click()
+    scene.shows("fm2")
+    expect(page.locator("#query-remark")).to_be_empty()
+
+
 def test_fields_and_values_are_completed_by_keys_and_values_are_quoted(scene):
     page = scene.page
     scene.open()

@@ -20,12 +20,13 @@ struct RowTally {
     private let hasColumns: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
-    /// By the status as it is quoted.
+    /// By the member, the outcome and the first word.
     private var unknownStatuses: [String: Finding] = [:]
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
     private var starts: [Int: Int] = [:]
+    private var hasNumericStatus: Bool = false
     private var movedID: Finding?
     private var repeatedCount: UInt64 = 0
 
@@ -79,8 +80,11 @@ struct RowTally {
                     outcome == .ok ? StatusWords.isGood(text) : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
+                if Int(text) != nil { hasNumericStatus = true }
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
-                Self.count(Finding(line: line, text: quoted), as: quoted, in: &unknownStatuses)
+                // `CANCELLED by 17` and `CANCELLED by 18` are one status.
+                let kind = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
+                Self.count(Finding(line: line, text: quoted), as: kind, in: &unknownStatuses)
             } else if ["success", "ok"].contains(key) {
                 isVouched = true
             } else if hasColumns, OutcomeDecision.reportsFailure(status: text) {
@@ -148,13 +152,13 @@ struct RowTally {
             "\(Counted.text(finding.count, "row")), first in line \(finding.line)"
         }
         let statuses = sorted(unknownStatuses).map {
-            "\($0.isEmpty ? "further values" : $0) (\(rows($1)))"
+            "\($0.isEmpty ? "further values" : $1.text) (\(rows($1)))"
         }
         if !statuses.isEmpty {
             Warnings.print(
-                "warning: these status values do not decide an outcome, so the stop_time does. They "
-                    + "count: \(statuses.joined(separator: "; ")). For a column of exit codes, use "
-                    + "--columns notes.exit_code=COLUMN")
+                "warning: where a status does not tell the outcome, the stop_time decides. That counts "
+                    + statuses.joined(separator: "; ")
+                    + (hasNumericStatus ? ". For exit codes, use --columns notes.exit_code=COLUMN" : ""))
         }
         for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
             Warnings.print(

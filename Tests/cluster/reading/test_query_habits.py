@@ -1,0 +1,93 @@
+"""Queries with the habits of other tools, in reads, erasures and whatever stores a query."""
+
+from urllib.parse import unquote, urlencode
+
+import pytest
+from support.wire import event
+
+INDEX = "/api/v1/audit_events_fmp/index"
+EVENTS = [
+    event("locked", host_name="fm1", start_time="2026-01-05T08:00Z", notes=["record is locked"]),
+    event("coded", host_name="fm2", start_time="2026-06-05T08:00Z", notes=[{"error": 301}]),
+    event("pasted", host_name="fm2", start_time="2026-06-05T09:00Z", notes=["Error:301 on host=fm1"]),
+    event("bare", host_name="fm3", start_time="2026-06-06T08:00Z", script_name="Nightly Import"),
+]
+EVENTS[-1].pop("notes", None)
+
+
+@pytest.fixture(scope="module")
+def server(start_cluster):
+    server = start_cluster(serve=True)
+    server.append(EVENTS)
+    yield server
+    server.assert_healthy()
+
+
+def search(server, query):
+    return server.call("POST", INDEX, {"q": query})["data"]
+
+
+@pytest.mark.parametrize(
+    ("query", "ids"),
+    [
+        ("host=fm1", "locked"),
+        ("NOT host=fm1", "bare coded pasted"),
+        ("error:301", "coded pasted"),
+        ("-error:301", "bare locked"),
+        ("locked or Nightly", "bare locked"),
+        ("*", "bare coded locked pasted"),
+        ("-notes:*", "bare"),
+        ("started:>=2026-06-05 08:30", "bare pasted"),
+    ],
+)
+def test_a_clear_habit_finds_what_was_meant_and_says_how_it_was_read(server, query, ids):
+    found = search(server, query)
+    assert sorted(row["unique_id"] for row in found["results"]) == ids.split()
+    assert "hint" not in found
+    assert search(server, found["read_as"])["results"] == found["results"]
+    for command in (("search", "--count"), ("replay",), ("export",), ("report", "hosts")):
+        assert f"read as {found['read_as']}" in server.run(*command, "--query", query).stderr
+
+
+def test_a_doubtful_habit_keeps_its_result_and_gets_a_hint(server):
+    found = search(server, "record is locked or ü")
+    assert (found["results"], found["hint"]["query"]) == ([], "record is locked OR ü")
+    replay = server.ask("GET", "/v1/events?" + urlencode({"q": "record is locked or ü"}))
+    assert unquote(replay.header("Daybook-Query-Hint")).endswith("try record is locked OR ü")
+
+
+def test_an_empty_result_gets_a_hint_and_another_one_none(server):
+    assert "try script:*Nightly* Import" in server.run("search", "--query", "script:Nightly Import").stderr
+    assert server.run("search", "--query", "host:fm1").stderr == ""
+    assert "--query outcome:failed" in server.run("search", "outcome:failed").stderr.replace("'", "")
+    assert server.run("search", "absent").stderr == ""
+
+
+def test_an_erasure_first_shows_what_it_understood(server):
+    words = ("--query", "NOT host=fm1 started:<2026-06-06", "--filter", "since:2026-06-05 08:30")
+    done = server.run("erase", *words, "--dry-run")
+    assert "(started:>=2026-06-05T08:30:00+00:00) AND (NOT host:fm1 AND started:<2026-06-06T00:00:00+00:00)" in (
+        done.stderr
+    )
+    assert done.stdout.splitlines()[0] == "pasted"
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "text"),
+    [
+        (("--query", "NOT record not found"), 1, "try NOT record NOT found"),
+        (("--query", "started:<11/01/2026"), 1, "more than one date"),
+        (("--filter", "until:11/01/2026"), 2, "more than one date"),
+        (("--query", "outcome:failed", "--query", "host:fm1"), 2, "--query is given more than once"),
+        (("--search", "locked", "--at-most", "1"), 2, "--at-most is given more than once"),
+    ],
+)
+def test_an_erasure_refuses_what_it_may_have_misunderstood(server, words, code, text):
+    assert text in server.run("erase", *words, "--at-most", "9", "--reason", "r", code=code).stderr
+    assert search(server, "*")["results"][3]
+
+
+def test_a_monitor_stores_the_translation_and_refuses_a_hint(server):
+    assert server.run("monitor", "create", "m", "--query", "host=fm1", "--json").json["query"] == "host:fm1"
+    refused = server.run("monitor", "create", "n", "--query", "host:(fm1 fm2)", code=1)
+    assert "try host:fm1 OR host:fm2" in refused.stderr

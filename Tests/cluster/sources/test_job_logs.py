@@ -1,0 +1,121 @@
+"""Invented job logs in the shapes that other programs write, imported with the flags that `append` suggests."""
+
+import json
+import shlex
+
+import pytest
+
+# Each log has a run of Backup that starts at 08:00 UTC and takes 90 s, and a failed one of Import.
+WITH_STOPS = {
+    "slurm.txt": "JobID|JobName|Submit|Start|End|State|ExitCode\n"
+    "7|Backup|2026-11-24T07:00:00|2026-11-24T08:00:00|2026-11-24T08:01:30|COMPLETED|0:0\n"
+    "8|Import|2026-11-24T07:00:00|2026-11-24T09:00:00|2026-11-24T09:01:00|TIMEOUT|0:0\n",
+    "filemaker.csv": "CreationTimestamp,ModificationTimestamp,ScriptName,ScriptStartTimestamp,ScriptEndTimestamp,Error\n"
+    "11/24/2026 08:01:30,11/24/2026 08:01:30,Backup,11/24/2026 08:00:00,11/24/2026 08:01:30,[0] No error\n"
+    "11/24/2026 09:01:00,11/24/2026 09:01:00,Import,11/24/2026 09:00:00,11/24/2026 09:01:00,301\n",
+    "sorted.csv": "created_date,job_end_time,job_id,job_load_type,job_name,job_start_time,estado\n"
+    "2026-11-24,2026-11-24 08:01:30,a1,full,Backup,2026-11-24 08:00:00,OK\n"
+    "2026-11-24,2026-11-24 09:01:00,a2,full,Import,2026-11-24 09:00:00,Error 301\n",
+    "millis.csv": "timestamp,task,duration_ms,success\n"
+    "20261124T080000Z,Backup,90000,True\n20261124T090000Z,Import,5,False\n",
+    "parallel.tsv": "Seq\tStarttime\tJobRuntime\tExitval\tCommand\n"
+    "1\t1795507200.000\t  90.000\t0\tBackup\n2\t1795510800.000\t  1.5\t2\tImport\n",
+    "ends.csv": "[Step],[Finished],[Elapsed],[Result]\n"
+    "Backup,24.11.2026 09:01:30 CET,00:01:30,Success\nImport,24.11.2026 10:01 Uhr,1m 5s,Failed (timeout)\n",
+    "trace.csv": "Start,End,Script,Message\n2026-11-24 08:00,2026-11-24 08:01:30,Backup,done\n"
+    '2026-11-24 09:00,NULL,Import,"failed\n[SQL: select 1]"\n',
+    "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:00:00","duration":"1m 30s","rc":0}\n'
+    '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
+    "wrapped.json": json.dumps(
+        {
+            "total": 2,
+            "runs": [
+                {"name": name, "run_started_at": start, "updated_at": stop, "status": "completed", "conclusion": end}
+                for name, start, stop, end in (
+                    ("Backup", "2026-11-24T08:00:00Z", "2026-11-24T08:01:30Z", "success"),
+                    ("Import", "2026-11-24T09:00:00Z", "2026-11-24T09:01:00Z", "failure"),
+                )
+            ],
+            "next": None,
+        },
+        indent=2,
+    ),
+}
+HEADER = "unique_id,script_name,host_name,file_name,start_time"
+
+
+@pytest.fixture(scope="module")
+def server(start_cluster):
+    server = start_cluster(serve=True)
+    yield server
+    server.assert_healthy()
+
+
+@pytest.fixture
+def append(server, tmp_path):
+    def append(text, *flags, code=0):
+        path = tmp_path / "log"
+        path.write_bytes(text if isinstance(text, bytes) else text.encode())
+        return server.run("append", path, "--application", "planox2", *flags, code=code)
+
+    return append
+
+
+def suggested(append, text):
+    return shlex.split(append(text, "--dry-run", code=1).stderr.partition("add it: ")[2])
+
+
+@pytest.mark.parametrize("name", WITH_STOPS)
+def test_the_suggested_flags_give_names_times_and_outcomes(server, append, name):
+    log = WITH_STOPS[name]
+    flags = [*suggested(append, log), "--set", f"file_name={name}"]
+    assert "outcomes: 1 ok, 1 failed, 0 running" in append(log, *flags, "--dry-run").stdout
+    assert append(log, *flags, "--json").json["outcomes"] == {"ok": 1, "failed": 1, "running": 0}
+    good, bad = server.run("search", "--query", f"file:{name}", "--order", "asc", "--json").rows
+    assert (good["script_name"], good["outcome"], bad["script_name"]) == ("Backup", "ok", "Import")
+    assert (good["start_time_utc"][:19], good["duration_seconds"]) == ("2026-11-24T08:00:00", 90)
+    assert append(log, *flags, "--json").json["duplicates"] == 2
+
+
+def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_named(append):
+    log = "DateTime,TaskName,Status\n" + "".join(
+        f"2026-11-24 08:0{minute},Copy,{status}\n"
+        for minute, status in enumerate(("Success", "Partial", "Partial", "FAIL", "Success"))
+    )
+    done = append(log + "2026-11-24 08:00,Copy,Success\n", *suggested(append, log), "--dry-run")
+    assert "outcomes: 5 ok, 1 failed, 0 running" in done.stdout
+    assert "“Partial” as ok (2 rows, first in line 3)" in done.stderr
+    assert "1 row is the same in every column" in done.stderr
+
+
+def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
+    log = "Start,Job,Duration\n01/02/2026 23:59,A,120\n13/02/2026 08:00,A,soon\n13/02/2026 09:00,A,1\n"
+    done = append(log, *suggested(append, log), "--dry-run", code=1)
+    assert "2026-02-02 00:01:00" in done.stdout
+    assert "“soon” is not a duration" in done.stdout
+    assert "are read as seconds" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("log", "flags", "text"),
+    [
+        (f"{HEADER}\na,S,h,f,2026-11-24\n{HEADER},stop_time\nb,S,h,f,2026-11-24,\n", (), "1 row with a date"),
+        (f"{HEADER}\nc,S,h,f,2026-11-24\nc,S,h,f,2026-11-25\n", (), "comes again with another start_time"),
+        (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "If the file was cut off"),
+        (f"{HEADER},pump\ne,S,h,f,2026-11-24,FAIL\n", ("--other-to-notes",), "notes.status=pump"),
+        (f"{HEADER}\nf,\x80,h,f,2026-11-24\n".encode("latin1"), ("--encoding", "latin1"), "windows-1252"),
+        (
+            f'{HEADER},notes\r\ng,S,h,f,2026-11-24,"Big\r\nh,S,h,f,2026-11-24,27"\r\n'.replace(",", "\t"),
+            (),
+            "several rows are read as one",
+        ),
+    ],
+)
+def test_what_may_be_misread_gets_a_warning_and_is_still_imported(append, log, flags, text):
+    for more in (("--dry-run",), ()):
+        assert text in append(log, *flags, *more).stderr
+
+
+def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):
+    log = "{6F9619FF-8B86-D011-B42D-00C04FC964FF},Import,fm1,Orders,2026-11-24 08:00\n"
+    assert append(log, "--columns", HEADER, "--json").json["recorded"] == 1
