@@ -11,7 +11,10 @@ import Testing
         logs.error(5, id, text)
         logs.complete(6, "Nightly")
         let (runs, report) = try logs.read()
-        #expect(runs.map { [$0["outcome"], $0["message"], $0["message_id"]] } == [["failed", text, "\(id)"]])
+        #expect(
+            runs.map { [$0["outcome"], $0["message"], $0["message_id"]] } == [
+                ["failed", text, "\(id)"]
+            ])
         #expect(runs[0]["stop_time"] == Logs.utc(5))
         #expect(report.lines.notUnderstood == 0 && report.unmatched == ReadReport().unmatched)
     }
@@ -41,7 +44,8 @@ import Testing
         #expect(report.unmatched.serverErrors == 1)
     }
 
-    @Test func `other errors are counted, and a crash of the script engine loses its runs`() throws {
+    @Test func `other errors are counted, and a crash of the script engine loses its runs`() throws
+    {
         var logs = Logs()
         logs.start(0, "Import", script: "Import")
         logs.error(1, 701, "Web Publishing Engine process has terminated abnormally.")
@@ -50,6 +54,7 @@ import Testing
         logs.error(3, 701, "FileMaker Script Engine process has terminated abnormally.")
         let (runs, report) = try logs.read()
         #expect(runs.map { $0["outcome"] } == ["failed"])
-        #expect(report.unmatched.shownServerErrors.map { $0.contains("701: Web Publishing") } == [true])
+        #expect(
+            report.unmatched.shownServerErrors.map { $0.contains("701: Web Publishing") } == [true])
     }
 }

@@ -65,7 +65,9 @@ import Testing
         }
     }
 
-    @Test func `a habit is translated before it is stored, and a stored one keeps its meaning`() throws {
+    @Test func `a habit is translated before it is stored, and a stored one keeps its meaning`()
+        throws
+    {
         var gateway = Self.gateway()
         let members = "\"name\":\"a\",\"q\":\"host=fm1\",\(Self.sink)"
         try Self.apply(Self.post("/v1/sinks", members, to: &gateway), to: &gateway)
@@ -77,7 +79,8 @@ import Testing
             Issue.record("\(terms ?? [])")
             return
         }
-        let hinted = Self.post("/v1/subscriptions", "\"name\":\"b\",\"q\":\"not found\"", to: &gateway)
+        let hinted = Self.post(
+            "/v1/subscriptions", "\"name\":\"b\",\"q\":\"not found\"", to: &gateway)
         #expect(Self.refusal(hinted)?.body.contains("try NOT found") == true)
     }
 

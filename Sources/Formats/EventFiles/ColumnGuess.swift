@@ -331,7 +331,8 @@ struct ColumnGuess {
             let isPair: Bool =
                 pair[1] < width
                 && rows.contains {
-                    $0[pair[1]].first?.isNumber == true && CellTime.time(text(pair, $0)) != nil && (!CellTime.isNumber($0[pair[1]])
+                    $0[pair[1]].first?.isNumber == true && CellTime.time(text(pair, $0)) != nil
+                        && (!CellTime.isNumber($0[pair[1]])
                             || $0[pair[1]].count(where: { $0 == "." }) == 2
                             || hints[pair[1]].isTime)
                 }

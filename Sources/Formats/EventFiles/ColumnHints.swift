@@ -95,7 +95,8 @@ struct ColumnHints {
         }
         guard let level else { return nil }
         let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
-        guard !isAttribute || parameter == "script_name" && ["id", "path"].contains(words.last) else { return nil }
+        guard !isAttribute || parameter == "script_name" && ["id", "path"].contains(words.last)
+        else { return nil }
         return (isAttribute ? 9 : 0) + 2 * level + (isNamed || words.count == 1 ? 0 : 1)
     }
 

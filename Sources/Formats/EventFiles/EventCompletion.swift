@@ -202,8 +202,12 @@ struct EventCompletion {
                     || name == EventParameter.uniqueID && options.derivesID
                     || constants.contains { $0.name == name }
                 // A log's own member of this name is one note.
-                let isNote = name == EventParameter.notes && options.keepsOtherColumns && document.kind(value) != .array
-                if !(isEmpty && isReplaced) { members.append((name, isNote ? [0x5B] + json + [0x5D] : json)) }
+                let isNote =
+                    name == EventParameter.notes && options.keepsOtherColumns
+                    && document.kind(value) != .array
+                if !(isEmpty && isReplaced) {
+                    members.append((name, isNote ? [0x5B] + json + [0x5D] : json))
+                }
             } else if let text: String = document.string(value, from: event.span) {
                 others.add(NotesObject.Member(name), text: Array(text.utf8))
             } else if !isEmpty {

@@ -26,7 +26,7 @@ package enum RunDuration {
         let lower = text.lowercased()
         let words = lower.hasPrefix("p") ? lower.dropFirst().filter { $0 != "t" } : lower
         let length =
-            (try? DurationText.parse(words)).map(Double.init) ?? number(lower).map { $0 * unit }
+            (try? DurationText.parse(words)).map { Double($0) } ?? number(lower).map { $0 * unit }
             ?? clock(lower, isHoursFirst: unit > 1e6)
         return length.flatMap { $0 <= longest ? Int($0.rounded()) : nil }
     }

@@ -23,11 +23,18 @@ struct ConditionHabit {
         else { return nil }
         let (lower, before) = (name.lowercased(), self)
         // "File is locked" is a sentence.
-        guard !relation.isVerb || ["host", "script", "outcome", "status"].contains(lower) else { return nil }
+        guard !relation.isVerb || ["host", "script", "outcome", "status"].contains(lower) else {
+            return nil
+        }
         if let field = QueryField(name: lower) {
-            guard translateField(name, field, relation) || quote(after: relation) else { return nil }
+            guard translateField(name, field, relation) || quote(after: relation) else {
+                return nil
+            }
         } else if lower.hasPrefix("notes"), ".[{".contains(name.dropFirst(5).first ?? "s") {
-            guard translateMember(path: name.dropFirst(5), typed: name, relation) || quote(after: relation) else {
+            guard
+                translateMember(path: name.dropFirst(5), typed: name, relation)
+                    || quote(after: relation)
+            else {
                 return nil
             }
         } else if !translateFilter(lower, relation) {

@@ -96,7 +96,9 @@ struct QueryHabits {
             items.append(.lowercase(name, start..<scanner.offset))
         } else if readSign(in: field) || dropClause() {
             return
-        } else if let condition = ConditionHabit(scanner, in: field, isResultEmpty: isResultEmpty && !isNegated) {
+        } else if let condition = ConditionHabit(
+            scanner, in: field, isResultEmpty: isResultEmpty && !isNegated)
+        {
             scanner = condition.scanner
             replace(from: start, by: condition.text, doubt: condition.doubt)
             if let field = condition.openedGroup { groups.append((field, isNegated)) }

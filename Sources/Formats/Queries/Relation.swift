@@ -14,7 +14,8 @@ struct Relation {
         ("!=", .equal), ("<>", .equal), ("!~", .regularExpression), ("==", .equal),
         ("=~", .regularExpression), (":~", .regularExpression), (":=", .equal),
         (">=", .compares(.greaterOrEqual)), ("<=", .compares(.lessOrEqual)), ("=", .equal),
-        (">", .compares(.greater)), ("<", .compares(.less)), ("~", .regularExpression), (":", .colon),
+        (">", .compares(.greater)), ("<", .compares(.less)), ("~", .regularExpression),
+        (":", .colon),
     ]
 
     private(set) var kind: Kind

@@ -135,7 +135,9 @@ struct ValueHabit {
         case .regularExpression:
             doubt = "there are no regular expressions, only the wildcard *"
             let isEnclosed = text.first == "/" && text.last == "/"
-            return spell(Wildcards.parts(ofExpression: isEnclosed ? String(text.dropFirst().dropLast()) : text))
+            return spell(
+                Wildcards.parts(
+                    ofExpression: isEnclosed ? String(text.dropFirst().dropLast()) : text))
         default:
             let typed = scanner.text(from: start)
             if !typed.contains("\""), !typed.contains("'"), let parts = suspectParts(of: text) {

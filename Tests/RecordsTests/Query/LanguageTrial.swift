@@ -32,7 +32,8 @@ enum LanguageTrial {
         } catch {
             precondition((1...text.unicodeScalars.count + 1).contains(error.position), "\(error)")
         }
-        translate(text, isValid: (try? EventQuery(parsing: text, now: now, times: TimeReading())) != nil)
+        translate(
+            text, isValid: (try? EventQuery(parsing: text, now: now, times: TimeReading())) != nil)
         for expression in expressions { evaluate(expression, on: input) }
         return expressions.count
     }

@@ -66,8 +66,9 @@ def test_an_empty_result_gets_a_hint_and_another_one_none(server):
 def test_an_erasure_first_shows_what_it_understood(server):
     words = ("--query", "NOT host=fm1 started:<2026-06-06", "--filter", "since:2026-06-05 08:30")
     done = server.run("erase", *words, "--dry-run")
-    assert "(started:>=2026-06-05T08:30:00+00:00) AND (NOT host:fm1 AND started:<2026-06-06T00:00:00+00:00)" in (
-        done.stderr
+    assert (
+        "(started:>=2026-06-05T08:30:00+00:00) AND (NOT host:fm1 AND started:<2026-06-06T00:00:00+00:00)"
+        in (done.stderr)
     )
     assert done.stdout.splitlines()[0] == "pasted"
 

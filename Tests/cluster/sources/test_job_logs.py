@@ -30,7 +30,13 @@ WITH_STOPS = {
         {
             "total": 2,
             "runs": [
-                {"name": name, "run_started_at": start, "updated_at": stop, "status": "completed", "conclusion": end}
+                {
+                    "name": name,
+                    "run_started_at": start,
+                    "updated_at": stop,
+                    "status": "completed",
+                    "conclusion": end,
+                }
                 for name, start, stop, end in (
                     ("Backup", "2026-11-24T08:00:00Z", "2026-11-24T08:01:30Z", "success"),
                     ("Import", "2026-11-24T09:00:00Z", "2026-11-24T09:01:00Z", "failure"),

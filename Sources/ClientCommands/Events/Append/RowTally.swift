@@ -158,7 +158,8 @@ struct RowTally {
             Warnings.print(
                 "warning: where a status does not tell the outcome, the stop_time decides. That counts "
                     + statuses.joined(separator: "; ")
-                    + (hasNumericStatus ? ". For exit codes, use --columns notes.exit_code=COLUMN" : ""))
+                    + (hasNumericStatus
+                        ? ". For exit codes, use --columns notes.exit_code=COLUMN" : ""))
         }
         for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
             Warnings.print(
