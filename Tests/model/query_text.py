@@ -92,7 +92,8 @@ class Writer:
         if can_group and self.sometimes(0.05 if isinstance(tree, Term) else 0.6):
             return f"{self.field(terms(tree)[0])}:({self.expression(tree, None, True)})"
         text: str = self.without_parentheses(tree, has_field)
-        binds_less: bool = (type(tree), within) in ((Or, And), (Or, Not), (And, Not))
+        # An AND within an OR needs none, but may get a hint without them.
+        binds_less: bool = (type(tree), within) in ((Or, And), (Or, Not), (And, Not), (And, Or))
         if binds_less or self.sometimes(0.08):
             padding: str = self.space() * self.sometimes(0.2)
             return f"({padding}{text}{padding})"
@@ -101,7 +102,7 @@ class Writer:
     def without_parentheses(self, tree: Expression, has_field: bool) -> str:
         if isinstance(tree, Not):
             part: str = self.expression(tree.part, Not, has_field)
-            if not part.startswith("-") and self.sometimes(0.5):
+            if not part.startswith("-") and not isinstance(tree.part, Word) and self.sometimes(0.5):
                 return f"-{part}"
             return f"NOT{part}" if part[0] in '("' and self.sometimes(0.5) else f"NOT{self.space()}{part}"
         if isinstance(tree, And | Or):
@@ -114,13 +115,19 @@ class Writer:
         return self.value(tree) if has_field else f"{self.field(tree)}:{self.value(tree)}"
 
     def joint(self, tree: And | Or) -> str:
-        if isinstance(tree, And) and self.sometimes(0.7):
+        # A word after a name may be the rest of that name, and gets a hint.
+        has_word: bool = any(isinstance(term, Word) for term in terms(tree))
+        if (
+            isinstance(tree, And)
+            and (not has_word or len(set(map(type, terms(tree)))) == 1)
+            and self.sometimes(0.7)
+        ):
             return self.space()
         return f"{self.space()}{'AND' if isinstance(tree, And) else 'OR'}{self.space()}"
 
     def word(self, text: str) -> str:
         is_pasted: bool = text.lower() in map(str.lower, PASTED)
-        is_bare: bool = bool(BARE_WORD.fullmatch(text)) and not OPERATOR.match(text)
+        is_bare: bool = bool(BARE_WORD.fullmatch(text)) and not OPERATOR.match(text) and not text.isupper()
         if is_pasted and self.sometimes(0.8):
             return text
         star: str = "*" * self.sometimes(0.1)

@@ -2,7 +2,7 @@ import JSON
 
 /// What the service says of one event.
 enum LineAnswer: Equatable, Sendable {
-    case recorded(sequence: UInt64)
+    case recorded(sequence: UInt64, isRevision: Bool = false)
     /// It was there already; the sequence is that of its record.
     case duplicate(sequence: UInt64)
     /// Its unique_id was erased, and takes nothing any more.
@@ -32,7 +32,10 @@ enum LineAnswer: Equatable, Sendable {
             else { return nil }
             self =
                 answer.isTrue("duplicate", data)
-                ? .duplicate(sequence: sequence) : .recorded(sequence: sequence)
+                ? .duplicate(sequence: sequence)
+                : .recorded(
+                    sequence: sequence, isRevision: (UInt64(answer.text("revision", data)) ?? 1) > 1
+                )
             return
         }
         let refusal = ServiceRefusal(code: code, answer)

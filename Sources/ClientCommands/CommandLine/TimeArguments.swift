@@ -72,3 +72,9 @@ extension Arguments {
     /// The value of `--query`, with its durations as older gateways spell them.
     var query: String? { value("query").map(EventQuery.portable) }
 }
+
+extension TimeZones {
+    /// Only UTC if the machine has no tz database.
+    static let ofThisMachine: TimeZones =
+        (try? ZoneDatabase.read(ZoneDatabase.standardPath).zones) ?? .utc
+}

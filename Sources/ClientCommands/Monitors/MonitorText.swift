@@ -1,13 +1,12 @@
 import Bytes
 import JSON
 import Linux
+import Queries
 import Records
 import Times
 
 /// A monitor of a response, for people.
 struct MonitorText {
-    private static let zones: TimeZones =
-        (try? ZoneDatabase.read(ZoneDatabase.standardPath).zones) ?? .utc
 
     private let response: JSONAnswer
     private let node: Int
@@ -57,7 +56,7 @@ struct MonitorText {
     static func local(_ text: String, in zone: String? = nil) -> String {
         guard let time = EventTimes.moment(text) else { return text }
         let offset: Int =
-            zone.flatMap { zones[$0] }?.secondsAhead(at: time)
+            zone.flatMap { TimeZones.ofThisMachine[$0] }?.secondsAhead(at: time)
             ?? Clock.secondsAheadOfUTC(at: time.microseconds)
         return RFC3339.text(time, secondsAhead: offset)
     }
@@ -77,11 +76,20 @@ struct MonitorText {
         }
     }
 
+    /// Of a query that an earlier release stored, and that would be translated now.
+    private var literalQuery: String? {
+        guard let typed = try? TypedQuery(text("query") ?? "", now: nil, times: TimeReading()),
+            typed.isTranslated
+        else { return nil }
+        return "this older query is read literally; a search reads it as \(typed.text)"
+    }
+
     /// All settings, one a line.
     var lines: String {
         let reminders: String? = duration("reminder_seconds").map { "every \($0)" }
         let rows: [(label: String, value: String?)] = [
-            ("runs", runs), ("schedule", schedule), ("grace", duration("grace_seconds")),
+            ("runs", runs), ("warning", literalQuery), ("schedule", schedule),
+            ("grace", duration("grace_seconds")),
             ("next due", dueTimes.isEmpty ? nil : dueTimes.joined(separator: ", ")),
             ("reports", reports), ("watches", watches), ("waits", waiting),
             ("failed if", text("failed_query")),

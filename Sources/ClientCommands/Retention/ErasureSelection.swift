@@ -2,7 +2,6 @@ import JSON
 import Linux
 import Queries
 import Records
-import Times
 
 /// What `--search`, `--filter` and `--query` of an erasure find: events, and the cluster's own records.
 struct ErasureSelection {
@@ -23,7 +22,7 @@ struct ErasureSelection {
         replay.conditions.append(("purpose", "erasure"))
         let query: String? = arguments.value("query")
         listing = query == nil || hasConditions ? replay : nil
-        let filters = try arguments.filters.map { try Self.understand(filter: $0, client) }
+        let filters = try arguments.all("filter").map { try Self.understand(filter: $0, client) }
         matches = try query.map { try QueryMatches($0, client) }
         term = arguments.value("search")
         texts = Self.texts(arguments)
@@ -42,13 +41,11 @@ struct ErasureSelection {
         case .since, .until: break
         default: return filter
         }
-        let bytes = Array(value.utf8)
-        guard let time = try? WrittenTime(bytes.span, 0..<bytes.count) else { return filter }
-        guard !time.date.isAmbiguous else {
-            throw UsageError(
-                "--filter \(filter) can be read as more than one date: write it as YYYY-MM-DD")
+        if let reason = EventQuery.ambiguity(ofTime: value) {
+            throw UsageError("--filter \(condition.name): \(reason)")
         }
-        let term = "\(condition.name):\(EventQuery.quote(value))"
+        let time = Arguments.resolve(filter: filter).drop { $0 != ":" }.dropFirst()
+        let term = "\(condition.name):\(EventQuery.quote(String(time)))"
         let request = IdempotentRequest.post("/v1/erasures/plan", [("q", term)])
         // Older gateways cannot tell. Any other failure recurs when the events are listed.
         guard let plan = try? JSONAnswer(try client.answer(to: request)) else { return filter }
@@ -68,6 +65,7 @@ struct ErasureSelection {
     func printWarnings(reason: String, explains: Bool) {
         let conditions = understood.count > 1 ? understood.map { "(\($0))" } : understood
         Warnings.print("selecting events with \(conditions.joined(separator: " AND "))")
+        for warning in matches?.warnings ?? [] { Warnings.print("warning: \(warning)") }
         let texts = texts + (matches?.texts ?? [])
         let isQuoted: Bool = texts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))

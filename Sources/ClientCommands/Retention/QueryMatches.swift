@@ -14,6 +14,7 @@ struct QueryMatches {
     let texts: [String]
     /// With absolute times.
     let understood: String
+    let warnings: [String]
     /// In the order of the log, each with the sequences of the revisions that matched.
     private var events: [(id: String, sequences: [UInt64])] = []
 
@@ -23,6 +24,7 @@ struct QueryMatches {
         let head = try JSONAnswer(Array(lines.first ?? []))
         texts = head.texts("texts", head.document.root)
         understood = head.optionalText("understood", head.document.root) ?? query
+        warnings = head.texts("warnings", head.document.root)
         for line in lines.dropFirst() {
             let row = try JSONAnswer(Array(line))
             let sequences = row.elements("sequences", row.document.root).compactMap {

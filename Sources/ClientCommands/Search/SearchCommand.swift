@@ -65,7 +65,7 @@ package enum SearchCommand {
         }
         Warnings.print(
             "hint: \(EventQuery.quote(term)) was searched for as one text; for a query, use "
-                + "--query \(ShellWord.quoted(typed.hint?.query ?? term))")
+                + "--query \(ShellWord.quoted(term))")
     }
 
     /// Prints rows until there are as many as wanted, or no more.

@@ -1,7 +1,9 @@
 import Bytes
 import JSON
 import Linux
+import Queries
 import Records
+import Times
 
 /// `daybook sink …`: receivers that gateways hand events to.
 package enum SinkCommand {
@@ -99,6 +101,11 @@ package enum SinkCommand {
         guard let query = arguments.query else { return nil }
         guard !query.allSatisfy(\.isWhitespace) else {
             throw UsageError("--query is blank, and would match every event")
+        }
+        if let remark = (try? TypedQuery(query, now: nil, times: TimeReading()))?.remark(
+            isResultEmpty: false)
+        {
+            Warnings.print("hint: \(remark)")
         }
         return query
     }

@@ -25,8 +25,11 @@ enum CellTime {
         let native = ForeignTime.native(text)
         // A zone that is not known is refused later, by its name.
         let zone = native.split(separator: " ").dropFirst(2).last ?? ""
-        let hasZone = (3...5).contains(zone.count) && zone.allSatisfy(\.isUppercase)
-        return Array(native.utf8.dropLast(hasZone ? zone.utf8.count : 0))
+        let hasZone =
+            (2...5).contains(zone.count) && zone.allSatisfy(\.isUppercase)
+            || zone.contains("/") && zone.first?.isUppercase == true
+        return Array(
+            native.utf8.dropLast(hasZone && !ForeignTime.isNative(native) ? zone.utf8.count : 0))
     }
 
     static func isOvernight(_ start: String, _ stop: String) -> Bool {

@@ -134,6 +134,9 @@ struct ColumnGuess {
         var completed: EventFile.Options = options
         completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
             .compactMap { try? EventConstant("\($0)=unknown") }
+        if header == nil, sources["stop_time"] == nil, options.constant("duration") == nil {
+            completed.constants += (try? EventConstant("duration=0s")).map { [$0] } ?? []
+        }
         completed.derivesID = isLacking(EventParameter.uniqueID)
         completed.keepsOtherColumns = Set(sources.values.joined()).count < width
         return completed
@@ -214,8 +217,15 @@ struct ColumnGuess {
         let others = free.filter { !deciding.contains($0) }
         let names = OutcomeDecision.statusNames.filter { !keys.contains($0) }
         var uses = zip(names, others.filter(isStatus)).map { (target: "notes.\($0)", column: $1) }
+        if uses.isEmpty, let flag = others.first(where: { hints[$0].isSuccess && isFlag($0) }) {
+            uses = [("notes.success", flag)]
+        }
+
         if uses.isEmpty, !keys.contains("error"),
-            let error = others.first(where: { hints[$0].isError })
+            let error = others.first(where: { column in
+                hints[column].isError
+                    && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
+            })
         {
             uses = [("notes.error", error)]
         }
@@ -225,6 +235,12 @@ struct ColumnGuess {
         }
         guard let message, uses.isEmpty, deciding.isEmpty else { return uses }
         return [(EventParameter.notes, message)]
+    }
+
+    private func isFlag(_ column: Int) -> Bool {
+        rows.allSatisfy {
+            ["", "true", "false", "yes", "no", "0", "1"].contains($0[column].lowercased())
+        }
     }
 
     /// Whether most of its values are words such as `OK` and `FAILED`.
@@ -242,6 +258,10 @@ struct ColumnGuess {
             for column in sources[parameter] ?? [] where names[column].isEmpty {
                 names[column] = parameter
             }
+        }
+        for (target, column) in outcomeUses(among: columns.filter { names[$0].isEmpty })
+        where header == nil {
+            names[column] = target
         }
         return names.joined(separator: ",")
     }
@@ -261,7 +281,16 @@ struct ColumnGuess {
             if hint.isStart { return hint.isBookkeeping ? 2 : 1 }
             return hint.isStop || hint.isModification ? 5 : hint.isBookkeeping ? 4 : 3
         }
-        guard let start = starts.min(by: { rank($0) < rank($1) }) else { return nil }
+        // Dates alone are more likely those of the data that a run has handled.
+        func hasClock(_ source: [Int]) -> Bool {
+            rank(source) == 0
+                || rows.contains {
+                    text(source, $0).count > 10 || CellTime.isNumber(text(source, $0))
+                }
+        }
+        let clocked = starts.filter(hasClock)
+        guard let start = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
+        else { return nil }
         var sources: [String: [Int]] = ["start_time": start]
         sources["stop_time"] = stop(after: start, among: times, isNamed: true)
         if sources["stop_time"] == nil, let (target, column) = duration(besides: start) {
@@ -292,13 +321,23 @@ struct ColumnGuess {
             take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
         }
         for name in open {
-            let ranked = free.filter { isName($0) && (header == nil || !isStatus($0)) }.compactMap {
+            let ranked = free.filter { isName($0) && !isStatus($0) && !isFlag($0) }.compactMap {
                 column in
                 (header == nil ? 0 : hints[column].rank(as: name)).map {
                     (rank: $0, column: column)
                 }
             }
             take(name, ranked.min { $0.rank < $1.rank }?.column)
+        }
+        if open.contains("script_name") {
+            // Whatever it is called, a log begins with what has run.
+            let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
+                isName(column) && !isStatus(column) && !isFlag(column)
+                    && rows.allSatisfy {
+                        $0[column].count <= 64 && $0[column].first?.isNumber != true
+                    }
+            }
+            take("script_name", first)
         }
         return sources
     }

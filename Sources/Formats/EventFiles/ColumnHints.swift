@@ -1,7 +1,7 @@
 import Records
 
 /// What the name of a column suggests, by its words: `jobStartTime` has job, start and time.
-struct ColumnHints {
+package struct ColumnHints {
     /// Each list of words that a name can begin with is better than the next.
     private static let names: [String: [[String]]] = [
         "script_name": [
@@ -14,7 +14,7 @@ struct ColumnHints {
             ["name", "nome", "nombre", "nom"],
             [
                 "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
-                "module",
+                "module", "routine", "rotina",
             ],
             ["source", "table", "dataset", "mode", "event"],
         ],
@@ -51,7 +51,7 @@ struct ColumnHints {
             "duration_s",
             ["s", "sec", "secs", "second", "seconds", "seg", "segundos", "sek", "sekunden"]
         ),
-        ("duration_min", ["min", "mins", "minute", "minutes", "minutos", "minuten"]),
+        ("duration_min", ["min", "mins", "minute", "minutes", "minutos", "minuten", "mm"]),
         ("duration_h", ["h", "hrs", "hours", "horas", "stunden"]),
     ]
     private static let errorKeys: Set<String> = [
@@ -59,13 +59,14 @@ struct ColumnHints {
         "errcode",
         "errorno", "errornr", "errornum", "errornumber", "errormessage", "errormsg", "exception",
         "failurereason", "rc", "returncode", "retcode", "exit", "exitval", "exitstatus",
+        "errorlevel", "resultcode", "lastresult", "lasttaskresult",
     ]
 
     let key: String
     private let words: [String]
 
     /// `isQualified`: the table's name before `::` counts too.
-    init(_ text: String, isQualified: Bool) {
+    package init(_ text: String, isQualified: Bool = false) {
         key = ColumnKey(text).text
         var (words, previous): ([String], Character) = ([], " ")
         for next in (isQualified ? text : ColumnKey.field(of: text)).prefix(200) {
@@ -91,7 +92,9 @@ struct ColumnHints {
         let isNamed = key.hasSuffix("name")
         let level = Self.names[parameter]?.firstIndex { hints in
             // `Account Name` names no script, and `Profile` no file.
-            hints.contains { key.hasPrefix($0) } || hints[0] != "name" && hasWord(beginning: hints)
+            hints.contains { key.hasPrefix($0) }
+                || hints[0] != "name" && (isNamed || parameter == "script_name")
+                    && hasWord(beginning: hints)
         }
         guard let level else { return nil }
         let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
@@ -106,7 +109,24 @@ struct ColumnHints {
     var isBookkeeping: Bool { hasWord(beginning: Self.bookkeeping) }
     var isModification: Bool { hasWord(beginning: ["modif", "updat"]) }
     var isTime: Bool { isStart || isStop || isBookkeeping || has(Self.times) }
-    var isError: Bool { Self.errorKeys.contains(key) }
+    /// Whether any value but zero and false is a failure.
+    package var isError: Bool {
+        Self.errorKeys.contains(key)
+            || words.count <= 3 && words.contains { ["error", "errors", "failed"].contains($0) }
+    }
+    /// Whether false is a failure.
+    package var isSuccess: Bool {
+        ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)
+    }
+    /// Whether it is about a person, or is text of another kind than a name.
+    var isNoJob: Bool {
+        hasWord(beginning: [
+            "user", "account", "owner", "author", "mail", "email", "desc", "detail", "note",
+            "comment", "hash", "uuid",
+        ])
+            || isError || isMessage || decidesOutcome
+            || words.last.map(Self.attributes.contains) == true
+    }
     var isMessage: Bool { ["message", "msg", "meldung", "mensaje", "mensagem"].contains(key) }
 
     /// Whether the outcome's rules know it.

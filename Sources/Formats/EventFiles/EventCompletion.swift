@@ -10,6 +10,7 @@ package struct EventConstant: Equatable, Sendable {
     /// The parameters that can have one.
     package static let names: [String] = [
         "script_name", "host_name", "file_name", "start_time", "stop_time", "notes", "updated_in",
+        "duration",
     ]
 
     package let name: String
@@ -50,6 +51,7 @@ struct EventCompletion {
     private static let idBytes: Int = 16
 
     private let options: EventFile.Options
+    private let countsBack: Bool
     private let known: Set<String>
     private var constants: [Constant] = []
     /// The names of `=COLUMN`.
@@ -58,7 +60,7 @@ struct EventCompletion {
     private let assignedKeys: [ColumnKey]
     /// The members in `--columns` that no event has had; nil unless JSON is read.
     private var unseen: [String]?
-    /// Of the last event, in microseconds, or why it has none.
+    /// Of the last event, in microseconds, or why it has none. It is negative if it counts back from the stop.
     private(set) var duration: Int?
     private(set) var durationFault: String?
     /// The first duration whose unit was assumed.
@@ -71,6 +73,7 @@ struct EventCompletion {
 
     init(_ options: EventFile.Options) {
         self.options = options
+        countsBack = options.hasOnlyStop
         known = Set(options.parameters.map(\.name))
         assignedKeys = options.assignments.map { ColumnKey($0.column) }
         omitted = Set(options.omissions.map { ColumnKey($0) })
@@ -85,6 +88,7 @@ struct EventCompletion {
             constants.append(
                 Constant(name: parameter.name, json: json, isRequired: parameter.isRequired))
         }
+        read(duration: "", as: "duration")
     }
 
     /// Whether flags ask for anything.
@@ -99,7 +103,7 @@ struct EventCompletion {
         }
         if let text = durationWithoutUnit {
             warnings.append(
-                "durations such as \(text) are read as seconds. If not, name the column duration_ms, "
+                "durations such as \(text) are read as \(text.contains(":") ? "minutes and " : "")seconds. If not, name the column duration_ms, "
                     + "duration_min or duration_h; duration_s confirms it")
         }
         guard hasStopped, let firstRunningLine else { return warnings }
@@ -111,8 +115,12 @@ struct EventCompletion {
     }
 
     mutating func read(duration text: String, as target: String) {
-        let isBlank = ForeignTime.isBlank(text)
-        duration = isBlank ? nil : RunDuration.microseconds(text, as: target)
+        let (text, target) =
+            ForeignTime.isBlank(text)
+            ? (options.constant("duration") ?? "", "duration") : (text, target)
+        let isBlank = text.isEmpty
+        duration =
+            isBlank ? nil : RunDuration.microseconds(text, as: target).map { countsBack ? -$0 : $0 }
         durationFault = isBlank || duration != nil ? nil : "“\(text.abbreviated)” is not a duration"
         if duration != nil, target == "duration", durationWithoutUnit == nil,
             RunDuration.lacksUnit(text)
@@ -230,7 +238,7 @@ struct EventCompletion {
                 node)
         }
         var (members, used): ([(name: String, json: [UInt8])], Set<Int>) = ([], [])
-        (duration, durationFault) = (nil, nil)
+        read(duration: "", as: "duration")
         for (assignment, key) in zip(options.assignments, assignedKeys) {
             let found = nodes[key] ?? assignment.dateAndTime?.compactMap { nodes[$0]?.first } ?? []
             guard !found.isEmpty else { continue }
@@ -240,6 +248,13 @@ struct EventCompletion {
             guard let target = assignment.target,
                 !values.contains(where: { document.kind($0) == .null })
             else { continue }
+            // A date is no value without its time of day: a run that has not stopped may have one.
+            if nodes[key] == nil,
+                values.count < 2
+                    || ForeignTime.isBlank(Self.text(of: Array(event[document[values[1]].range])))
+            {
+                continue
+            }
             let json = Array(event[document[values[0]].range])
             let text = values.map { Self.text(of: Array(event[document[$0].range])) }.joined(
                 separator: " ")
@@ -295,7 +310,8 @@ struct EventCompletion {
     /// The JSON value of a time, as gateways read it.
     private func nativeTime(_ json: [UInt8]) -> [UInt8] {
         let text = Self.text(of: json)
-        let native = ForeignTime.native(text, isYearFirst: options.isYearFirst)
+        let native = ForeignTime.native(
+            text, isYearFirst: options.isYearFirst, zones: options.zones)
         guard native != text else { return json }
         var output: [UInt8] = []
         JSONWriter.append(native, to: &output)

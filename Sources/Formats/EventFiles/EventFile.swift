@@ -1,5 +1,6 @@
 import Bytes
 import Compression
+package import Times
 
 // Invariants: what is held never exceeds a few pieces and `endlessBytes`, whatever the file is. Nothing
 // is judged of the form behind the first `headBytes`; what is faulty there is told by its line.
@@ -25,11 +26,21 @@ package struct EventFile {
         package var keepsOtherColumns: Bool = false
         /// Whether `26-Nov-24` begins with its year.
         package var isYearFirst: Bool = false
+        /// The rules of a zone that a time names, such as `Europe/Vienna`.
+        package var zones: @Sendable (String) -> ZoneRules? = { _ in nil }
 
         package init(parameters: [EventParameter]) { self.parameters = parameters }
 
         var assignments: [ColumnAssignment] {
             if case .of(let assignments)? = columns { assignments } else { [] }
+        }
+
+        /// Whether start and stop are one column, which with a duration is the end of a run.
+        var hasOnlyStop: Bool {
+            let names = EventParameter.times.map { name in
+                assignments.first { $0.target?.parameter == name }?.column
+            }
+            return names[0] != nil && names[0] == names[1]
         }
 
         /// The columns of `=COLUMN`.

@@ -74,7 +74,7 @@ package struct FileEvent: Equatable, Sendable {
     package let next: FilePlace
     /// The line of the event behind it, or the one where that can begin.
     package let nextLine: UInt64
-    /// In microseconds, from a column. The stop can be computed only once the order of dates is known.
+    /// In microseconds, and negative if it counts back from the stop. The other time can be computed only once the order of dates is known.
     package var duration: Int?
 
     package init(

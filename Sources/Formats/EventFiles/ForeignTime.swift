@@ -12,12 +12,19 @@ enum ForeignTime {
         "-", "--", "0000-00-00 00:00:00",
     ]
     /// Without the names that stand for several zones, such as CST and IST.
-    private static let zones: [String: String] = [
+    private static let offsets: [String: String] = [
         "WET": "+00", "WEST": "+01", "CET": "+01", "CEST": "+02", "MEZ": "+01", "MESZ": "+02",
         "EET": "+02", "EEST": "+03", "MSK": "+03", "WIB": "+07", "SGT": "+08", "HKT": "+08",
         "JST": "+09", "KST": "+09", "AEST": "+10", "AEDT": "+11", "NZST": "+12", "NZDT": "+13",
         "BRT": "-03", "EDT": "-04", "EST": "-05", "CDT": "-05", "MDT": "-06", "MST": "-07",
-        "PDT": "-07", "PST": "-08",
+        "PDT": "-07", "SAST": "+02", "WAT": "+01", "EAT": "+03", "TRT": "+03", "PKT": "+05",
+        "ICT": "+07", "PHT": "+08", "AWST": "+08", "ART": "-03", "COT": "-05", "AKDT": "-08",
+        "AKST": "-09", "HST": "-10", "PST": "-08",
+    ]
+
+    private static let regions: [String: String] = [
+        "ET": "America/New_York", "CT": "America/Chicago", "MT": "America/Denver",
+        "PT": "America/Los_Angeles",
     ]
 
     static func isBlank(_ text: String) -> Bool {
@@ -35,12 +42,15 @@ enum ForeignTime {
 
     /// The time as gateways read it; the text itself if it is none, or needs no change.
     /// `isYearFirst`: `26-Nov-24` is in 2026.
-    static func native(_ text: String, isYearFirst: Bool = false) -> String {
+    static func native(
+        _ text: String, isYearFirst: Bool = false, zones: (String) -> ZoneRules? = { _ in nil }
+    ) -> String {
         guard text.utf8.count <= 128, !isNative(text) else { return text }
         let numeric = MonthDate.numeric(text, isYearFirst: isYearFirst) ?? text
         guard !isNative(numeric) else { return numeric }
         let plain = withoutWords(numeric)
-        let candidates = [plain, compact(plain), unixTime(plain)].compactMap(\.self)
+        let candidates = [plain, compact(plain), unixTime(plain), inRegion(plain, zones)]
+            .compactMap(\.self)
         return candidates.first(where: isNative) ?? numeric
     }
 
@@ -52,11 +62,23 @@ enum ForeignTime {
         guard words.count > 1, let last = words.last else { return words.joined() }
         if words[words.count - 2].first.map("+-".contains) == true {
             words.removeLast()
-        } else if let offset = zones[last] {
+        } else if let offset = offsets[last] {
             words[words.count - 1] = offset
         }
         let joined = words.joined(separator: " ")
         return text.contains("[") && !joined.contains(where: "+Z".contains) ? text : joined
+    }
+
+    /// `2026-11-24 08:00 ET`, and the same with `Europe/Vienna`.
+    private static func inRegion(_ text: String, _ zones: (String) -> ZoneRules?) -> String? {
+        guard let space = text.lastIndex(of: " "),
+            case let name = String(text[space...].dropFirst()),
+            regions[name] != nil || name.contains("/"), let zone = zones(regions[name] ?? name),
+            case let bytes = Array(text[..<space].utf8),
+            let time = try? WrittenTime(bytes.span, 0..<bytes.count),
+            time.date.isYearFirst, !time.namesZone, let civil = try? time.civil(.yearFirst)
+        else { return nil }
+        return RFC3339.text(zone.moments(showing: civil).first)
     }
 
     /// `20261124T080000Z`, `20261124_080000`, `2026-11-24_08-00-00`, and SQL Server's `20261124 80000`.
@@ -81,10 +103,12 @@ enum ForeignTime {
         if rest.first == " ", rest.count < 7, UInt32(rest.dropFirst()) != nil {
             rest = (String(repeating: "0", count: 7 - rest.count) + rest.dropFirst())[...]
         }
-        guard let hour = digits(2, after: "T _-"), let minute = digits(2, after: ":-_") else {
-            return nil
-        }
-        let second = digits(2, after: ":-_") ?? "00"
+        // One sign, or none, stands between all parts of the time. `2020-10-21` is another date.
+        let sign = String(
+            rest.drop { "T _-".contains($0) }.dropFirst(2).prefix { ":-_".contains($0) }.prefix(1))
+        guard let hour = digits(2, after: "T _-"), let minute = digits(2, after: sign),
+            let second = digits(2, after: sign) ?? (rest.isEmpty || rest == "Z" ? "00" : nil)
+        else { return nil }
         return "\(date) \(hour):\(minute):\(second)\(rest)"
     }
 

@@ -31,7 +31,8 @@ struct JSONEvents {
     private let renamesMembers: Bool
     /// Whether the array is a member of an object, whose rest is skipped.
     private let isWrapped: Bool
-    private var isAfterArray: Bool = false
+    /// The last byte after that array that is no white space; nil before its end.
+    private var lastTrailingByte: UInt8?
     private(set) var completion: EventCompletion
 
     init(_ options: EventFile.Options, isWrapped: Bool = false) {
@@ -51,10 +52,7 @@ struct JSONEvents {
     /// nil where the text must go on first, or is over.
     mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {
         while true {
-            guard !isAfterArray else {
-                text.read(to: text.bytes.count)
-                return nil
-            }
+            if lastTrailingByte != nil { return try skipTrailer(&text) }
             if let fault = try continueSkip(&text) { return fault }
             guard skip == nil else { return nil }
             var offset = text.offset
@@ -67,12 +65,28 @@ struct JSONEvents {
                 if text.offset > offset { continue }
             case .unknown, .nothing: return text.isAtEnd ? unclosedArray(text) : nil
             case .other where isWrapped && depth == 0:
-                isAfterArray = true
+                lastTrailingByte = 0
                 continue
             case .other: skipOther(&text)
             }
             guard skip != nil else { return nil }
         }
+    }
+
+    /// Throws if another array of objects follows, as in the pages of an API.
+    private mutating func skipTrailer(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent?
+    {
+        for offset in text.offset..<text.bytes.count where text.bytes[offset] > 0x20 {
+            guard lastTrailingByte != UInt8(ascii: "[") || text.bytes[offset] != UInt8(ascii: "{")
+            else {
+                throw UnreadableFile(
+                    "has a second array of objects in line \(text.line(at: offset)), which was not read: "
+                        + "extract the runs with jq -c '.NAME[]' FILE | daybook append -")
+            }
+            lastTrailingByte = text.bytes[offset]
+        }
+        text.read(to: text.bytes.count)
+        return nil
     }
 
     /// Begins to skip text that is no object, unless too little of it has come.

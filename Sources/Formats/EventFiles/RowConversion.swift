@@ -54,7 +54,7 @@ struct RowConversion {
         lacksStop =
             (options.derivesID || options.keepsOtherColumns) && options.constant("stop_time") == nil
             && !layout.fields.contains { $0.parameter.name == "stop_time" }
-            && layout.duration == nil
+            && layout.duration == nil && options.constant("duration") == nil
         completion = EventCompletion(options)
     }
 
@@ -62,8 +62,8 @@ struct RowConversion {
         var warnings: [String] = completion.warnings
         if lacksStop {
             warnings.append(
-                "no column is the stop_time, so runs without an outcome count as running. With "
-                    + "one time only, name its column for both, or name a duration")
+                "no column is the stop_time, so runs without an outcome count as running. Name a "
+                    + "column as the duration, or add --set duration=0s")
         }
         if let serialID {
             warnings.append(
@@ -124,8 +124,8 @@ struct RowConversion {
                 TableRows.text($0, bytes)
             }
             completion.read(duration: cell ?? "", as: durationColumn.name)
-            if let reason = completion.durationFault { return .fault(reason) }
         }
+        if let reason = completion.durationFault { return .fault(reason) }
         if completion.isRequested || hasForeignTime || notes.byteCount > 0 {
             let row: [UInt8] = identity(of: cells, bytes)
             content = completion.complete(content, line: line, row: row, notes: notes.json)

@@ -1,5 +1,5 @@
 package import Records
-import Times
+package import Times
 
 /// A column that says how long a run took, from which its stop is computed.
 package enum RunDuration {
@@ -56,9 +56,11 @@ package enum RunDuration {
         return (seconds + (head.count == 2 ? Double(head[0]) ?? 0 : 0) * 86_400) * 1e6
     }
 
-    /// The time so much later, on the same clock; nil if it is no time.
+    /// The time so much later; nil if it is no time. It is on the same clock, unless that has an offset or
+    /// changes meanwhile in `zone`.
     package static func time(
-        _ text: [UInt8], plus microseconds: Int, order: TimeConventions.DateOrder
+        _ text: [UInt8], plus microseconds: Int, order: TimeConventions.DateOrder,
+        zone: ZoneRules? = nil
     ) -> String? {
         var conventions = TimeConventions()
         conventions.dateOrder = order
@@ -67,6 +69,12 @@ package enum RunDuration {
         else { return nil }
         let time = RFC3339.text(moment.advanced(byMicroseconds: microseconds))
         guard !written.namesZone else { return time }
+        if let zone, case let start = zone.moments(showing: CivilTime(moment)).first,
+            case let end = start.advanced(byMicroseconds: microseconds),
+            zone.secondsAhead(at: start) != zone.secondsAhead(at: end)
+        {
+            return RFC3339.text(end)
+        }
         let local = time.dropLast(time.hasSuffix(".000000Z") ? 8 : 1)
         return String(local.map { $0 == "T" ? " " : $0 })
     }

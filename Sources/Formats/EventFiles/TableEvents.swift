@@ -55,7 +55,7 @@ struct TableEvents {
         }
         if let joinedLine {
             warnings.append(
-                "line \(joinedLine): a quoted cell has line breaks and as many tabs as a row. If its "
+                "line \(joinedLine): a quoted cell has lines that look like rows. If its "
                     + "quotes are text, several rows are read as one: remove the first quote")
         }
         if let cutLine {
@@ -170,8 +170,7 @@ struct TableEvents {
         if case .fault(let reason) = content { return fault(&text, reason, to: end) }
         let start = text.place
         if !isEnded, rows.cells.count < width { cutLine = start.line }
-        if separator == 0x09, joinedLine == nil, rows.cells.contains(where: { holdsRow($0, text) })
-        {
+        if joinedLine == nil, rows.cells.contains(where: { holdsRow($0, text) }) {
             joinedLine = start.line
         }
         text.read(to: end)
@@ -184,8 +183,18 @@ struct TableEvents {
     }
 
     private func holdsRow(_ cell: TableRows.Cell, _ text: TextWindow) -> Bool {
-        cell.isQuoted && text.bytes[cell.range].contains(text.lineEnd)
-            && text.bytes[cell.range].count { $0 == separator } >= width - 1
+        guard cell.isQuoted, export == nil, text.bytes[cell.range].contains(text.lineEnd) else {
+            return false
+        }
+        // Tabs are rare in text, but commas are not.
+        guard separator != 0x09 else {
+            return text.bytes[cell.range].count { $0 == separator } >= width - 1
+        }
+        return text.bytes[cell.range].split(separator: text.lineEnd).dropFirst().contains { line in
+            let cells = line.split(separator: separator, omittingEmptySubsequences: false)
+            return cells.count == width
+                && cells.contains { CellTime.time(String(decoding: $0, as: UTF8.self)) != nil }
+        }
     }
 
     /// Why the cells cannot be those of one row. A quote that is missing joins rows to one, in which others

@@ -68,6 +68,10 @@ struct ConditionHabit {
         (scanner, doubt) = (value.scanner, doubt ?? value.doubt)
         let isNegated = relation.isNegated != value.isNegated
         text = (isNegated ? "-" : "") + (name.map { $0 + ":" } ?? "") + written
+        // As in SQL and Splunk, a missing member is not unequal.
+        if case .member = field, isNegated, relation.kind != .null, let name {
+            text = "(\(name):* \(text))"
+        }
         return true
     }
 
@@ -77,7 +81,7 @@ struct ConditionHabit {
         if relation.isSentence {
             doubt = "a value must follow the colon without a space"
         } else if relation.isVerb {
-            doubt = "\"is\" was read as a word"
+            doubt = "this was read as words"
         } else if name.lowercased() == "id", relation.kind == .equal, !relation.isSpaced {
             doubt = "id= was read as text: the event's own id is id:"
         }
@@ -120,10 +124,14 @@ struct ConditionHabit {
         guard [.colon, .equal].contains(relation.kind), !relation.isNegated, !relation.isSentence
         else { return false }
         var ahead = scanner
-        let value = ahead.word().lowercased()
-        if ["has", "_exists_", "no"].contains(name), !value.isEmpty {
+        let value = ahead.word(before: ["|", "&&"]).lowercased()
+        if ["has", "_exists_", "no"].contains(name), relation.kind == .colon,
+            !value.contains(where: \.isNumber), value.first?.isLetter == true
+        {
             let field = QueryField(name: value)
-            let target = field == nil && !value.hasPrefix("notes.") ? "notes.\(value)" : value
+            let isKnown = field != nil || value.hasPrefix("notes.") || value == "stop_time"
+            let target = isKnown ? value : "notes.\(value)"
+            if !isKnown { doubt = "there is no field \(value), but notes can have such a member" }
             let presence =
                 value == "stop_time"
                 ? ValueHabit.finished
@@ -154,6 +162,10 @@ struct ConditionHabit {
             return translate(
                 String(name.dropFirst(4)), .attribute(attribute), Relation(.colon, isNegated: true))
         case .state, .outcome: return false
+        }
+        // Splunk writes its own two names so. The others may be pasted.
+        if relation.kind == .equal, !["earliest", "latest"].contains(name) {
+            doubt = "\(name)= was read as text"
         }
         return translate(target, field, Relation(kind)) && isValid
     }

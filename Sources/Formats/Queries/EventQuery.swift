@@ -7,8 +7,8 @@ package struct EventQuery: Equatable, Sendable {
     package let expression: QueryExpression
     /// Whether the expression depends on `now`.
     package let hasRelativeTime: Bool
-    /// A date in it whose day and month could be read the other way round.
-    package let ambiguousDate: String?
+    /// Why one of its times may be another than was meant.
+    package let ambiguity: String?
 
     /// Without `now`, a relative time is an error.
     package init(parsing text: String, now: Timestamp?, times: TimeReading) throws(QueryError) {
@@ -17,7 +17,7 @@ package struct EventQuery: Equatable, Sendable {
         var parser = QueryParser(scanner, ranges: RangeParser(now: now, times: times))
         expression = scanner.isAtEnd ? .all([]) : try parser.query()
         hasRelativeTime = parser.ranges.hasRelativeTime
-        ambiguousDate = parser.ranges.ambiguousDate
+        ambiguity = parser.ranges.ambiguity
     }
 
     /// The same query with its durations as release 0.3.0 spells them. An invalid one is unchanged.
@@ -28,6 +28,18 @@ package struct EventQuery: Equatable, Sendable {
         guard (try? parser.query()) != nil else { return text }
         return scanner.replacing(
             parser.ranges.respellings.map { ($0.value.start..<$0.value.end, $0.text) })
+    }
+
+    /// nil unless people mean different moments by the text.
+    package static func ambiguity(ofTime text: String) -> String? {
+        if text.last == "m", let count = UInt8(text.dropLast().trimmingPrefix("-")) {
+            return "\(text) can mean minutes or months: write \(count)min, or count days"
+        }
+        let bytes = Array(text.utf8)
+        guard (try? WrittenTime(bytes.span, 0..<bytes.count))?.date.isAmbiguous == true else {
+            return nil
+        }
+        return "\(text) can be read as more than one date: write it as YYYY-MM-DD"
     }
 
     /// Whether the text had no condition.

@@ -3,9 +3,10 @@ enum FieldAliases {
     /// Each with the filter that means the same.
     static let filters: [String: String] = [
         "after": "since", "earliest": "since", "before": "until", "latest": "until",
+        "newer_than": "since", "older_than": "until",
     ]
     static let stops: Set<String> = ["stop_time", "stopped", "end_time", "ended", "finished"]
-    static let withoutMeaning: Set<String> = ["index", "sourcetype", "sort", "_index"]
+    static let withoutMeaning: Set<String> = ["index", "sourcetype", "sort", "_index", "in"]
 
     private static let fields: [(field: String, aliases: Set<String>)] = [
         ("host", ["hostname", "host.name", "host.hostname", "server", "machine", "computer"]),

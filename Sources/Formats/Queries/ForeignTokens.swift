@@ -98,8 +98,8 @@ extension QueryScanner {
         else {
             return nil
         }
-        while !isAtBoundary, let next = peek(), !":=!<>(,|".unicodeScalars.contains(next) {
-            let isAfterDot = next == "\"" && text(from: start).last == "."
+        while !isAtBoundary, let next = peek(), !":=!<>(,|&".unicodeScalars.contains(next) {
+            let isAfterDot = next == "\"" && peek(-1) == "."
             if !isAfterDot || (try? quoted()) == nil, !isAtEnd { offset += 1 }
         }
         return text(from: start)

@@ -12,14 +12,11 @@ struct QueryHabits {
         var doubt: String?
     }
 
-    private enum Item: Equatable {
-        /// A word may be part of a pasted sentence; a term is not.
-        case word, term, open, keyword, negation
-        /// An operator that is not in upper case.
-        case lowercase(String, Range<Int>)
-    }
+    private typealias Item = SentenceHabits.Item
 
-    private static let keywords: [String] = ["AND", "OR", "NOT"]
+    private static let keywords: [(name: String, kind: Item.Kind)] = [
+        ("AND", .and), ("OR", .or), ("NOT", .not),
+    ]
     private static let strayOperators: Set<String> = [
         "=", "==", "!=", "<>", "<", "<=", ">", ">=", "LIKE", "BETWEEN", "NEAR", "XOR",
     ]
@@ -41,12 +38,25 @@ struct QueryHabits {
         self.isResultEmpty = isResultEmpty
         self.scanner.skipSpace()
         dropStatementHead()
-        while !self.scanner.isAtEnd {
-            readItem()
+        // The parser refuses more terms, so no time is spent on them.
+        var operandCount = 0
+        while !self.scanner.isAtEnd, operandCount <= QueryLimits.terms {
+            let start = self.scanner.offset
+            let (kind, field) = readItem()
+            items.append(
+                Item(
+                    kind: kind, range: start..<self.scanner.offset,
+                    text: self.scanner.text(from: start), field: field))
+            if kind == .word || kind == .term { operandCount += 1 }
             self.scanner.skipSpace()
         }
-        translateLowercaseOperators()
-        edits.sort { $0.range.lowerBound < $1.range.lowerBound }
+        for edit in SentenceHabits(items, in: scanner).edits {
+            edits.removeAll { $0.range.overlaps(edit.range) }
+            edits.append(edit)
+        }
+        edits.sort {
+            ($0.range.lowerBound, $0.range.upperBound) < ($1.range.lowerBound, $1.range.upperBound)
+        }
     }
 
     var translation: String {
@@ -61,7 +71,7 @@ struct QueryHabits {
 
     /// What is wrong with the typed text, given the error of its translation. nil without an edit.
     func error(_ failure: QueryError?) -> QueryError? {
-        if let (edit, message) = firstDoubt {
+        if let (edit, message) = firstDoubt, !edit.range.isEmpty {
             let now = Timestamp(microseconds: 1 << 51)
             let suggestion = TypedQuery.repair(edit.text, now: now, times: TimeReading())
             return QueryError(at: edit.range.lowerBound, message, suggestion: suggestion)
@@ -78,34 +88,36 @@ struct QueryHabits {
 
     // MARK: Items
 
-    private mutating func readItem() {
+    private mutating func readItem() -> (kind: Item.Kind, field: String?) {
         let (start, field) = (scanner.offset, groups.last?.field)
         // Widening a negated term finds less.
-        let isNegated = (groups.last?.isNegated == true) != (items.last == .negation)
+        let isNegated = (groups.last?.isNegated == true) != (items.last?.kind == .not)
         if scanner.take("(") {
             groups.append((field, isNegated))
-            items.append(.open)
-        } else if scanner.take(")") {
-            _ = groups.popLast()
-            items.append(.term)
-        } else if scanner.takeMinus() || scanner.take(keyword: "NOT") {
-            items.append(.negation)
-        } else if scanner.take(keyword: "AND") || scanner.take(keyword: "OR") {
-            items.append(.keyword)
-        } else if let name = Self.keywords.first(where: { scanner.take(anyCase: $0) }) {
-            items.append(.lowercase(name, start..<scanner.offset))
-        } else if readSign(in: field) || dropClause() {
-            return
-        } else if let condition = ConditionHabit(
-            scanner, in: field, isResultEmpty: isResultEmpty && !isNegated)
-        {
-            scanner = condition.scanner
-            replace(from: start, by: condition.text, doubt: condition.doubt)
-            if let field = condition.openedGroup { groups.append((field, isNegated)) }
-            items.append(condition.openedGroup == nil ? .term : .open)
-        } else {
-            readText()
+            return (.open, nil)
         }
+        if scanner.take(")") {
+            _ = groups.popLast()
+            return (.close, nil)
+        }
+        if scanner.takeMinus() { return (.not, nil) }
+        if let keyword = Self.keywords.first(where: { scanner.take(anyCase: $0.name) }) {
+            return (keyword.kind, nil)
+        }
+        if let kind = readSign(in: field) ?? readPrefix() { return (kind, nil) }
+        if dropClause() { return (.close, nil) }
+        guard
+            let condition = ConditionHabit(
+                scanner, in: field, isResultEmpty: isResultEmpty && !isNegated)
+        else { return (readText(isNegated: isNegated), nil) }
+        scanner = condition.scanner
+        replace(from: start, by: condition.text, doubt: condition.doubt)
+        if let field = condition.openedGroup {
+            groups.append((field, isNegated))
+            return (.open, nil)
+        }
+        let name = QueryField(name: condition.text.prefix { $0 != ":" }.lowercased())?.name
+        return (.term, field == nil ? name : nil)
     }
 
     private mutating func replace(from start: Int, by text: String, doubt: String? = nil) {
@@ -117,12 +129,11 @@ struct QueryHabits {
     private mutating func replace(from start: Int, byOperator name: String, doubt: String?) {
         let before = start == 0 || scanner.isSpace(at: start - 1) ? "" : " "
         replace(from: start, by: before + name + (scanner.isAtBoundary ? "" : " "), doubt: doubt)
-        items.append(.keyword)
     }
 
-    private mutating func readSign(in field: QueryField?) -> Bool {
+    private mutating func readSign(in field: QueryField?) -> Item.Kind? {
         let start = scanner.offset
-        let followsTerm = [.word, .term].contains(items.last)
+        let followsTerm = items.last?.endsOperand == true
         let isSpaced = start > 0 && scanner.isSpace(at: start - 1)
         for (sign, name) in [("||", "OR"), ("&&", "AND"), ("|", "OR"), ("&", "AND"), (",", "AND")] {
             var ahead = scanner
@@ -132,38 +143,42 @@ struct QueryHabits {
             let isClear = sign.count == 2 && isSpaced && ahead.isAtBoundary
             scanner = ahead
             ahead.skipSpace()
-            let next = ahead.word().lowercased()
-            if next.isEmpty || sign == "|" && Self.pipeCommands.contains(next) {
+            let isLast = ahead.isAtEnd
+            let next = ahead.name().lowercased()
+            let isOr = name == "OR" || field != nil && sign == ","
+            if isLast || sign == "|" && Self.pipeCommands.contains(next) && ahead.isAtBoundary {
                 dropRest(from: start, "a query has only conditions, so \(sign) was read as text")
-            } else if sign == "|", ["where", "search", "grep", "filter"].contains(next) {
+                return .close
+            }
+            if sign == "|", ["where", "search", "grep", "filter"].contains(next), ahead.isAtBoundary
+            {
                 scanner = ahead
                 replace(from: start, byOperator: "AND", doubt: "a query has no pipes")
-            } else {
-                replace(
-                    from: start, byOperator: field != nil && sign == "," ? "OR" : name,
-                    doubt: isClear ? nil : "\(sign) was read as text, not as an operator")
+                return .and
             }
-            return true
+            replace(
+                from: start, byOperator: isOr ? "OR" : "AND",
+                doubt: isClear ? nil : "\(sign) was read as text, not as an operator")
+            return isOr ? .or : .and
         }
-        return readPrefix()
+        return nil
     }
 
     /// `!` negates, and Lucene's `+` requires.
-    private mutating func readPrefix() -> Bool {
+    private mutating func readPrefix() -> Item.Kind? {
         let start = scanner.offset
         var ahead = scanner
         let isNegation = ahead.take("!") || ahead.take("-")
         if isNegation, ahead.isAtBoundary {
             ahead.skipSpace()
-            guard ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil else { return false }
+            guard ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil else { return nil }
             scanner = ahead
             replace(from: start, by: "-", doubt: "a sign negates only without a space after it")
-            items.append(.negation)
-            return true
+            return .not
         }
         guard isNegation || ahead.take("+"), let next = ahead.peek(),
             next.properties.isAlphabetic || next == "(" || next == "\""
-        else { return false }
+        else { return nil }
         let isClear =
             !next.properties.isAlphabetic
             || ConditionHabit(ahead, in: nil, isResultEmpty: false) != nil
@@ -171,8 +186,7 @@ struct QueryHabits {
         replace(
             from: start, by: isNegation ? "-" : "",
             doubt: isClear ? nil : "\(isNegation ? "!" : "+") was read as a part of the word")
-        items.append(.keyword)
-        return true
+        return isNegation ? .not : .and
     }
 
     // MARK: Statements
@@ -198,12 +212,11 @@ struct QueryHabits {
     /// `ORDER BY …`, `LIMIT 10` and a semicolon, after a condition.
     private mutating func dropClause() -> Bool {
         var ahead = scanner
-        let first = ahead.word().lowercased()
+        let first = ahead.take(";") ? ";" : ahead.name().lowercased()
         ahead.skipSpace()
-        let second = ahead.word().lowercased()
-        guard items.last == .term,
-            first == ";" && second.isEmpty || first == "limit" && Int(second) != nil
-                || ["order", "group", "sort"].contains(first) && second == "by"
+        guard [.term, .close].contains(items.last?.kind),
+            first == ";" && ahead.isAtEnd || first == "limit" && Int(ahead.word()) != nil
+                || ["order", "group", "sort"].contains(first) && ahead.take(anyCase: "by")
         else { return false }
         dropRest(from: scanner.offset, "a query has only conditions, so \(first) was read as text")
         return true
@@ -216,7 +229,7 @@ struct QueryHabits {
 
     // MARK: Text
 
-    private mutating func readText() {
+    private mutating func readText(isNegated: Bool) -> Item.Kind {
         let start = scanner.offset
         if let phrase = scanner.otherQuoted() {
             replace(from: start, by: EventQuery.quote(phrase))
@@ -225,10 +238,11 @@ struct QueryHabits {
         } else {
             scanner.offset += scanner.peek() == "|" || scanner.peek() == "&" ? 1 : 0
             _ = scanner.word(before: ["|", "&&"])
-            translate(word: scanner.text(from: start), at: start)
-            return items.append(.word)
+            translate(
+                word: scanner.text(from: start), at: start, isSuspect: isResultEmpty && !isNegated)
+            return .word
         }
-        items.append(.term)
+        return .term
     }
 
     private mutating func readPhrase() {
@@ -250,7 +264,18 @@ struct QueryHabits {
         if (try? ahead.pastedValue()) != nil { scanner = ahead }
     }
 
-    private mutating func translate(word: String, at start: Int) {
+    private mutating func translate(word: String, at start: Int, isSuspect: Bool) {
+        if isSuspect, let outcome = ValueHabit.outcome(named: word), word != "error" {
+            return replace(
+                from: start, by: "outcome:\(outcome)", doubt: "a word finds text, not an outcome")
+        }
+        if isSuspect, case let bytes = Array(word.utf8),
+            (try? WrittenTime(bytes.span, 0..<bytes.count))?.date.isYearFirst == true,
+            word.count == 10
+        {
+            return replace(
+                from: start, by: "started:\(word)", doubt: "a word finds text, not a time")
+        }
         if word == "*:*" || word.allSatisfy({ $0 == "*" }) {
             return replace(from: start, by: "id:*")
         }
@@ -271,25 +296,5 @@ struct QueryHabits {
         replace(
             from: start, by: words.count > 1 ? "(\(joined))" : joined,
             doubt: "a word is found anywhere in a text, and has no wildcards")
-    }
-
-    /// `a or b` has an operator, but "No such file or directory" and "not found" may be pasted.
-    private mutating func translateLowercaseOperators() {
-        let pairs = Array(zip(items, items.dropFirst()))
-        let hasSentence = pairs.contains { $0 == .word && $1 == .word }
-        for (index, item) in items.enumerated().dropLast() {
-            guard case .lowercase(let name, let range) = item, index > 0 || name == "NOT" else {
-                continue
-            }
-            let (previous, next) = (index > 0 ? items[index - 1] : .word, items[index + 1])
-            let isClear =
-                name == "NOT"
-                ? next != .word || ![.word, .term].contains(previous) && !hasSentence
-                : !hasSentence || previous != .word && next != .word
-            let doubt =
-                "\"\(name.lowercased())\" was read as a word: put a text in quotes, "
-                + "or write the operator in upper case"
-            edits.append(Edit(range: range, text: name, doubt: isClear ? nil : doubt))
-        }
     }
 }

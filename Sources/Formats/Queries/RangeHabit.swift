@@ -7,6 +7,9 @@ struct RangeHabit {
         (7, ["w", "week", "weeks"]), (30, ["M", "mo", "mon", "month", "months"]),
         (365, ["y", "year", "years"]),
     ]
+    private static let origins: [String] = [
+        "now()", "now", "@today", "today", "current_date", "current_timestamp",
+    ]
     private static let names: [String: String] = [
         "now()": "now", "current_timestamp": "now", "current_date": "today", "now/d": "today",
         "@d": "today", "@today": "today", "now-1d/d": "yesterday", "-1d@d": "yesterday",
@@ -105,17 +108,29 @@ struct RangeHabit {
         // A date with its time of day, or a number with its unit, can have spaces.
         var (ahead, longer) = (scanner, text)
         let canGrow =
-            Double(text) != nil || text.lowercased() == "now()" || Self.isWrittenTime(text)
+            Double(text) != nil || Self.origins.contains(text.lowercased())
+            || Self.isWrittenTime(text)
+            || isTime && length(String(text.trimmingPrefix("-"))) != nil
         for _ in 0..<10 where canGrow {
             ahead.skipSpace()
             let word = ahead.otherQuoted() ?? ahead.word(before: stops)
             guard !word.isEmpty else { break }
-            longer += " " + word
+            // `3pm`
+            let hour = word.prefix(while: \.isNumber)
+            let isHour =
+                !hour.isEmpty && ["am", "pm"].contains(word.dropFirst(hour.count).lowercased())
+            longer += " " + (isHour ? hour + ":00" + word.dropFirst(hour.count) : word)
+
             var trial = self
             let isValid =
                 Self.isWrittenTime(longer)
                 || trial.length(String(trial.relative(longer).trimmingPrefix("-"))) != nil
-            if isValid { (scanner, text) = (ahead, longer) }
+            // The word after `1h` is a condition of its own.
+            let mayEnd =
+                Double(text) != nil || longer.hasSuffix(" ago")
+                || (try? DurationText.parse(String(text.trimmingPrefix("-")))) == nil
+                || text.contains(" ")
+            if isValid, mayEnd { (scanner, text) = (ahead, longer) }
         }
         return text
     }
@@ -125,16 +140,19 @@ struct RangeHabit {
         return (try? WrittenTime(bytes.span, 0..<bytes.count)) != nil
     }
 
-    /// `now-1h` and `now() - interval '1 hour'` as `-1h`. Other texts are unchanged.
+    /// `now-1h`, `1h ago` and `now() - interval '1 hour'` as `-1h`. Other texts are unchanged.
     private func relative(_ text: String) -> String {
-        let lower = text.lowercased()
-        guard let prefix = ["now()", "now", "@today"].first(where: lower.hasPrefix) else {
+        if text.hasSuffix(" ago") {
+            return "-" + text.dropLast(4).trimmingPrefix("-").filter { $0 != " " }
+        }
+        guard let origin = Self.origins.first(where: text.lowercased().hasPrefix) else {
             return text
         }
-        let rest = text.dropFirst(prefix.count).drop { $0 == " " }
+        let rest = text.dropFirst(origin.count).drop { $0 == " " }
         guard rest.first == "-" else { return text }
         let words = rest.dropFirst().split(separator: " ").filter { $0.lowercased() != "interval" }
-        return "-" + (words.count > 1 ? words.joined().lowercased() : words.joined())
+        let length = words.count > 1 ? words.joined().lowercased() : words.joined()
+        return "-" + length + (origin == "current_date" && Int(length) != nil ? "d" : "")
     }
 
     private mutating func time(_ text: String) -> String {
@@ -143,7 +161,11 @@ struct RangeHabit {
         guard rest.popFirst() == "-" else { return text }
         let unrounded = String(rest.prefix { $0 != "/" && $0 != "@" })
         guard let length = length(unrounded) else { return text }
-        if unrounded != rest { doubt = "a relative time is not rounded" }
+        if unrounded != rest || text.lowercased().contains("today")
+            || text.lowercased().contains("date")
+        {
+            doubt = "a relative time counts from now, and is not rounded to a day"
+        }
         return "-" + length
     }
 

@@ -6,7 +6,7 @@ struct RangeParser {
     private let now: Timestamp?
     private let times: TimeReading
     private(set) var hasRelativeTime: Bool = false
-    private(set) var ambiguousDate: String?
+    private(set) var ambiguity: String?
     /// The values that release 0.3.0 does not read, each with a spelling that it does.
     private(set) var respellings: [(value: QueryScanner.Value, text: String)] = []
 
@@ -29,15 +29,15 @@ struct RangeParser {
         _ comparison: QueryComparison?, _ value: QueryScanner.Value
     ) throws(QueryError) -> ClosedRange<Int64>? {
         let text = Array(try date(of: value).utf8)
+        ambiguity = ambiguity ?? EventQuery.ambiguity(ofTime: value.text)
         let first: Int64
+
         if text.first == UInt8(ascii: "-") {
             let length = try microseconds(value, sign: "-")
             first = try relativeBase(value).advanced(byMicroseconds: -Int(length)).microseconds
         } else {
             do throws(TimeDefect) {
-                let written = try WrittenTime(text.span, 0..<text.count)
-                first = try times.moment(written).microseconds
-                if written.date.isAmbiguous { ambiguousDate = value.text }
+                first = try times.moment(try WrittenTime(text.span, 0..<text.count)).microseconds
             } catch {
                 let isLength: Bool = (try? DurationText.parse(value.text)) != nil
                 throw QueryError(

@@ -13,6 +13,7 @@ struct Relation {
     private static let signs: [(sign: String, kind: Kind)] = [
         ("!=", .equal), ("<>", .equal), ("!~", .regularExpression), ("==", .equal),
         ("=~", .regularExpression), (":~", .regularExpression), (":=", .equal),
+        ("=>", .compares(.greaterOrEqual)), ("=<", .compares(.lessOrEqual)),
         (">=", .compares(.greaterOrEqual)), ("<=", .compares(.lessOrEqual)), ("=", .equal),
         (">", .compares(.greater)), ("<", .compares(.less)), ("~", .regularExpression),
         (":", .colon),
@@ -25,7 +26,7 @@ struct Relation {
     /// A colon with a space after it only, as in "Error: 301".
     private(set) var isSentence: Bool = false
 
-    /// `is` before a value other than `null`.
+    /// A word that may also be part of a sentence, as in `host is fm1`.
     private(set) var isVerb: Bool = false
 
     init(_ kind: Kind, isNegated: Bool = false) { (self.kind, self.isNegated) = (kind, isNegated) }
@@ -37,14 +38,9 @@ struct Relation {
         scanner.skipSpace()
         if let found = Self.signs.first(where: { scanner.take(sign: $0.sign) }) {
             (kind, isNegated) = (found.kind, found.sign.first == "!" || found.sign == "<>")
-            // URLs, FileMaker's `Table::Field`, and arrows.
+            // URLs, and FileMaker's `Table::Field`.
             var ahead = scanner
-            if ["::", "://", "=>", "=="].contains(where: {
-                $0.hasPrefix(found.sign) && $0 != found.sign
-                    && ahead.take(sign: String($0.dropFirst()))
-            }) {
-                return nil
-            }
+            if kind == .colon, ahead.take(":") || ahead.take(sign: "//") { return nil }
             isSentence = kind == .colon && !isSpaced && scanner.isAtBoundary
             guard isSpaced || isSentence || !scanner.isAtBoundary || kind != .equal else {
                 return nil
@@ -78,8 +74,10 @@ struct Relation {
         switch kind {
         case .equal: return ahead.peek() == "(" || ahead.peek() == "["
         case .like, .contains:
-            return ahead.peek() == "\"" || ahead.otherQuoted() != nil
-                || ahead.word().contains { $0 == "%" || $0 == "*" }
+            isVerb =
+                ahead.peek() != "\"" && ahead.otherQuoted() == nil
+                && !ahead.word().contains { $0 == "%" || $0 == "*" }
+            return true
         default: return true
         }
     }

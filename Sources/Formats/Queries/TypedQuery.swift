@@ -50,7 +50,8 @@ package struct TypedQuery: Equatable, Sendable {
     /// What to tell the reader, in one sentence; nil if the query means what it says.
     package func remark(isResultEmpty: Bool) -> String? {
         let parts: [String?] = [
-            isTranslated ? "the query was read as \(text)" : nil,
+            isTranslated
+                ? "the query was read as \(text) (double quotes search for a text as it is)" : nil,
             hint(isResultEmpty: isResultEmpty)?.description,
         ]
         return parts == [nil, nil] ? nil : parts.compactMap(\.self).joined(separator: "; ")

@@ -39,6 +39,11 @@ struct ValueHabit {
         }
     }
 
+    static func outcome(named word: String) -> String? {
+        let lower = word.lowercased()
+        return outcomes.first { $0.name == lower || $0.synonyms.contains(lower) }?.name
+    }
+
     private var isMember: Bool { if case .member = field { true } else { false } }
     private var isOrdered: Bool { [.duration, .started, .recorded].contains(field) }
 
@@ -126,8 +131,9 @@ struct ValueHabit {
         let stops = scanner.peek() == "/" ? [] : [",", "|", "&&"] + ends
         guard let text = text ?? (try? scanner.value(before: stops))?.text else { return nil }
         if field == .outcome {
-            let synonym = Self.outcomes.first { $0.synonyms.contains(text.lowercased()) }
-            return synonym?.name ?? (isPlain ? scanner.text(from: start) : Wildcards.spell([text]))
+            let name = Self.outcome(named: text) ?? text
+            return isPlain && name.lowercased() == text.lowercased()
+                ? scanner.text(from: start) : Wildcards.spell([name])
         }
         switch kind {
         case .like: return spell(Wildcards.split(text, at: "%*"))
@@ -142,6 +148,11 @@ struct ValueHabit {
             let typed = scanner.text(from: start)
             if !typed.contains("\""), !typed.contains("'"), let parts = suspectParts(of: text) {
                 return spell(parts)
+            }
+            if kind == .equal, !isMember, typed.first != "\"", typed.first != "'",
+                text.contains(":")
+            {
+                doubt = "this was read as text, because its value has a colon"
             }
             guard isPlain else { return spell(Wildcards.split(text, at: "*")) }
             return isResultEmpty ? widened(typed, text) : typed
@@ -193,7 +204,7 @@ struct ValueHabit {
         guard names.contains(field), !text.isEmpty, typed.first != "*", typed.last != "*" else {
             return typed
         }
-        doubt = "nothing was found, and a field matches only a whole name"
+        doubt = "a field matches only a whole name, and a part of one needs stars"
         return Wildcards.spell([""] + Wildcards.split(text, at: "*").filter { !$0.isEmpty } + [""])
     }
 }

@@ -28,7 +28,7 @@ enum Wildcards {
     static func parts(ofRegularExpression text: String) -> [String]? {
         let inner = String(text.dropFirst().dropLast())
         guard text.first == "/", text.last == "/",
-            inner.contains(where: { "*+[^$|\\".contains($0) })
+            inner.contains(where: { "*?+[^$|\\".contains($0) })
         else { return nil }
         return parts(ofExpression: inner)
     }

@@ -84,11 +84,11 @@ struct JobWatchTests {
         #expect(bench.incidents == expected)
     }
 
-    @Test(arguments: [-5 * day - 9 * hour, -2 * day + 9 * hour, -hour / 2])
-    func `one run by hand does not end a guess`(start: Int) {
+    @Test(arguments: [-129, -39, -1])
+    func `one run by hand does not end a guess`(hours: Int) {
         var bench = MonitorBench()
         for night in (1...5).reversed() { bench.post("\(night)", start: -night * day + hour) }
-        bench.post("by hand", start: start)
+        bench.post("by hand", start: hours * hour)
         bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
         bench.wait(5 * day)
         #expect(bench.incidents == ["overdue"])

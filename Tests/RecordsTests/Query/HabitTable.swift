@@ -15,8 +15,28 @@ enum HabitTable {
         not "record is locked" => -"record is locked"
         host:fm1 and (error or timeout) => host:fm1 (error OR timeout)
         host:fm1 or host:fm2 record locked => host:fm1 OR host:fm2 record locked
-        not found ?> -found
-        timeout not fm1 ?> timeout -fm1
+        not found ?> "not found"
+        timeout OR not found ?> timeout OR "not found"
+        FILE NOT FOUND ?> "FILE NOT FOUND"
+        exited with code -1 ?> "exited with code -1"
+        -host:DB Server ?> -host:"DB Server"
+        host:fm1 OR host:fm2 outcome:failed ?> host:(fm1 OR fm2) outcome:failed
+        script=A host=fm1 or host=fm2 ?> script:A host:(fm1 OR fm2)
+        failed 0> outcome:failed
+        2026-12-01 0> started:2026-12-01
+        No:4711 => notes.No:4711 OR "No:4711"
+        before=2026-11-02 ?> started:<2026-11-02
+        host=db1:5432 ?> host:db1:5432
+        duration=>60s => duration:>=60s
+        script contains backup ?> script:*backup*
+        started:<now - 30d => started:<-30d
+        started:<-30d ago => started:<-30d
+        started:<30 days ago => started:<-30d
+        started:<today -30d ?> started:<-30d
+        start_time < CURRENT_DATE - 30 ?> started:<-30d
+        started:>2026-11-02 3pm => started:>2026-11-02T15:00
+        older_than:30d => started:<-30d
+        user not found ?> "user not found"
         No such file or directory ?> No such file OR directory
         locked || timeout => locked OR timeout
         locked && timeout => locked timeout
@@ -81,7 +101,7 @@ enum HabitTable {
         stop_time IS NULL => -duration:>=0s
         stop_time:* => duration:>=0s
         _exists_:notes.error => notes.error:*
-        has:error => notes.error:*
+        has:error ?> notes.error:*
         no:updated_in => -updated_in:*
         * => id:*
         *:* => id:*
@@ -98,7 +118,8 @@ enum HabitTable {
         host:fm\-1 ?> host:fm-1
         "say \"hi\"" ?> "say ""hi"""
         script:Import 0> script:*Import*
-        script:Nightly Import 0> script:*Nightly* Import
+        script:Nightly Import ?> script:"Nightly Import"
+        script:Nightly import 0> script:*Nightly* import
         host:fm? ?> host:fm*
         host:fm% ?> host:fm*
         host:fm[12] ?> host:fm*
@@ -136,7 +157,7 @@ enum HabitTable {
         -error:301 => -(notes.error:301 OR "error:301")
         order=48213 => notes.order:48213 OR "order=48213"
         user=ann => notes.user:ann OR "user=ann"
-        user!=ann => -notes.user:ann
+        user!=ann => notes.user:* -notes.user:ann
         user.name:ann => notes.user.name:ann OR "user.name:ann"
         email:ann@example.com => notes.email:ann@example.com OR "email:ann@example.com"
         user:ann ?> notes.user:ann

@@ -42,7 +42,8 @@ import Testing
 
     @Test(arguments: [
         "12:30", #"C:\Data"#, #"file:C:\Data\x"#, "https://example.com/a?b=c&d=e", "Orders::Total",
-        "Error: 301", "Get(LastError)", "--force", "+4312345", "or", "50%", "why?", "/var/log/",
+        "Error: 301", "started:>-1h 5m", "error -test", "Get(LastError)", "--force", "+4312345",
+        "or", "50%", "why?", "/var/log/",
         "O'Brien's", "record is locked", "script in progress", "a => b", "<b>x</b>", #""a or b""#,
         #"script:"a,b?""#, #""rows": 1200"#, "notes.x:-5",
         "notes.rate:50%", "file:Orders.*", "host:(fm1 OR fm2) -script:Test*",
@@ -73,11 +74,11 @@ import Testing
 
     @Test(arguments: [
         ("11/01/2026", true), ("1.11.26", true), ("13/01/2026", false), ("1.11.2026", false),
-        ("5/5/2026", false), ("2026-11-01", false),
+        ("-6m", true), ("-6min", false), ("5/5/2026", false), ("2026-11-01", false),
     ])
     func `a date is ambiguous if another order reads it too`(date: String, isAmbiguous: Bool) throws
     {
-        #expect((try typed("started:<\(date)").query.ambiguousDate != nil) == isAmbiguous)
+        #expect((try typed("started:<\(date)").query.ambiguity != nil) == isAmbiguous)
     }
 
     @Test func `pieces of habits in any order keep the invariants`() {

@@ -57,7 +57,7 @@ def test_a_doubtful_habit_keeps_its_result_and_gets_a_hint(server):
 
 
 def test_an_empty_result_gets_a_hint_and_another_one_none(server):
-    assert "try script:*Nightly* Import" in server.run("search", "--query", "script:Nightly Import").stderr
+    assert "try script:*Import*" in server.run("search", "--query", "script:Import").stderr
     assert server.run("search", "--query", "host:fm1").stderr == ""
     assert "--query outcome:failed" in server.run("search", "outcome:failed").stderr.replace("'", "")
     assert server.run("search", "absent").stderr == ""
@@ -71,13 +71,22 @@ def test_an_erasure_first_shows_what_it_understood(server):
         in (done.stderr)
     )
     assert done.stdout.splitlines()[0] == "pasted"
+    assert "spares nothing" not in done.stderr
+
+
+def test_an_erasure_warns_of_an_excluded_name_that_no_event_has(server):
+    done = server.run("erase", "--query=-host:fm1 -script:Nightly", "--dry-run")
+    assert "NOT script:Nightly spares nothing" in done.stderr
+    assert done.stderr.count("spares nothing") == 1
+    assert done.stdout.splitlines()[:3] == ["coded", "pasted", "bare"]
 
 
 @pytest.mark.parametrize(
     ("words", "code", "text"),
     [
-        (("--query", "NOT record not found"), 1, "try NOT record NOT found"),
+        (("--query", "NOT record not found"), 1, 'try NOT "record not found"'),
         (("--query", "started:<11/01/2026"), 1, "more than one date"),
+        (("--filter", "until:6m"), 2, "minutes or months"),
         (("--filter", "until:11/01/2026"), 2, "more than one date"),
         (("--query", "outcome:failed", "--query", "host:fm1"), 2, "--query is given more than once"),
         (("--search", "locked", "--at-most", "1"), 2, "--at-most is given more than once"),

@@ -24,6 +24,10 @@ WITH_STOPS = {
     "Backup,24.11.2026 09:01:30 CET,00:01:30,Success\nImport,24.11.2026 10:01 Uhr,1m 5s,Failed (timeout)\n",
     "trace.csv": "Start,End,Script,Message\n2026-11-24 08:00,2026-11-24 08:01:30,Backup,done\n"
     '2026-11-24 09:00,NULL,Import,"failed\n[SQL: select 1]"\n',
+    "range.csv": "Timestamp,Ticker,Start_Date,End_Date,elapsed_sec,is_success\n"
+    "2026-11-24 03:00:00 ET,Backup,2019-09-25,2020-10-21,90,true\n"
+    "2026-11-24 04:00:00 ET,Import,2019-09-25,2020-10-21,1,false\n",
+    "bare.csv": "2026-11-24T08:00Z,Backup,ok,2026-11-24T08:01:30Z\n2026-11-24T09:00Z,Import,failed,2026-11-24T09:01Z\n",
     "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:00:00","duration":"1m 30s","rc":0}\n'
     '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
     "wrapped.json": json.dumps(
@@ -89,7 +93,7 @@ def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_name
         for minute, status in enumerate(("Success", "Partial", "Partial", "FAIL", "Success"))
     )
     done = append(log + "2026-11-24 08:00,Copy,Success\n", *suggested(append, log), "--dry-run")
-    assert "outcomes: 5 ok, 1 failed, 0 running" in done.stdout
+    assert "outcomes: 4 ok, 1 failed, 0 running" in done.stdout
     assert "“Partial” as ok (2 rows, first in line 3)" in done.stderr
     assert "1 row is the same in every column" in done.stderr
 
@@ -120,6 +124,27 @@ def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
 def test_what_may_be_misread_gets_a_warning_and_is_still_imported(append, log, flags, text):
     for more in (("--dry-run",), ()):
         assert text in append(log, *flags, *more).stderr
+
+
+def test_a_duration_across_a_clock_change_is_kept(server, append):
+    server.run("application", "update", "planoorder", "--time-zone", "Europe/Vienna")
+    log = "Start,Job,Duration\n2026-03-29 01:30,A,1h\n"
+    done = append(log, *suggested(append, log), "--application", "planoorder", "--dry-run")
+    assert "(2026-03-29T01:30:00.000000Z)" in done.stdout
+
+
+def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
+    page = json.dumps({"runs": [{"job": "A", "at": "2026-11-24 08:00", "pad": "x" * 70}] * 1000})
+    assert (
+        "a second array" in append(f"{page}\n{page}\n", *suggested(append, page), "--dry-run", code=1).stderr
+    )
+
+
+def test_other_flags_for_the_same_rows_are_a_warning(append):
+    log = "job,start,status\nAgain,2026-11-24 01:00,failed\n"
+    flags = suggested(append, log)
+    append(log, *flags)
+    assert "imported before with other flags" in append(log, *flags[:-1]).stderr
 
 
 def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):

@@ -60,7 +60,7 @@ struct AppendRun: ~Copyable {
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
         }
         totals.skipped = reader.skippedRows
-        rows.printWarnings(derivesID: plan.derivesID)
+        rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
         if failure != nil { countRest() }
         do throws(SystemError) {
@@ -214,7 +214,8 @@ struct AppendRun: ~Copyable {
         switch answer {
         case .refused(let refusal): report(event.line, refusal.description)
         case .unreadable(let reason): report(event.line, reason)
-        case .recorded, .duplicate: rows.add(event)
+        case .recorded(_, let isRevision): rows.add(event, isRevision: isRevision)
+        case .duplicate: rows.add(event)
         default: break
         }
         place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)

@@ -17,7 +17,7 @@ struct AppendTotals: Equatable {
 
     mutating func count(_ answer: LineAnswer) {
         switch answer {
-        case .recorded(let sequence):
+        case .recorded(let sequence, _):
             recorded += 1
             lastSequence = max(lastSequence ?? 0, sequence)
         case .duplicate(let sequence):

@@ -41,7 +41,7 @@ struct DryRun: ~Copyable {
         } catch let refused as EventPreview.Refused {
             throw refused.failure
         }
-        rows.printWarnings(derivesID: plan.derivesID)
+        rows.printWarnings()
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
     }

@@ -1,6 +1,7 @@
 import Bytes
 import EventFiles
 import JSON
+import Times
 
 /// The members of an event that decide how it is read: its application and its times.
 struct EventMembers {
@@ -38,7 +39,9 @@ struct EventMembers {
 
     /// `event`, which was read last, with the time that its duration gives. `sharesDate`: its stop moves to
     /// the next day if it came after midnight.
-    mutating func finishing(_ event: FileEvent, sharesDate: Bool, order: DateOrder) -> FileEvent {
+    mutating func finishing(
+        _ event: FileEvent, sharesDate: Bool, order: DateOrder, zone: ZoneRules? = nil
+    ) -> FileEvent {
         guard sharesDate || event.duration != nil, let start = text("start_time") else {
             return event
         }
@@ -49,11 +52,13 @@ struct EventMembers {
             let json = node == nil ? "\"stop_time\":\"\(text)\"," : "\"\(text)\""
             content.replaceSubrange(node.map { document[$0].range } ?? 1..<1, with: json.utf8)
         }
-        if let duration = event.duration, stop == nil {
-            set(member("stop_time"), to: RunDuration.time(time, plus: duration, order: order))
-        } else if let duration = event.duration, stop.map(unescaped) == time {
+        if let duration = event.duration, duration >= 0, stop == nil {
+            set(
+                member("stop_time"),
+                to: RunDuration.time(time, plus: duration, order: order, zone: zone))
+        } else if let duration = event.duration, duration < 0 {
             // The log has only the end of each run.
-            set(start, to: RunDuration.time(time, plus: -duration, order: order))
+            set(start, to: RunDuration.time(time, plus: duration, order: order, zone: zone))
         } else if sharesDate, let stop {
             set(stop, to: OvernightStop.moved(start: time, stop: unescaped(stop), order: order))
         }

@@ -1,6 +1,7 @@
 import Bytes
 package import EventFiles
 import Records
+import Times
 
 /// The flags that say how a file of events is read, for `append` and `alert check`.
 package enum ImportFlags {
@@ -31,6 +32,7 @@ package enum ImportFlags {
         options.derivesID = arguments.isSet("derive-id")
         options.keepsOtherColumns = arguments.isSet("other-to-notes")
         options.isYearFirst = try dateOrder(arguments) == .yearFirst
+        options.zones = { TimeZones.ofThisMachine[$0] }
         options.columns = try columns(arguments)
         for text in arguments.all("set") {
             do throws(UnreadableFile) {

@@ -3,6 +3,7 @@ import HTTPWire
 import JSON
 import Linux
 import Records
+import Times
 
 // Invariants: the date order changes no text of an event, so a repeated import is a duplicate. One
 // order holds for the whole run, except for rows of an export, which show their own. A run and its dry run use the same plan.
@@ -20,7 +21,6 @@ struct ImportPlan {
     }
 
     let preview: EventPreview
-    let derivesID: Bool
     var suppressesAlerts: Bool { preview.suppressesAlerts }
     /// Whether a gateway has ignored `suppressesAlerts`.
     private(set) var isSuppressionIgnored: Bool = false
@@ -44,6 +44,7 @@ struct ImportPlan {
     /// By the name in the event. nil: the gateway refuses events with that name.
     private var settings: [String: Settings?] = [:]
     private var evidence: [String: DateEvidence] = [:]
+    private var zones: [String: ZoneRules?] = [:]
     private var warnings = Warnings()
 
     /// Throws unless the gateway would honour `--no-alerts`.
@@ -51,7 +52,6 @@ struct ImportPlan {
         preview = EventPreview(
             client: client, waitSeconds: waitSeconds,
             suppressesAlerts: arguments.isSet("no-alerts"))
-        derivesID = arguments.isSet("derive-id")
         application = try ImportFlags.application(arguments)
         statedOrder = try ImportFlags.dateOrder(arguments)
         sharesDate = try ImportFlags.columns(arguments)?.sharesDate ?? false
@@ -196,9 +196,28 @@ struct ImportPlan {
             eventOrder = recorded[0]
         }
         let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
-        event = members.finishing(event, sharesDate: sharesDate, order: order)
+        let zone = event.duration == nil ? nil : zone(of: settings[name]??.application ?? name)
+        event = members.finishing(event, sharesDate: sharesDate, order: order, zone: zone)
         guard let application else { return event }
         return members.event(event, application: application)
+    }
+
+    /// nil if the gateway does not say, or this machine does not know it.
+    private mutating func zone(of slug: String) -> ZoneRules? {
+        if let known = zones[slug] { return known }
+        guard zones.count < Self.applicationLimit else { return nil }
+        let read = IdempotentRequest.post("/api/v1/applications/read", [("slug", slug)])
+        let name = [read, HTTPRequest(target: "/v1/self")].lazy.compactMap {
+            [preview] request -> String? in
+            guard let response = try? JSONAnswer(try preview.client.answer(to: request)) else {
+                return nil
+            }
+            let root = response.document.root
+            return response.optionalText("time_zone", response.member("data", root) ?? root)
+        }.first
+        let zone = name.flatMap { TimeZones.ofThisMachine[$0] }
+        zones.updateValue(zone, forKey: slug)
+        return zone
     }
 
     /// Whether the last event needs a request of its own, because its dates have another order.

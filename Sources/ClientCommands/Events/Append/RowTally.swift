@@ -10,6 +10,8 @@ struct RowTally {
     /// unique_ids that are remembered. Repetitions of further ones are not noticed.
     private static let idLimit: Int = 2_000_000
 
+    private enum Kind { case status, success, error, other }
+
     private struct Finding {
         let line: UInt64
         let text: String
@@ -18,6 +20,8 @@ struct RowTally {
 
     /// Whether flags have made the notes of columns, any of which may be the status.
     private let hasColumns: Bool
+    /// A repeated id is then a repeated row.
+    private let derivesID: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
     /// By the member, the outcome and the first word.
@@ -26,15 +30,21 @@ struct RowTally {
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
     private var starts: [Int: Int] = [:]
+    /// By the name of the member.
+    private var kinds: [String: Kind] = [:]
+    /// Rows with a derived id that were recorded before with other content.
+    private var replacedCount: UInt64 = 0
     private var hasNumericStatus: Bool = false
     private var movedID: Finding?
     private var repeatedCount: UInt64 = 0
 
     init(_ options: EventFile.Options) {
+        derivesID = options.derivesID
         hasColumns = options.keepsOtherColumns || options.columns != nil
     }
 
-    mutating func add(_ event: FileEvent) {
+    mutating func add(_ event: FileEvent, isRevision: Bool = false) {
+        if isRevision, derivesID { replacedCount += 1 }
         guard case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil
         else {
             return
@@ -62,7 +72,10 @@ struct RowTally {
             return
         }
         repeatedCount += 1
-        guard first != time else { return }
+        guard first != time else {
+            if derivesID { outcomes[Int(decision.outcome.rawValue)] -= 1 }
+            return
+        }
         movedID =
             movedID ?? Finding(line: event.line, text: document.string(id, from: bytes.span) ?? "")
         movedID?.count += 1
@@ -74,27 +87,41 @@ struct RowTally {
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
         for (name, text) in members(of: notes, bytes) where !text.isEmpty {
-            let key = name.lowercased().filter { $0 != "_" }
-            if key == "outcome" || OutcomeDecision.statusNames.contains(key) {
+            let kind = kind(of: name)
+            if kind == .status || kind == .success {
+                let isTrue =
+                    kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
                 let agrees =
-                    outcome == .ok ? StatusWords.isGood(text) : StatusWords.isUnfinished(text)
+                    outcome == .ok
+                    ? isTrue || StatusWords.isGood(text) : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                if Int(text) != nil { hasNumericStatus = true }
+                if Int(text) != nil, kind == .status { hasNumericStatus = true }
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
-                let kind = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
-                Self.count(Finding(line: line, text: quoted), as: kind, in: &unknownStatuses)
-            } else if ["success", "ok"].contains(key) {
-                isVouched = true
-            } else if hasColumns, OutcomeDecision.reportsFailure(status: text) {
+                let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
+                Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
+            } else if hasColumns,
+                OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
+            {
                 failures.append((name, text))
             }
         }
-        for (name, text) in failures where !isVouched || StatusWords.isShort(text) {
+        for (name, text) in failures
+        where !isVouched || kind(of: name) == .other && StatusWords.isShort(text) {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
+    }
+
+    private mutating func kind(of name: String) -> Kind {
+        if let kind = kinds[name] { return kind }
+        let (key, hints) = (name.lowercased().filter { $0 != "_" }, ColumnHints(name))
+        let isStatus = key == "outcome" || OutcomeDecision.statusNames.contains(key)
+        let kind: Kind =
+            isStatus ? .status : hints.isSuccess ? .success : hints.isError ? .error : .other
+        if kinds.count < 1_000 { kinds[name] = kind }
+        return kind
     }
 
     /// Those of the objects in the notes that are no containers, and not null.
@@ -143,8 +170,7 @@ struct RowTally {
         counts.close(to: &output)
     }
 
-    /// `derivesID`: a repeated id is then a repeated row.
-    func printWarnings(derivesID: Bool) {
+    func printWarnings() {
         func sorted(_ all: [String: Finding]) -> [(key: String, value: Finding)] {
             all.sorted { ($0.value.line, $0.key) < ($1.value.line, $1.key) }
         }
@@ -165,7 +191,13 @@ struct RowTally {
             Warnings.print(
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, add "
-                    + "notes.status=\(name) to --columns")
+                    + "notes.\(kinds[name] == .error ? "error" : "status")=\(name) to --columns")
+        }
+        if replacedCount > 0 {
+            Warnings.print(
+                "warning: \(Counted.text(replacedCount, "row was", "rows were")) imported before with other flags, and "
+                    + "got a new revision. The earlier flags will not bring the old one back: add --set updated_in=TEXT to them"
+            )
         }
         if let movedID {
             Warnings.print(

@@ -34,13 +34,13 @@ extension RunEvent {
 
     private func appendNote(_ options: CollectOptions, to text: inout [UInt8]) {
         var note = JSONObjectWriter(to: &text)
-        if let ending = run.ending, hasFailed(options) {
+        if hasFailed(options) {
             note.member("outcome", "failed", to: &text)
             if run.loggedError != nil {
                 note.member("error", Self.loggedError, to: &text)
             } else if let code = run.lastCode {
                 note.member("error", Int64(code), to: &text)
-            } else {
+            } else if let ending = run.ending {
                 note.member("error", ending.rawValue, to: &text)
             }
             note.member("message", run.loggedError ?? failureMessage, to: &text)

@@ -52,7 +52,7 @@ package struct RunEvent: Equatable, Sendable {
     }
 
     package func hasFailed(_ options: CollectOptions) -> Bool {
-        if run.loggedError != nil, !run.isOpen { return true }
+        if run.loggedError != nil { return true }
         if let code = run.lastCode { return code != 0 && !options.ignoredCodes.contains(code) }
         return run.ending == .aborted || run.ending == .lost
     }

@@ -50,7 +50,11 @@ enum MessageParser {
     static func parseError(_ text: TextScanner, after result: Result, into entry: inout LogEntry)
         -> Result
     {
-        if case .understood = result, entry.id != MessageID.overLimit { return result }
+        if case .understood = result, entry.id != MessageID.overLimit,
+            entry.id != MessageID.completed
+        {
+            return result
+        }
         let message = text.text(cutTo: CollectLimits.stepTextBytes)
         if entry.id == MessageID.processCrashed,
             message.contains("Script") || message.contains("FMSE")

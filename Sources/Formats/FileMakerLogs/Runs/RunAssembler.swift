@@ -9,6 +9,9 @@ struct RunAssembler {
     private static let hostLimit: Int = 8
     /// A 146 line belongs to a run that starts within this time.
     private static let requestMilliseconds: Int = 60_000
+    private static let scheduleWords: [String] = [
+        "schedule", "zeitplan", "program", "planif", "pianific", "スケジュール",
+    ]
     private static let backupWords: [String] = [
         "backup", "back up", "consistency", "clone", "sicherung", "sauvegarde", "copia", "バックアップ",
     ]
@@ -124,12 +127,19 @@ struct RunAssembler {
             || cause == MessageID.engineCrashed
         {
             schedules[index].run?.end(ending, by: entry)
-        } else if ending == .aborted, isNewAttempt(of: schedules[index].run, entry) {
+        } else if entry.id == MessageID.error, let run = schedules[index].run,
+            run.ending == .completed, !isNewAttempt(of: run, entry)
+        {
+            // It comes right after the end, as when a backup's verification fails.
+            schedules[index].run?.loggedError = run.loggedError ?? entry.subject
+        } else if ending == .aborted, isNewAttempt(of: schedules[index].run, entry),
+            entry.id != MessageID.error || entry.subject.contains("abort")
+        {
             // A schedule that cannot begin may log only that.
             start(at: index, entry)
             schedules[index].run?.end(.aborted, by: entry)
         } else if entry.id == MessageID.error {
-            // It follows the end of its run, as when a notification fails.
+
             count(serverError: entry)
         } else if entry.isNew, schedules[index].run?.loggedError == nil {
             unmatched.endsWithoutStart += 1
@@ -139,7 +149,8 @@ struct RunAssembler {
     /// False if the line can be about this run, which has ended or was given up.
     private func isNewAttempt(of run: Run?, _ entry: LogEntry) -> Bool {
         guard let run, let end = run.endedAt else { return true }
-        return run.ending != .lost && entry.time - end > Self.requestMilliseconds
+        return run.ending != .lost && run.messageID != MessageID.overLimit
+            && entry.time - end > Self.requestMilliseconds
     }
 
     /// Servers in other languages begin the line with another word, and errors of a backup name its files.
@@ -149,7 +160,10 @@ struct RunAssembler {
         }
         let text = entry.subject.lowercased()
         let quoted = entry.subject.split(whereSeparator: "\"„“”«»「」".contains)
-        let named = running.first { quoted.dropFirst().contains(schedules[$0].key.name[...]) }
+        let named = running.first { index in
+            Self.scheduleWords.contains { text.contains($0) }
+                && quoted.dropFirst().contains(schedules[index].key.name[...])
+        }
         let backup = running.filter { schedules[$0].names.script == nil }
             .max { schedules[$0].run?.start ?? 0 < schedules[$1].run?.start ?? 0 }
         let isAboutBackup = Self.backupWords.contains { text.contains($0) }

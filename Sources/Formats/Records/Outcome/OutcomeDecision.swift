@@ -21,9 +21,9 @@ package struct OutcomeDecision: Equatable, Sendable {
     /// The members, beside `outcome`, whose text is judged as a status.
     package static let statusNames: [String] = ["status", "state", "result", "level", "conclusion"]
 
-    /// Whether the text, as the value of such a member, reports a failure.
-    package static func reportsFailure(status text: String) -> Bool {
-        var notes = Array(#"[{"status":"#.utf8)
+    /// Whether the text reports a failure as the value of a status or, with `isError`, of `error`.
+    package static func reportsFailure(status text: String, isError: Bool = false) -> Bool {
+        var notes = Array((isError ? #"[{"error":"# : #"[{"status":"#).utf8)
         JSONWriter.append(text, to: &notes)
         notes += "}]".utf8
         return NotesScanner.decision(of: notes.span) != nil

@@ -61,8 +61,8 @@ async function preview(given, report, signal) {
   const query = String(given.get("query") ?? "");
   const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
   report("Searching the log…");
-  const { events, texts, understood } = given.has("query") ? await findByQuery(query, signal)
-    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [], understood: "" };
+  const { events, texts, understood = query, warnings = [] } = given.has("query") ? await findByQuery(query, signal)
+    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [], understood: "", warnings: [] };
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
     may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
   const heldIDs = new Set(holds.map((hold) => hold.unique_id));
@@ -72,10 +72,10 @@ async function preview(given, report, signal) {
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
-    query && make("p", null, "The query was read as ", make("code", null, understood ?? query)),
+    query && make("p", null, "The query was read as ", make("code", null, understood)), notes(warnings.map((text) => `${text}.`), "warn"),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
       !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` This would also erase ${records}.`),
-    query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(query, plan.ids, events, signal)],
+    query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),
     notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),

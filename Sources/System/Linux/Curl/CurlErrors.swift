@@ -61,7 +61,7 @@ extension CurlSession {
             let closings = ["Broken pipe", "getpeername()"]
             if route.scheme == "https", closings.contains(where: { text.contains($0) }) {
                 return CurlError(
-                    "TLS: the server closed the connection, as one does that refuses this client",
+                    "\(text); perhaps the server refuses this client",
                     kind: .clientCertificate)
             }
             return CurlError(code == CurlCode.handshake.rawValue ? "TLS: \(text)" : text)

@@ -1,6 +1,8 @@
 import JSON
 import PeerWire
+import Queries
 import Records
+import Times
 
 // Invariants:
 // - it has no deadline, so an incomplete list is never taken for the whole
@@ -16,10 +18,15 @@ struct ErasurePreview: SliceReport {
 
     /// Of an event beside its unique_id and its matches.
     private static let eventBytes: Int = 96
+    /// Each can take a reading of the whole log.
+    private static let exclusionLimit: Int = 16
 
     private let plan: ErasurePlan
     private let texts: [String]
     private let understood: String
+    /// The excluded names that have not been looked for yet. One that no event has protects nothing.
+    private var exclusions: [QueryTerm]
+    private var warnings: [String] = []
     private var part: Int = 0
     private var from: Sequence = .zero
     private var end: Sequence?
@@ -32,17 +39,51 @@ struct ErasurePreview: SliceReport {
         plan = ErasurePlan(query.expression)
         texts = query.quoted.texts
         understood = query.understood
+        exclusions = Array(
+            Self.excludedNames(in: query.expression, isNegated: false).prefix(Self.exclusionLimit))
+
+    }
+
+    private static func excludedNames(in expression: QueryExpression, isNegated: Bool)
+        -> [QueryTerm]
+    {
+        switch expression {
+        case .all(let operands), .any(let operands):
+            operands.flatMap { excludedNames(in: $0, isNegated: isNegated) }
+        case .not(let operand): excludedNames(in: operand, isNegated: !isNegated)
+        case .term(let term):
+            if case .pattern(_, let name) = term, isNegated, !name.hasWildcard {
+                [term]
+            } else {
+                []
+            }
+        }
     }
 
     var isOver: Bool { isMalformed || part == plan.parts.count }
     var auditDetails: [UInt8]? { ErasureListing.details }
 
     func question(_ filter: EventFilter) -> SliceRequest {
-        plan.parts[part].request(reach: filter.reach, from: from, until: end)
+        let probe = exclusions.first.map {
+            ErasurePlan.Part(expression: .term($0), scope: .anyRevision)
+        }
+        return (probe ?? plan.parts[part]).request(reach: filter.reach, from: from, until: end)
     }
 
     mutating func take(_ slice: Slice, end: Sequence) {
         self.end = end
+        if let exclusion = exclusions.first {
+            from = max(from, slice.head.next)
+            guard !slice.rows.isEmpty || from >= end else { return }
+            if slice.rows.isEmpty {
+                warnings.append(
+                    "NOT \(QueryExpression.term(exclusion).text(TimeReading())) spares nothing, because no event has "
+                        + "that whole name: a part of one needs stars")
+            }
+            (exclusions, from) = (Array(exclusions.dropFirst()), .zero)
+            return
+        }
+
         for line in slice.rows.split(separator: 0x0A)
         where !add(ErasureListing.withoutContent(Array(line))) {
             isMalformed = true
@@ -98,6 +139,7 @@ struct ErasurePreview: SliceReport {
         var head = JSONObjectWriter(to: &body)
         head.member("texts", texts, to: &body)
         head.member("understood", understood, to: &body)
+        head.member("warnings", warnings, to: &body)
         head.close(to: &body)
         let rows = events.map {
             (id: $0.key, sequences: Set(sequences(of: $0.value, in: plan.root) ?? []).sorted())

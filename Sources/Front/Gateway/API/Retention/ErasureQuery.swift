@@ -24,8 +24,7 @@ struct ErasureQuery {
         }
         if let hint = typed.hint { throw Refusal.judging([ParameterFault(.query, hint)]) }
         let query = typed.query
-        if let date = query.ambiguousDate {
-            let detail = "\(date) can be read as more than one date: write it as YYYY-MM-DD"
+        if let detail = query.ambiguity {
             throw Refusal.judging([ParameterFault("q", .notATime, detail)])
         }
         guard !query.isBlank else {

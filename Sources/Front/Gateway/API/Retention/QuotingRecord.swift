@@ -113,7 +113,10 @@ struct QuotingRecord: Sendable {
         guard !text.isSought(inWhole: query),
             let parsed = try? EventQuery(parsing: query, now: now, times: TimeReading())
         else { return spellings(of: query) }
-        return parsed.expression.terms.flatMap { term -> [String] in
+        // Which of the two it meant depends on the release that recorded it.
+        let translated = try? TypedQuery(query, now: now, times: TimeReading())
+        let more = translated?.isTranslated == true ? translated?.query.expression.terms : nil
+        return (parsed.expression.terms + (more ?? [])).flatMap { term -> [String] in
             let values: [String] = term.values.map { String(decoding: $0, as: UTF8.self) }
             guard case .pattern(.application, _) = term else { return values }
             return values.filter { !applications.contains($0) }

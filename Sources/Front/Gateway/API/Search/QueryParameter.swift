@@ -45,10 +45,11 @@ extension RequestedQuery {
         }
     }
 
-    /// The text to store for a query that somebody typed; empty if it is blank. Nobody would see a hint
-    /// later, so it is an error now. The text that is `stored` already keeps its meaning.
+    /// The text to store for a query that somebody typed; empty if it is blank. `refusesHint`: a hint is an
+    /// error. The text that is `stored` already keeps its meaning.
     static func storable(
-        _ text: String, as name: ParameterName, stored: String?, _ times: TimeReading,
+        _ text: String, as name: ParameterName, stored: String?, refusesHint: Bool,
+        _ times: TimeReading,
         _ faults: inout [ParameterFault]
     ) -> String {
         do throws(QueryError) {
@@ -57,7 +58,7 @@ extension RequestedQuery {
                 return stored
             }
             let typed = try TypedQuery(text, now: nil, times: times)
-            if let hint = typed.hint { faults.append(ParameterFault(name, hint)) }
+            if let hint = typed.hint, refusesHint { faults.append(ParameterFault(name, hint)) }
             return typed.query.isBlank ? "" : EventQuery.portable(typed.text)
         } catch {
             faults.append(ParameterFault(name, error))
