@@ -54,7 +54,10 @@ struct ColumnGuessTests {
             "start_time=Beginn,notes.error=Fehler,=Row"
         ),
         ("Date,Start,End\n11/24/2026,23:50,00:10\n", "start_time=Date+Start,stop_time=Date+End"),
-        ("Date,Duration,Time\n11/24/2026,00:00:40,8:05\n", "start_time=Date+Time"),
+        (
+            "Date,Duration,Time\n11/24/2026,00:00:40,8:05\n",
+            "start_time=Date+Time,duration=Duration"
+        ),
         ("開始,終了\n2026-11-24,2026-11-25\n", "start_time=開始,stop_time=終了"),
         (
             "Log::ts_start,Scripts::name,Hosts::name\n2026-11-24,a,b\n",
@@ -82,7 +85,7 @@ struct ColumnGuessTests {
         #expect(
             suggestion("24-Nov-2026 10:00,Import,301\n")
                 == "--columns start_time,script_name, --set host_name=unknown "
-                + "--set file_name=unknown --derive-id --other-to-notes")
+                + "--set file_name=unknown --set duration=0s --derive-id --other-to-notes")
         #expect(
             suggestion(
                 "a1,s,F.fmp12,h,2026-11-24,2026-11-25\na2,s,F.fmp12,h,2026-11-24,\n")
@@ -104,7 +107,7 @@ struct ColumnGuessTests {
     @Test(arguments: [
         "sequence,revision,recorded_at_utc,unique_id,leaf_hash\n0,1,2026-11-24 03:11,a,00\n",
         "unique_id,script_name,notes2b,2026-11-24\n",
-        "a,b,c\nx,s,2026-11-24\nunique_id,script_name,start_time\n",
+        "a,b,c\n1,2,2026-11-24\nunique_id,script_name,start_time\n",
     ])
     func `nothing is suggested for a damaged export, or where a header would hide rows`(
         text: String

@@ -87,7 +87,7 @@ struct LogTableTests {
         let file = try ImportedFile(text, ["--other-to-notes"])
         #expect(
             file.events.map { $0["notes"] } == [
-                #"["x",{"error":301,"to":{"b":[1]}}]"#, #"[ {"rows":0}]"#, "5",
+                #"["x",{"error":301,"to":{"b":[1]}}]"#, #"[ {"rows":0}]"#, #"[5,{"rows":0}]"#,
             ])
         #expect(file.unknown == [])
     }

@@ -9,13 +9,17 @@ import Testing
         var logs = Logs()
         logs.start(0, "Nightly")
         logs.error(5, id, text)
-        logs.complete(6, "Nightly")
         let (runs, report) = try logs.read()
         #expect(
             runs.map { [$0["outcome"], $0["message"], $0["message_id"]] } == [
                 ["failed", text, "\(id)"]
             ])
         #expect(runs[0]["stop_time"] == Logs.utc(5))
+        logs.complete(9, "Nightly")
+        #expect(
+            try logs.read().runs.map { [$0["outcome"], $0["stop_time"]] } == [
+                ["failed", Logs.utc(9)]
+            ])
         #expect(report.lines.notUnderstood == 0 && report.unmatched == ReadReport().unmatched)
     }
 

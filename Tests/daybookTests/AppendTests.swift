@@ -137,10 +137,14 @@ struct AppendTellingTests {
         totals.notRecorded = 3
         #expect(totals.text.hasSuffix("1 erased before, 3 not recorded\n"))
         #expect(
-            String(decoding: totals.json(milliseconds: 1_007, nextLine: 3), as: UTF8.self)
+            String(
+                decoding: totals.json(
+                    RowTally(EventFile.Options(parameters: [])), milliseconds: 1_007, nextLine: 3),
+                as: UTF8.self)
                 == "{\"lines\":6,\"recorded\":1,\"duplicates\":1,\"erased\":1,\"refused\":0,"
                 + "\"not_recorded\":3,"
-                + "\"seconds\":1.007,\"last_sequence\":9,\"next_line\":3}\n")
+                + "\"seconds\":1.007,\"last_sequence\":9,\"next_line\":3,\"skipped\":0,"
+                + "\"outcomes\":{\"ok\":0,\"failed\":0,\"running\":0}}\n")
     }
 
     @Test func `a checkpoint is read back, and one of release 0.1 for its own input alone`() throws

@@ -9,7 +9,7 @@ import query_text
 import retention
 import values
 from conditions import EXACT, NEGATED, Query
-from expressions import And, Context, Expression, Field, holds_for_erasure
+from expressions import And, Context, Expression, Field, Not, Or, holds_for_erasure
 from processes import NODES
 from support.stored_files import searchable_bytes, spellings
 from texts import fold
@@ -199,10 +199,20 @@ def preview_query(world, tree: Expression) -> tuple[str, list[str]]:
     return text, ids
 
 
+def excludes_a_name(tree: Expression, is_negated: bool = False) -> bool:
+    """An erasure refuses that if no event has the name."""
+    if isinstance(tree, Not):
+        return excludes_a_name(tree.part, not is_negated)
+    if isinstance(tree, And | Or):
+        return any(excludes_a_name(part, is_negated) for part in tree.parts)
+    return is_negated and isinstance(tree, Field) and len(tree.pattern) == 1
+
+
 def erase_by_query(world) -> bool:
     """Previews a query, and erases by one that is narrowed to ten events at most."""
     model = world.model
     trees: list[Expression] = [drawn_queries.draw_tree(world) for _ in range(8)]
+    trees = [tree for tree in trees if not excludes_a_name(tree)] or [Field("host_name", ("fms01",))]
     newest: dict[str, list] = {name: revisions[-1:] for name, revisions in model.events.items()}
 
     def needs_history(tree: Expression) -> bool:

@@ -35,7 +35,7 @@ UNITS: dict[str, int] = {"ms": 1000, "s": times.SECOND, "m": times.MINUTE, "h": 
 SPACES: tuple[str, ...] = (*" " * 12, "  ", "\t", "\n", "\u00a0", "\u3000")
 # With the words that begin a habit of another tool.
 OPERATOR: re.Pattern[str] = re.compile(
-    r'(AND|OR|NOT|is|in|i?like|contains|between|select|where|search|limit|order|group|sort)($|")',
+    r'(AND|OR|NOT|failed|is|in|i?like|contains|between|select|where|search|limit|order|group|sort)($|")',
     re.IGNORECASE,
 )
 # These need no quotes, unless they are an operator.

@@ -163,7 +163,7 @@ package enum DismissCommand {
         let body: String = try script.post(isUndo ? "unretire" : "retire", host: host)
         let line: String =
             isUndo
-            ? "\(script.name(on: host)) is not retired"
+            ? "\(script.name(on: host)) is now neither retired nor dismissed as overdue"
             : "retired: \(script.name(on: host)). It is no longer watched until it runs there again."
         StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
         return .done

@@ -259,6 +259,9 @@ package enum EraseCommand {
         let search = try ErasureSelection(arguments, client)
         search.printWarnings(
             reason: arguments.value("reason") ?? "", explains: !arguments.isSet("json"))
+        guard isTrial || search.idleExclusions.isEmpty else {
+            throw CommandFailure(.refused, "correct or remove that exclusion: nothing was erased")
+        }
         let matched: MatchedEvents = try search.events()
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)

@@ -14,6 +14,8 @@ struct ErasureSelection {
     private let client: HTTPClient
     /// All conditions as the gateway has read them.
     private let understood: [String]
+    /// Why an exclusion spares no event.
+    let idleExclusions: [String]
 
     init(_ arguments: Arguments, _ client: HTTPClient) throws {
         var replay = try ReplayQuery(arguments)
@@ -27,9 +29,23 @@ struct ErasureSelection {
         term = arguments.value("search")
         texts = Self.texts(arguments)
         self.client = client
+        idleExclusions =
+            arguments.all("filter").compactMap { Self.idleExclusion(filter: $0, client) }
+            + (matches?.warnings ?? [])
         let place = arguments.value("attribute").map { " in \($0)" } ?? ""
         let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
         understood = ([text] + filters + [matches?.understood]).compactMap(\.self)
+    }
+
+    /// nil also if the token may not search.
+    private static func idleExclusion(filter: String, _ client: HTTPClient) -> String? {
+        guard filter.hasPrefix("not_"),
+            let body = try? client.answer(
+                to: SearchQuery(filter: String(filter.dropFirst(4))).request),
+            let page = try? SearchPage(body), page.isComplete, page.rows.isEmpty
+        else { return nil }
+        return
+            "--filter \(filter) spares nothing, because no event has exactly that name, in that case"
     }
 
     /// A time is read in the zone of the token's application, which only the gateway knows.
@@ -65,7 +81,7 @@ struct ErasureSelection {
     func printWarnings(reason: String, explains: Bool) {
         let conditions = understood.count > 1 ? understood.map { "(\($0))" } : understood
         Warnings.print("selecting events with \(conditions.joined(separator: " AND "))")
-        for warning in matches?.warnings ?? [] { Warnings.print("warning: \(warning)") }
+        for warning in idleExclusions { Warnings.print("warning: \(warning)") }
         let texts = texts + (matches?.texts ?? [])
         let isQuoted: Bool = texts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))

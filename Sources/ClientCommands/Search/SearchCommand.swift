@@ -187,6 +187,9 @@ struct SearchQuery: Equatable, Sendable {
     /// Seconds after which an answer comes, whole or not; nil: when it is whole.
     var seconds: UInt64?
 
+    /// For whether any event matches.
+    init(filter: String) { (filters, size) = ([filter], 1) }
+
     init(_ arguments: Arguments) throws(UsageError) {
         term = arguments.positional.first
         query = arguments.query ?? ""

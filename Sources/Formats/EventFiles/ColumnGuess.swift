@@ -134,7 +134,20 @@ struct ColumnGuess {
         var completed: EventFile.Options = options
         completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
             .compactMap { try? EventConstant("\($0)=unknown") }
-        if header == nil, sources["stop_time"] == nil, options.constant("duration") == nil {
+        // A column of stops that cannot be read, or is empty, must not pass for runs without a length.
+        let hasEnds = columns.contains { column in
+            !sources.values.joined().contains(column)
+                && (hints[column].isStop || hints[column].durationTarget != nil)
+                && rows.allSatisfy {
+                    ForeignTime.isBlank($0[column]) || $0[column].contains(where: \.isNumber)
+                }
+                && (hints[column].durationTarget != nil
+                    || !rows.contains { Int($0[column]) != nil || $0[column].count == 10 })
+        }
+        if !hasEnds, sources["stop_time"] == nil,
+            !sources.keys.contains(where: RunDuration.isTarget),
+            options.constant("duration") == nil, options.constant("stop_time") == nil
+        {
             completed.constants += (try? EventConstant("duration=0s")).map { [$0] } ?? []
         }
         completed.derivesID = isLacking(EventParameter.uniqueID)
@@ -297,16 +310,11 @@ struct ColumnGuess {
             sources[target] = [column]
             if hints[start[0]].isStop { sources["stop_time"] = start }
         } else if sources["stop_time"] == nil {
-            // An empty column for stops means that nothing has finished.
-            let hasStops = columns.contains { column in
-                hints[column].isStop && rows.allSatisfy { ForeignTime.isBlank($0[column]) }
-            }
-            sources["stop_time"] =
-                stop(after: start, among: times, isNamed: false)
-                ?? (hasStops || header == nil ? nil : start)
+            sources["stop_time"] = stop(after: start, among: times, isNamed: false)
         }
         let timed = Set(times.joined()).union(sources.values.joined())
-        var free: [Int] = columns.filter { !timed.contains($0) }
+        let omitted = omissions.map { ColumnKey($0).text }
+        var free: [Int] = columns.filter { !timed.contains($0) && !omitted.contains(keys[$0]) }
         func take(_ parameter: String, _ column: Int?) {
             guard sources[parameter] == nil, let column else { return }
             sources[parameter] = [column]
@@ -323,9 +331,10 @@ struct ColumnGuess {
         for name in open {
             let ranked = free.filter { isName($0) && !isStatus($0) && !isFlag($0) }.compactMap {
                 column in
-                (header == nil ? 0 : hints[column].rank(as: name)).map {
-                    (rank: $0, column: column)
-                }
+                (header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name))
+                    .map {
+                        (rank: $0, column: column)
+                    }
             }
             take(name, ranked.min { $0.rank < $1.rank }?.column)
         }
@@ -334,7 +343,7 @@ struct ColumnGuess {
             let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
                 isName(column) && !isStatus(column) && !isFlag(column)
                     && rows.allSatisfy {
-                        $0[column].count <= 64 && $0[column].first?.isNumber != true
+                        (1...64).contains($0[column].count) && !$0[column].contains("@")
                     }
             }
             take("script_name", first)
@@ -458,9 +467,15 @@ struct ColumnGuess {
         }
     }
 
+    /// A sentence is a message, and no host or file.
+    private func unnamedRank(of column: Int, as parameter: String) -> Int? {
+        parameter == "script_name" || rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
+            ? 0 : nil
+    }
+
     private func isName(_ column: Int) -> Bool {
         let cells = rows.map { $0[column] }.filter { header == nil || !$0.isEmpty }
-        return 2 * cells.count > rows.count
+        return !cells.allSatisfy(ForeignTime.isBlank)
             && cells.allSatisfy { Self.fits($0) && $0.contains(where: \.isLetter) }
     }
 

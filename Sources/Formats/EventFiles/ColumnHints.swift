@@ -43,9 +43,10 @@ package struct ColumnHints {
         "exectime", "executiontime", "processingtime", "totaltime", "tempo", "tiempo",
     ]
     private static let otherLengths: [String] = [
-        "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "us", "ns", "days",
+        "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
     ]
     private static let units: [(target: String, words: Set<String>)] = [
+        ("duration_us", ["us", "micros", "microseconds"]),
         ("duration_ms", ["ms", "msec", "millis", "millisecond", "milliseconds"]),
         (
             "duration_s",
@@ -122,7 +123,7 @@ package struct ColumnHints {
     var isNoJob: Bool {
         hasWord(beginning: [
             "user", "account", "owner", "author", "mail", "email", "desc", "detail", "note",
-            "comment", "hash", "uuid",
+            "comment", "hash", "uuid", "id", "guid", "application", "token", "key", "pass",
         ])
             || isError || isMessage || decidesOutcome
             || words.last.map(Self.attributes.contains) == true

@@ -52,6 +52,8 @@ struct EventCompletion {
 
     private let options: EventFile.Options
     private let countsBack: Bool
+    /// Of `--set`; may be empty.
+    private let statedDuration: String
     private let known: Set<String>
     private var constants: [Constant] = []
     /// The names of `=COLUMN`.
@@ -73,7 +75,7 @@ struct EventCompletion {
 
     init(_ options: EventFile.Options) {
         self.options = options
-        countsBack = options.hasOnlyStop
+        (countsBack, statedDuration) = (options.hasOnlyStop, options.constant("duration") ?? "")
         known = Set(options.parameters.map(\.name))
         assignedKeys = options.assignments.map { ColumnKey($0.column) }
         omitted = Set(options.omissions.map { ColumnKey($0) })
@@ -88,12 +90,12 @@ struct EventCompletion {
             constants.append(
                 Constant(name: parameter.name, json: json, isRequired: parameter.isRequired))
         }
-        read(duration: "", as: "duration")
     }
 
     /// Whether flags ask for anything.
     var isRequested: Bool {
-        !constants.isEmpty || !omitted.isEmpty || options.derivesID || options.keepsOtherColumns
+        !options.constants.isEmpty || !omitted.isEmpty || options.derivesID
+            || options.keepsOtherColumns
     }
 
     var warnings: [String] {
@@ -116,8 +118,7 @@ struct EventCompletion {
 
     mutating func read(duration text: String, as target: String) {
         let (text, target) =
-            ForeignTime.isBlank(text)
-            ? (options.constant("duration") ?? "", "duration") : (text, target)
+            ForeignTime.isBlank(text) ? (statedDuration, "duration") : (text, target)
         let isBlank = text.isEmpty
         duration =
             isBlank ? nil : RunDuration.microseconds(text, as: target).map { countsBack ? -$0 : $0 }
@@ -132,11 +133,12 @@ struct EventCompletion {
     /// Completes a JSON object without line breaks.
     /// `row`: what an id is derived from; the object itself if nil. `notes`: an object to add.
     mutating func complete(
-        _ event: [UInt8], line: UInt64, row: [UInt8]? = nil, notes: [UInt8]? = nil
+        _ event: [UInt8], line: UInt64, row: [UInt8]? = nil, notes: NotesObject = NotesObject()
     ) -> [UInt8] {
         // What cannot be parsed here is refused by the gateway too.
         guard (try? document.parse(event.span)) != nil else { return event }
-        var others = NotesObject()
+        var others = notes
+        if row == nil { read(duration: "", as: "duration") }
         // A table's layout has left out its columns already.
         if row == nil { unseen = unseen ?? options.assignments.map(\.column) }
         var members = members(of: event, others: &others)
@@ -144,6 +146,7 @@ struct EventCompletion {
             name == "stop_time" && json.count > 2 && json.first == 0x22
                 && ForeignTime.isBlank(Self.text(of: json))
         }
+        if others.isUnfinished { duration = nil }
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
         var identity: [UInt8] = []
         for constant in constants where !has(constant.name) {
@@ -164,7 +167,7 @@ struct EventCompletion {
                 firstRunningLine = firstRunningLine ?? line
             }
         }
-        if let object: [UInt8] = notes ?? others.json { Self.add(object, toNotesOf: &members) }
+        if let object: [UInt8] = others.json { Self.add(object, toNotesOf: &members) }
         var output: [UInt8] = []
         var writer = JSONObjectWriter(to: &output)
         for (name, json) in members {
@@ -238,7 +241,6 @@ struct EventCompletion {
                 node)
         }
         var (members, used): ([(name: String, json: [UInt8])], Set<Int>) = ([], [])
-        read(duration: "", as: "duration")
         for (assignment, key) in zip(options.assignments, assignedKeys) {
             let found = nodes[key] ?? assignment.dateAndTime?.compactMap { nodes[$0]?.first } ?? []
             guard !found.isEmpty else { continue }

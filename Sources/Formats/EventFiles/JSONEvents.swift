@@ -52,7 +52,7 @@ struct JSONEvents {
     /// nil where the text must go on first, or is over.
     mutating func next(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent? {
         while true {
-            if lastTrailingByte != nil { return try skipTrailer(&text) }
+            if lastTrailingByte != nil { return skipTrailer(&text) }
             if let fault = try continueSkip(&text) { return fault }
             guard skip == nil else { return nil }
             var offset = text.offset
@@ -73,17 +73,18 @@ struct JSONEvents {
         }
     }
 
-    /// Throws if another array of objects follows, as in the pages of an API.
-    private mutating func skipTrailer(_ text: inout TextWindow) throws(UnreadableFile) -> FileEvent?
-    {
+    /// Gives a fault for each further array of objects, as in the pages of an API.
+    private mutating func skipTrailer(_ text: inout TextWindow) -> FileEvent? {
         for offset in text.offset..<text.bytes.count where text.bytes[offset] > 0x20 {
-            guard lastTrailingByte != UInt8(ascii: "[") || text.bytes[offset] != UInt8(ascii: "{")
-            else {
-                throw UnreadableFile(
-                    "has a second array of objects in line \(text.line(at: offset)), which was not read: "
-                        + "extract the runs with jq -c '.NAME[]' FILE | daybook append -")
-            }
+            let isArray =
+                lastTrailingByte == UInt8(ascii: "[") && text.bytes[offset] == UInt8(ascii: "{")
             lastTrailingByte = text.bytes[offset]
+            guard isArray else { continue }
+            text.read(to: offset)
+            return fault(
+                &text,
+                "a second array of objects was not read: extract all runs with jq -c '.NAME[]'",
+                behind: offset + 1)
         }
         text.read(to: text.bytes.count)
         return nil

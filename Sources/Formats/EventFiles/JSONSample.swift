@@ -54,7 +54,9 @@ struct JSONSample {
         let lacking = options.neededParameters.filter {
             !assigned.contains($0) && !names.contains($0)
         }
-        guard lacking.count >= 2, let flags = ColumnGuess(table, options)?.flags(),
+        // An object with nothing but parameters is a faulty event.
+        let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
+        guard isForeign, lacking.count >= 2, let flags = ColumnGuess(table, options)?.flags(),
             flags[1].contains("=")
         else { return nil }
         return UnreadableFile(

@@ -1,5 +1,6 @@
 import Bytes
 import JSON
+import Records
 
 /// The object in notes that holds columns under their names.
 ///
@@ -11,11 +12,13 @@ struct NotesObject {
         fileprivate let name: String
         fileprivate let isAboutErrors: Bool
         fileprivate let isSuccess: Bool
+        fileprivate let isStatus: Bool
 
         init(_ name: String) {
             self.name = name
             let key: String = ColumnKey(name).text
             isAboutErrors = key.contains("error")
+            isStatus = OutcomeDecision.statusNames.contains(key)
             isSuccess = key == "success" || key == "ok"
         }
     }
@@ -38,6 +41,8 @@ struct NotesObject {
     private static let wordBytes: Int = 32
 
     private var bytes: [UInt8] = []
+    /// Whether a status says that the run goes on.
+    private(set) var isUnfinished: Bool = false
 
     /// The name of a member for the column at `index`.
     static func name(ofColumn name: String, at index: Int) -> String {
@@ -56,6 +61,7 @@ struct NotesObject {
     mutating func add(_ member: Member, text: [UInt8]) {
         guard !text.isEmpty, !(member.isAboutErrors && Self.isNoError(text)) else { return }
         begin(member)
+        if member.isStatus, StatusWords.isUnfinished(Self.word(text)) { isUnfinished = true }
         if member.isSuccess, Self.negatives.contains(Self.word(text)) {
             JSONWriter.append(false, to: &bytes)
         } else {

@@ -119,16 +119,14 @@ struct RowConversion {
         }
         guard !content.isEmpty else { return .fault("the row has no value in any imported column") }
         content.append(UInt8(ascii: "}"))
-        if let durationColumn {
-            let cell = cells.dropFirst(durationColumn.column).first.map {
-                TableRows.text($0, bytes)
-            }
-            completion.read(duration: cell ?? "", as: durationColumn.name)
-        }
+        let length = durationColumn.flatMap { cells.dropFirst($0.column).first }
+        completion.read(
+            duration: length.map { TableRows.text($0, bytes) } ?? "", as: durationColumn?.name ?? ""
+        )
         if let reason = completion.durationFault { return .fault(reason) }
         if completion.isRequested || hasForeignTime || notes.byteCount > 0 {
             let row: [UInt8] = identity(of: cells, bytes)
-            content = completion.complete(content, line: line, row: row, notes: notes.json)
+            content = completion.complete(content, line: line, row: row, notes: notes)
         }
         appendRecordedTimes(cells, bytes, to: &content)
         return content.count <= EventFile.eventBytes ? .event(content) : .fault(EventFile.tooLong)

@@ -5,7 +5,8 @@ package import Times
 package enum RunDuration {
     /// The names that `--columns` has for it. The first reads a number alone as seconds, with a warning.
     static let units: [(name: String, microseconds: Double)] = [
-        ("duration", 1e6), ("duration_s", 1e6), ("duration_ms", 1e3), ("duration_min", 60e6),
+        ("duration", 1e6), ("duration_s", 1e6), ("duration_us", 1), ("duration_ms", 1e3),
+        ("duration_min", 60e6),
         ("duration_h", 3_600e6),
     ]
     /// Ten years.

@@ -23,7 +23,10 @@ struct ConditionHabit {
         else { return nil }
         let (lower, before) = (name.lowercased(), self)
         // "File is locked" is a sentence.
-        guard !relation.isVerb || ["host", "script", "outcome", "status"].contains(lower) else {
+        guard
+            !relation.isVerb || ["host", "script", "outcome", "status"].contains(lower)
+                || relation.kind != .equal && QueryField(name: lower) != nil
+        else {
             return nil
         }
         if let field = QueryField(name: lower) {
@@ -92,8 +95,9 @@ struct ConditionHabit {
         -> Bool
     {
         guard !relation.isSentence else { return false }
+        guard !path.contains("\"") else { return translate(name, .member(path: []), relation) }
         var (plain, rest) = ("", path)
-        while !path.contains("\""), let next = rest.popFirst() {
+        while let next = rest.popFirst() {
             if next == "[" || next == "{" {
                 rest = rest.drop { $0 != "]" && $0 != "}" }.dropFirst()
             } else {
@@ -101,12 +105,11 @@ struct ConditionHabit {
             }
         }
         let names = plain.split(separator: ".")
-        guard !path.contains("\"") else { return translate(name, .member(path: []), relation) }
         if names.isEmpty || names.contains("*") {
             doubt = "a path has no wildcard: notes: searches all of the notes"
             return translate("notes", .notes, relation)
         }
-        let steps = names.filter { plain != path || Int($0) == nil || !isResultEmpty }
+        let steps = names.filter { Int($0) == nil || !isResultEmpty }
         var written = name.prefix(5) + "." + steps.joined(separator: ".")
         if written != name {
             doubt = "a path has no index: any element of an array matches"

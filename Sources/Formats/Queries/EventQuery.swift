@@ -32,7 +32,7 @@ package struct EventQuery: Equatable, Sendable {
 
     /// nil unless people mean different moments by the text.
     package static func ambiguity(ofTime text: String) -> String? {
-        if text.last == "m", let count = UInt8(text.dropLast().trimmingPrefix("-")) {
+        if text.last == "m", let count = UInt8(text.dropLast().trimmingPrefix("-")), count <= 60 {
             return "\(text) can mean minutes or months: write \(count)min, or count days"
         }
         let bytes = Array(text.utf8)
@@ -61,7 +61,7 @@ package struct QueryError: Error, Equatable, Sendable, CustomStringConvertible {
     /// In Unicode scalars, from 1.
     package let position: Int
     package let message: String
-    /// What to write in place of the term.
+    /// What to write in place of the term, or of a query with the habits of another tool.
     package let suggestion: String?
 
     /// `offset` counts from 0.

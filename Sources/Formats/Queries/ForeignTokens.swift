@@ -15,11 +15,10 @@ extension QueryScanner {
         return true
     }
 
-    /// Whether the sign comes before the next space.
-    func hasAhead(_ sign: Character) -> Bool {
+    /// Whether the next word has a comma.
+    var isList: Bool {
         var ahead = self
-        if sign == "]" { ahead.skipToEnd() } else { _ = ahead.word() }
-        return ahead.text(from: offset).contains(sign)
+        return ahead.word().contains(",")
     }
 
     /// The text between single, typographic or angle quotes. nil if that is not next, or is empty.

@@ -50,7 +50,7 @@ struct QueryHabits {
             if kind == .word || kind == .term { operandCount += 1 }
             self.scanner.skipSpace()
         }
-        for edit in SentenceHabits(items, in: scanner).edits {
+        for edit in SentenceHabits(items, in: scanner, isResultEmpty: isResultEmpty).edits {
             edits.removeAll { $0.range.overlaps(edit.range) }
             edits.append(edit)
         }
@@ -71,9 +71,9 @@ struct QueryHabits {
 
     /// What is wrong with the typed text, given the error of its translation. nil without an edit.
     func error(_ failure: QueryError?) -> QueryError? {
-        if let (edit, message) = firstDoubt, !edit.range.isEmpty {
+        if let (edit, message) = firstDoubt {
             let now = Timestamp(microseconds: 1 << 51)
-            let suggestion = TypedQuery.repair(edit.text, now: now, times: TimeReading())
+            let suggestion = TypedQuery.repair(translation, now: now, times: TimeReading())
             return QueryError(at: edit.range.lowerBound, message, suggestion: suggestion)
         }
         guard let failure, !edits.isEmpty else { return nil }
@@ -239,7 +239,7 @@ struct QueryHabits {
             scanner.offset += scanner.peek() == "|" || scanner.peek() == "&" ? 1 : 0
             _ = scanner.word(before: ["|", "&&"])
             translate(
-                word: scanner.text(from: start), at: start, isSuspect: isResultEmpty && !isNegated)
+                word: scanner.text(from: start), at: start, isNegated: isNegated)
             return .word
         }
         return .term
@@ -264,8 +264,11 @@ struct QueryHabits {
         if (try? ahead.pastedValue()) != nil { scanner = ahead }
     }
 
-    private mutating func translate(word: String, at start: Int, isSuspect: Bool) {
-        if isSuspect, let outcome = ValueHabit.outcome(named: word), word != "error" {
+    private mutating func translate(word: String, at start: Int, isNegated: Bool) {
+        let isSuspect = isResultEmpty && !isNegated
+        if isSuspect && word != "error" || isNegated && word == "failed",
+            let outcome = ValueHabit.outcome(named: word)
+        {
             return replace(
                 from: start, by: "outcome:\(outcome)", doubt: "a word finds text, not an outcome")
         }

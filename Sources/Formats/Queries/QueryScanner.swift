@@ -59,6 +59,8 @@ struct QueryScanner {
 
     func isSpace(at index: Int) -> Bool { Self.isSpace(scalars[index]) }
 
+    func hasAhead(_ scalar: Unicode.Scalar) -> Bool { scalars[offset...].contains(scalar) }
+
     mutating func skipToEnd() { offset = scalars.count }
 
     private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {

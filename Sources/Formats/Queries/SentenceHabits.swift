@@ -15,16 +15,19 @@ struct SentenceHabits {
         var field: String?
 
         var isOperator: Bool { [.and, .or, .not].contains(kind) }
-        var isLowercase: Bool { isOperator && text != text.uppercased() }
+        var isLowercase: Bool {
+            isOperator && text.first?.isLetter == true && text != text.uppercased()
+        }
         var endsOperand: Bool { [.word, .term, .close].contains(kind) }
     }
 
     private(set) var edits: [QueryHabits.Edit] = []
     private let items: [Item]
     private let scanner: QueryScanner
+    private let isResultEmpty: Bool
 
-    init(_ items: [Item], in scanner: QueryScanner) {
-        (self.items, self.scanner) = (items, scanner)
+    init(_ items: [Item], in scanner: QueryScanner, isResultEmpty: Bool) {
+        (self.items, self.scanner, self.isResultEmpty) = (items, scanner, isResultEmpty)
         let hasSentence = zip(items, items.dropFirst()).contains {
             $0.kind == .word && $1.kind == .word
         }
@@ -55,7 +58,9 @@ struct SentenceHabits {
         let isShouted = [previous, next].allSatisfy {
             $0?.kind == .word && $0?.text.allSatisfy(\.isUppercase) == true
         }
-        let isSign = previous?.kind == .word && (next.text.count == 1 || Int(next.text) != nil)
+        let isSign =
+            previous?.kind == .word
+            && (isResultEmpty || next.text.count == 1 || Int(next.text) != nil)
         guard
             item.text == "-" ? isSign : item.isLowercase ? previous?.isLowercase != true : isShouted
         else { return nil }

@@ -20,11 +20,13 @@ struct ValueHabit {
     /// Whether the term has to be negated.
     private(set) var isNegated: Bool = false
     private let field: QueryField
+    private let mayHaveEscape: Bool
     private let isInGroup: Bool
     private let isResultEmpty: Bool
 
     init(_ scanner: QueryScanner, _ field: QueryField, isInGroup: Bool, isResultEmpty: Bool) {
         (self.scanner, self.field) = (scanner, field)
+        mayHaveEscape = scanner.hasAhead("\\")
         (self.isInGroup, self.isResultEmpty) = (isInGroup, isResultEmpty)
     }
 
@@ -79,13 +81,14 @@ struct ValueHabit {
         }
         var ahead = scanner
         let hasBrackets =
-            ahead.take("[") && ahead.hasAhead("]") && (kind == .equal || ahead.hasAhead(","))
+            ahead.take("[") && ahead.hasAhead("]") && (kind == .equal || ahead.isList)
         if hasBrackets { scanner = ahead }
         var values: [String] = []
         repeat {
             guard let value = pattern(kind, before: hasBrackets ? ["]"] : []) else { return nil }
             values.append(value)
-        } while takeSeparator(isEnclosed: isInGroup || hasBrackets)
+        } while values.count <= QueryLimits.terms
+            && takeSeparator(isEnclosed: isInGroup || hasBrackets)
         if hasBrackets, !scanner.take("]") { return nil }
         guard values.count > 1 else { return values[0] }
         let isName = [.attribute(.hostName), .attribute(.application), .outcome].contains(field)
@@ -123,7 +126,9 @@ struct ValueHabit {
         let start = scanner.offset
         var escaped = scanner
         var text = scanner.otherQuoted()
-        if text == nil, let unescaped = escaped.quotedWithEscapes() ?? escaped.wordWithEscapes() {
+        if text == nil, mayHaveEscape,
+            let unescaped = escaped.quotedWithEscapes() ?? escaped.wordWithEscapes()
+        {
             (scanner, text) = (escaped, unescaped)
             doubt = "a backslash escapes nothing: put the value in quotes, and double a quote"
         }

@@ -106,14 +106,12 @@ struct JobWatchTests {
 
     @Test func `the longest outage of a guess is no usual gap`() {
         var bench = MonitorBench()
-        for night in (0..<4).reversed() { bench.post("\(night)", start: -night * day) }
+        for night in 13...16 { bench.post("\(night)", start: -night * day) }
+        bench.post("by hand", start: -10 * day - 15 * hour)
+        bench.post("by hand again")
         bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
-        for (index, pause) in [2 * day + 9 * hour, 10 * day].enumerated() {
-            bench.wait(pause)
-            bench.post("by hand \(index)")
-        }
-        bench.wait(7 * day)
-        #expect(bench.incidents == ["overdue recovered", "overdue recovered", "overdue"])
+        bench.wait(8 * day)
+        #expect(bench.incidents == ["overdue"])
     }
 
     @Test func `a late run has to end well before the job has recovered`() {

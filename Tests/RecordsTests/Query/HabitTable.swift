@@ -23,6 +23,10 @@ enum HabitTable {
         host:fm1 OR host:fm2 outcome:failed ?> host:(fm1 OR fm2) outcome:failed
         script=A host=fm1 or host=fm2 ?> script:A host:(fm1 OR fm2)
         failed 0> outcome:failed
+        NOT failed ?> -outcome:failed
+        rsync -avz 0> "rsync -avz"
+        notes contains timeout ?> notes:timeout
+        outcome:failed, -job:Backup ?> outcome:failed -script:Backup
         2026-12-01 0> started:2026-12-01
         No:4711 => notes.No:4711 OR "No:4711"
         before=2026-11-02 ?> started:<2026-11-02

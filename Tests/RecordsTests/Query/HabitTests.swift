@@ -25,8 +25,9 @@ import Testing
         let query: TypedQuery
         do throws(QueryError) { query = try typed(text) } catch {
             #expect(sign == " ?> ", "\(error)")
-            let corrected = text.prefix(error.position - 1) + (try #require(error.suggestion))
-            #expect(try meaning(String(corrected)) == meant)
+            let suggestion = try #require(error.suggestion)
+            let corrections = [suggestion, text.prefix(error.position - 1) + suggestion]
+            #expect(corrections.contains { (try? QueryExpression.parse($0).conjuncts) == meant })
             return
         }
         if sign == " => " {

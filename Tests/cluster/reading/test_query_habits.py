@@ -86,6 +86,8 @@ def test_an_erasure_warns_of_an_excluded_name_that_no_event_has(server):
     [
         (("--query", "NOT record not found"), 1, 'try NOT "record not found"'),
         (("--query", "started:<11/01/2026"), 1, "more than one date"),
+        (("--query=-host:fm",), 1, "NOT host:fm spares nothing"),
+        (("--filter", "not_host_name:FM1"), 1, "not_host_name:FM1 spares nothing"),
         (("--filter", "until:6m"), 2, "minutes or months"),
         (("--filter", "until:11/01/2026"), 2, "more than one date"),
         (("--query", "outcome:failed", "--query", "host:fm1"), 2, "--query is given more than once"),

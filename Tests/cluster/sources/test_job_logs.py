@@ -90,10 +90,10 @@ def test_the_suggested_flags_give_names_times_and_outcomes(server, append, name)
 def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_named(append):
     log = "DateTime,TaskName,Status\n" + "".join(
         f"2026-11-24 08:0{minute},Copy,{status}\n"
-        for minute, status in enumerate(("Success", "Partial", "Partial", "FAIL", "Success"))
+        for minute, status in enumerate(("Success", "Partial", "Partial", "FAIL", "Success", "Running"))
     )
     done = append(log + "2026-11-24 08:00,Copy,Success\n", *suggested(append, log), "--dry-run")
-    assert "outcomes: 4 ok, 1 failed, 0 running" in done.stdout
+    assert "outcomes: 4 ok, 1 failed, 1 running" in done.stdout
     assert "“Partial” as ok (2 rows, first in line 3)" in done.stderr
     assert "1 row is the same in every column" in done.stderr
 
@@ -136,7 +136,7 @@ def test_a_duration_across_a_clock_change_is_kept(server, append):
 def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
     page = json.dumps({"runs": [{"job": "A", "at": "2026-11-24 08:00", "pad": "x" * 70}] * 1000})
     assert (
-        "a second array" in append(f"{page}\n{page}\n", *suggested(append, page), "--dry-run", code=1).stderr
+        "a second array" in append(f"{page}\n{page}\n", *suggested(append, page), "--dry-run", code=1).stdout
     )
 
 

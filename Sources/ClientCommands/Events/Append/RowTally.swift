@@ -60,7 +60,7 @@ struct RowTally {
             notes: bytes.span.extracting(notes.map { document[$0].range } ?? 0..<0),
             hasStopTime: member("stop_time") != nil)
         outcomes[Int(decision.outcome.rawValue)] += 1
-        if decision.reason == nil, let notes {
+        if decision.reason == nil || decision.reason?.rule == .member && hasColumns, let notes {
             inspect(notes, of: bytes, decision.outcome, line: event.line)
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -81,12 +81,18 @@ struct RowTally {
         movedID?.count += 1
     }
 
-    /// Looks at the members of a row that no rule has failed.
+    /// Looks for members that say something else than the outcome.
     private mutating func inspect(
         _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        for (name, text) in members(of: notes, bytes) where !text.isEmpty {
+        var all = members(of: notes, bytes).filter { !$0.text.isEmpty }
+        if outcome == .failed {
+            // An error has failed the run, although its status is good.
+            all = all.filter { kind(of: $0.name) == .status }
+            guard all.allSatisfy({ StatusWords.isGood($0.text) }) else { return }
+        }
+        for (name, text) in all {
             let kind = kind(of: name)
             if kind == .status || kind == .success {
                 let isTrue =
@@ -101,7 +107,7 @@ struct RowTally {
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
-            } else if hasColumns,
+            } else if hasColumns, text.utf8.count <= 200, !"[{".contains(text.prefix(1)),
                 OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
             {
                 failures.append((name, text))
@@ -124,7 +130,7 @@ struct RowTally {
         return kind
     }
 
-    /// Those of the objects in the notes that are no containers, and not null.
+    /// Those of the objects in the notes that are not null.
     private func members(of notes: Int, _ bytes: [UInt8]) -> [(name: String, text: String)] {
         var found: [(name: String, text: String)] = []
         var note = document.kind(notes) == .array ? document.firstChild(of: notes) : nil
@@ -134,7 +140,7 @@ struct RowTally {
             while let name = next {
                 next = document.nextName(after: name, in: object)
                 let value = document.value(of: name)
-                guard ![.null, .object, .array].contains(document.kind(value)) else { continue }
+                guard document.kind(value) != .null else { continue }
                 let text =
                     document.string(value, from: bytes.span)
                     ?? String(decoding: bytes[document[value].range], as: UTF8.self)
@@ -182,7 +188,7 @@ struct RowTally {
         }
         if !statuses.isEmpty {
             Warnings.print(
-                "warning: where a status does not tell the outcome, the stop_time decides. That counts "
+                "warning: errors and the stop_time decide where a status reports no failure. That counts "
                     + statuses.joined(separator: "; ")
                     + (hasNumericStatus
                         ? ". For exit codes, use --columns notes.exit_code=COLUMN" : ""))

@@ -62,7 +62,8 @@ enum MessageParser {
             entry.id = MessageID.engineCrashed
             return .understood
         }
-        if entry.name.isEmpty, text.has(scheduleWord, at: text.start) {
+        entry.name = ""
+        if text.has(scheduleWord, at: text.start) {
             let rest = text.part((text.start + scheduleWord.count)..<text.end)
             let end = rest.firstIndex(of: Array("\" ".utf8)) ?? rest.firstIndex(of: [0x22])
             entry.name = name(end.map { rest.part(rest.start..<$0) }) ?? ""

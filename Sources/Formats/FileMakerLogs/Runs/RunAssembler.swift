@@ -121,9 +121,12 @@ struct RunAssembler {
     }
 
     private mutating func end(at index: Int, _ ending: Run.Ending, _ entry: LogEntry) {
-        // A server that stops, or whose script engine crashed, may still log the end.
+        // A server that stops, whose script engine crashed, or that logged an error may still log the end.
         let cause: Int? = schedules[index].run?.messageID
-        if schedules[index].isRunning || cause == MessageID.serverStopped
+        let wentOn =
+            ending == .completed && schedules[index].run?.ending == .aborted
+            && schedules[index].run?.loggedError != nil
+        if schedules[index].isRunning || wentOn || cause == MessageID.serverStopped
             || cause == MessageID.engineCrashed
         {
             schedules[index].run?.end(ending, by: entry)
@@ -133,7 +136,7 @@ struct RunAssembler {
             // It comes right after the end, as when a backup's verification fails.
             schedules[index].run?.loggedError = run.loggedError ?? entry.subject
         } else if ending == .aborted, isNewAttempt(of: schedules[index].run, entry),
-            entry.id != MessageID.error || entry.subject.contains("abort")
+            entry.id != MessageID.error || !entry.subject.contains("mail")
         {
             // A schedule that cannot begin may log only that.
             start(at: index, entry)
@@ -166,8 +169,10 @@ struct RunAssembler {
         }
         let backup = running.filter { schedules[$0].names.script == nil }
             .max { schedules[$0].run?.start ?? 0 < schedules[$1].run?.start ?? 0 }
-        let isAboutBackup = Self.backupWords.contains { text.contains($0) }
-        guard let index = isAboutBackup ? backup ?? named : named else {
+        // Progressive backups belong to no schedule.
+        let isAboutBackup =
+            Self.backupWords.contains { text.contains($0) } && !text.contains("progressiv")
+        guard let index = named ?? (isAboutBackup ? backup : nil) else {
             return count(serverError: entry)
         }
         if schedules[index].run?.loggedError == nil {

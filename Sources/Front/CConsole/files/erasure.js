@@ -63,6 +63,7 @@ async function preview(given, report, signal) {
   report("Searching the log…");
   const { events, texts, understood = query, warnings = [] } = given.has("query") ? await findByQuery(query, signal)
     : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [], understood: "", warnings: [] };
+  if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
     may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
   const heldIDs = new Set(holds.map((hold) => hold.unique_id));
@@ -72,7 +73,7 @@ async function preview(given, report, signal) {
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
-    query && make("p", null, "The query was read as ", make("code", null, understood)), notes(warnings.map((text) => `${text}.`), "warn"),
+    query && make("p", null, "The query was read as ", make("code", null, understood)),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
       !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` This would also erase ${records}.`),
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],

@@ -78,7 +78,7 @@ struct ErasurePreview: SliceReport {
             if slice.rows.isEmpty {
                 warnings.append(
                     "NOT \(QueryExpression.term(exclusion).text(TimeReading())) spares nothing, because no event has "
-                        + "that whole name: a part of one needs stars")
+                        + "that whole name: a part of one needs stars, outside any quotes")
             }
             (exclusions, from) = (Array(exclusions.dropFirst()), .zero)
             return

@@ -24,8 +24,8 @@ enum FindingText {
                 "The monitor \(monitor) has reported that a run\(finding.isShared ? "" : host) \(what)"
         case .overdue where finding.expectation == .loose:
             return
-                "No run\(finding.isShared ? "" : host) has been recorded for much longer than usual. One was due "
-                + "\(age(of: finding.since, now: now)) ago."
+                "No run\(finding.isShared ? "" : host) has been recorded for much longer than usual. It has been overdue for "
+                + "\(age(of: finding.since, now: now))."
         case .failing:
             let failed: String =
                 cause.count > 1
