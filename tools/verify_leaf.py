@@ -73,6 +73,11 @@ WORD_LISTS = {
         任何 가 는 이 의 개 건 코드 발생 하지
     """,
 }
+BAD_STATUSES = """
+    abort aborted abend abended crash crashed killed timeout timedout outofmemory critical exception
+    unsuccessful notok nok abgebrochen abbruch
+"""
+NO_ERRORS = "n na nan nil null none no false ok success successful noerror noerrors keinfehler keinefehler"
 WORD_KINDS = {word: kind for kind, words in WORD_LISTS.items() for word in words.split()}
 LETTERS = "A-Za-z\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f"
 CJK_WORDS = sorted((word for word in WORD_KINDS if not word.isascii()), key=len, reverse=True)
@@ -287,12 +292,21 @@ def text_reports_failure(text: str) -> bool:
     return False
 
 
+def status_reports_failure(text: str) -> bool:
+    words = re.split("[ _-]", re.split("[^A-Za-z _-]", text)[0].lower())
+    beginnings = {"".join(words[: count + 1]) for count in range(len(words))}
+    return not beginnings.isdisjoint(BAD_STATUSES.split()) or text_reports_failure(text)
+
+
 def member_reports_failure(name: str, value: object) -> bool:
-    if name in ("status", "result", "level"):
-        return isinstance(value, str) and value.lower() in ("error", "failed", "failure", "fatal")
+    if name in ("status", "state", "result", "level", "conclusion", "outcome"):
+        return isinstance(value, str) and status_reports_failure(value)
     if name in ("success", "ok"):
         return value is False
-    is_blank = not value.strip("0.- ") if isinstance(value, str) else not value
+    is_blank = not value
+    if isinstance(value, str):
+        letters = re.sub(r"0[xX]|[0 .,:/\\()\[\]{}-]", "", value)
+        is_blank = letters.isascii() and letters.lower() in ("", *NO_ERRORS.split())
     return name in ("error", "errors", "errorcode", "lasterror", "exitcode") and not is_blank
 
 

@@ -263,10 +263,15 @@ package enum EraseCommand {
             throw CommandFailure(.refused, "correct or remove that exclusion: nothing was erased")
         }
         let matched: MatchedEvents = try search.events()
+        if matched.ids.isEmpty, !arguments.isSet("json") {
+            SearchCommand.hint(at: arguments.value("search"))
+        }
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
             StandardStream.output.write(
-                arguments.isSet("json") ? matched.json(quotes) : Array(matched.text(quotes).utf8))
+                arguments.isSet("json")
+                    ? matched.json(quotes, understood: search.understood)
+                    : Array(matched.text(quotes).utf8))
             return .done
         }
         guard matched.ids.count <= most ?? 0 else {
@@ -380,10 +385,11 @@ final class MatchedEvents {
             + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
     }
 
-    func json(_ quotes: ErasedQuotes) -> [UInt8] {
+    func json(_ quotes: ErasedQuotes, understood: String) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.member("dry_run", true, to: &output)
+        object.member("understood", understood, to: &output)
         object.member("unique_ids", ids, to: &output)
         object.member("revisions", UInt64(revisions), to: &output)
         quotes.append(&object, to: &output)

@@ -13,7 +13,7 @@ struct ErasureSelection {
     private let texts: [String]
     private let client: HTTPClient
     /// All conditions as the gateway has read them.
-    private let understood: [String]
+    let understood: String
     /// Why an exclusion spares no event.
     let idleExclusions: [String]
 
@@ -34,7 +34,9 @@ struct ErasureSelection {
             + (matches?.warnings ?? [])
         let place = arguments.value("attribute").map { " in \($0)" } ?? ""
         let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
-        understood = ([text] + filters + [matches?.understood]).compactMap(\.self)
+        let conditions = ([text] + filters + [matches?.understood]).compactMap(\.self)
+        understood = conditions.map { conditions.count > 1 ? "(\($0))" : $0 }.joined(
+            separator: " AND ")
     }
 
     /// nil also if the token may not search.
@@ -79,8 +81,7 @@ struct ErasureSelection {
     }
 
     func printWarnings(reason: String, explains: Bool) {
-        let conditions = understood.count > 1 ? understood.map { "(\($0))" } : understood
-        Warnings.print("selecting events with \(conditions.joined(separator: " AND "))")
+        if explains { Warnings.print("selecting events with \(understood)") }
         for warning in idleExclusions { Warnings.print("warning: \(warning)") }
         let texts = texts + (matches?.texts ?? [])
         let isQuoted: Bool = texts.contains {
@@ -109,7 +110,7 @@ struct ErasureSelection {
             patience: Patience(
                 seconds: Patience.standardSeconds, now: Clock.monotonicNanoseconds()))
         try replay.carryOut()
-        if matched.ids.isEmpty { SearchCommand.hint(at: term) }
+
         return matches?.matched(within: matched) ?? matched
     }
 

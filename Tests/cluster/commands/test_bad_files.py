@@ -399,7 +399,7 @@ class TestSmallFiles:
         for data in [original, b"", *(mutations.mutate(original, rng) for _ in range(8 * ROUNDS))]:
             (box.root / "input").write_bytes(data)
             results.append((base64.b64encode(data[:900]).decode(), box.run(*words)))
-        results[0][1].expect(1 if kind == "wrapped JSON" else 0)
+        results[0][1].expect(0)
         expect_no_crash(results)
 
 

@@ -113,9 +113,9 @@ def test_verify_leaf_covers_the_outcome_only_if_it_follows_from_the_notes(server
         assert verify_leaf.verify_row(members, bytes.fromhex(salt))[1] == uncovered
 
 
-def documented_words():
+def documented_words(title="kind"):
     manual = Path(ROOT, "docs/reference/outcome.md").read_text(encoding="utf-8")
-    lines = manual.split("| kind | words |\n")[1].split("\n\n")[0].splitlines()[1:]
+    lines = manual.split(f"| {title} | words |\n")[1].split("\n\n")[0].splitlines()[1:]
     return {line.split("|")[1].strip(): line.split("|")[2].split() for line in lines}
 
 
@@ -140,12 +140,16 @@ def draw_notes(source, words):
 
 def test_the_verifier_has_the_words_of_the_manual():
     assert {kind: text.split() for kind, text in verify_leaf.WORD_LISTS.items()} == documented_words()
+    lists = {"bad status": verify_leaf.BAD_STATUSES.split(), "no error": verify_leaf.NO_ERRORS.split()}
+    assert lists == documented_words("list")
 
 
 def test_each_listed_word_and_drawn_notes_have_the_outcome_that_the_verifier_computes(server):
     words = documented_words()
     source = random.Random(1)
     drawn = [[word] for word in words["failure"]]
+    for word in (word for listed in documented_words("list").values() for word in listed):
+        drawn += [[{"State": f"{word} (1)"}], [{"error": f"[0] {word.upper()}."}]]
     for word in (word for kind in words if kind != "failure" for word in words[kind]):
         drawn += [[f"{word} error"], [f"{word} a error"], [f"error {word}"], [f"error {word} 0"]]
     drawn += [draw_notes(source, words) for _ in range(1_000)]

@@ -15,7 +15,7 @@ EVENTS = [
 EVENTS[-1].pop("notes", None)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="class")
 def server(start_cluster):
     server = start_cluster(serve=True)
     server.append(EVENTS)

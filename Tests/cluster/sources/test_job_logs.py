@@ -54,13 +54,6 @@ WITH_STOPS = {
 HEADER = "unique_id,script_name,host_name,file_name,start_time"
 
 
-@pytest.fixture(scope="module")
-def server(start_cluster):
-    server = start_cluster(serve=True)
-    yield server
-    server.assert_healthy()
-
-
 @pytest.fixture
 def append(server, tmp_path):
     def append(text, *flags, code=0):

@@ -128,7 +128,7 @@ class TestTableOfTheGuide:
         other = lines[0].replace("robot", "bob")
         longer = write(box, "longer.csv", "".join([header, lines[1], other, lines[0], other]))
         box.run("append", longer, *FLAGS, *token).expect(0, "1 recorded, 3 already there").expect(
-            0, "one derived id"
+            0, "the same in every column"
         )
         assert [row.get("alerts_suppressed") for row in rows(box)] == [True, True, None]
 

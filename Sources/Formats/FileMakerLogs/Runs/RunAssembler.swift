@@ -151,7 +151,10 @@ struct RunAssembler {
 
     /// False if the line can be about this run, which has ended or was given up.
     private func isNewAttempt(of run: Run?, _ entry: LogEntry) -> Bool {
-        guard let run, let end = run.endedAt else { return true }
+        // Without an earlier run, the start of one that was stopped may be in a file that is gone.
+        guard let run, let end = run.endedAt else {
+            return entry.id == MessageID.abortedByLogin || entry.id == MessageID.error
+        }
         return run.ending != .lost && run.messageID != MessageID.overLimit
             && entry.time - end > Self.requestMilliseconds
     }
