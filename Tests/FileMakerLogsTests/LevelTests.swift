@@ -59,6 +59,8 @@ import Testing
         let (runs, report) = try logs.read()
         #expect(runs.map { $0["outcome"] } == ["failed"])
         #expect(
-            report.unmatched.shownServerErrors.map { $0.contains("701: Web Publishing") } == [true])
+            report.unmatched.shownServerErrors.map { $0.contains("701: Web Publishing") } == [
+                true, false,
+            ])
     }
 }

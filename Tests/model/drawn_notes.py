@@ -104,7 +104,7 @@ def sentence(random: Random) -> str:
 
 
 def outcome_object(random: Random) -> dict[str, Any]:
-    kinds: list[Any] = random.choices(OUTCOME_MEMBERS, (3, 2, 1, 3), k=random.choice((1, 1, 2)))
+    kinds: list[Any] = random.choices(OUTCOME_MEMBERS, (3, 2, 1, 1, 1, 3), k=random.choice((1, 1, 2)))
     return {random.choice(names): random.choice(values) for names, values in kinds}
 
 

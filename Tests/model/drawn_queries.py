@@ -193,12 +193,15 @@ def conjuncts(tree: Expression) -> list[Expression]:
 
 
 def may_get_hint(tree: Expression) -> bool:
-    """Whether it requires two exact values of one field. Erasures and stored queries refuse that."""
+    """Whether it may require, or exclude either of, two values of one field. An erasure refuses that."""
     parts: list[Expression] = conjuncts(tree)
     fields: list[str] = ["outcome" for part in parts if isinstance(part, Outcome)]
     fields += [part.attribute for part in parts if isinstance(part, Field) and len(part.pattern) == 1]
     inner: list[Expression] = [part.part for part in parts if isinstance(part, Not)]
     inner += [each for part in parts if isinstance(part, Or) for each in part.parts]
+    for either in (part for part in parts if isinstance(part, Or)):
+        if all(isinstance(each, Not) and isinstance(each.part, Field | Outcome) for each in either.parts[:2]):
+            return True
     return len(set(fields)) < len(fields) or any(map(may_get_hint, inner))
 
 

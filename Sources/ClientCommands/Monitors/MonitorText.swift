@@ -1,7 +1,6 @@
 import Bytes
 import JSON
 import Linux
-import Queries
 import Records
 import Times
 
@@ -76,19 +75,11 @@ struct MonitorText {
         }
     }
 
-    /// Of a query that an earlier release stored, and that would be translated now.
-    private var literalQuery: String? {
-        guard let typed = try? TypedQuery(text("query") ?? "", now: nil, times: TimeReading()),
-            typed.isTranslated
-        else { return nil }
-        return "this older query is read literally; a search reads it as \(typed.text)"
-    }
-
     /// All settings, one a line.
     var lines: String {
         let reminders: String? = duration("reminder_seconds").map { "every \($0)" }
         let rows: [(label: String, value: String?)] = [
-            ("runs", runs), ("warning", literalQuery), ("schedule", schedule),
+            ("runs", runs), ("hint", text("hint")), ("schedule", schedule),
             ("grace", duration("grace_seconds")),
             ("next due", dueTimes.isEmpty ? nil : dueTimes.joined(separator: ", ")),
             ("reports", reports), ("watches", watches), ("waits", waiting),

@@ -303,7 +303,7 @@ package enum EraseCommand {
             through: run.erasedCount > 0 || index > 0 ? index : nil, client, arguments)
         report(
             (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
-            isJSON: arguments.isSet("json"))
+            understood: search?.understood, isJSON: arguments.isSet("json"))
         // The records of matches lie between those of the first and the last request.
         let unlocated: [String] = run.unlocatedIDs
         let margin: Int = run.usesBatches ? ErasureBatch.limit : 1
@@ -316,7 +316,7 @@ package enum EraseCommand {
 
     private static func report(
         _ result: (ids: Int, events: UInt64, refused: [String]), _ searched: ErasedQuotes?,
-        _ files: CheckedNodes?, isJSON: Bool
+        _ files: CheckedNodes?, understood: String?, isJSON: Bool
     ) {
         if isJSON {
             var output: [UInt8] = []
@@ -324,6 +324,7 @@ package enum EraseCommand {
             object.member("erased", UInt64(result.ids), to: &output)
             object.member("events", result.events, to: &output)
             object.member("refused", result.refused, to: &output)
+            if let understood { object.member("understood", understood, to: &output) }
             files?.append(&object, to: &output)
             searched?.append(&object, to: &output)
             object.close(to: &output)

@@ -30,7 +30,7 @@ struct ErasureSelection {
         texts = Self.texts(arguments)
         self.client = client
         idleExclusions =
-            arguments.all("filter").compactMap { Self.idleExclusion(filter: $0, client) }
+            try arguments.all("filter").compactMap { try Self.idleExclusion(filter: $0, client) }
             + (matches?.warnings ?? [])
         let place = arguments.value("attribute").map { " in \($0)" } ?? ""
         let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
@@ -39,13 +39,14 @@ struct ErasureSelection {
             separator: " AND ")
     }
 
-    /// nil also if the token may not search.
-    private static func idleExclusion(filter: String, _ client: HTTPClient) -> String? {
-        guard filter.hasPrefix("not_"),
-            let body = try? client.answer(
-                to: SearchQuery(filter: String(filter.dropFirst(4))).request),
-            let page = try? SearchPage(body), page.isComplete, page.rows.isEmpty
-        else { return nil }
+    private static func idleExclusion(filter: String, _ client: HTTPClient) throws -> String? {
+        guard filter.hasPrefix("not_") else { return nil }
+        var query = SearchQuery(filter: String(filter.dropFirst(4)))
+        repeat {
+            let page = try SearchPage(try client.answer(to: query.request))
+            guard page.rows.isEmpty else { return nil }
+            query.after = page.next
+        } while query.after != nil
         return
             "--filter \(filter) spares nothing, because no event has exactly that name, in that case"
     }

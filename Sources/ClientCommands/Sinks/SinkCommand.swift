@@ -102,10 +102,8 @@ package enum SinkCommand {
         guard !query.allSatisfy(\.isWhitespace) else {
             throw UsageError("--query is blank, and would match every event")
         }
-        if let remark = (try? TypedQuery(query, now: nil, times: TimeReading()))?.remark(
-            isResultEmpty: false)
-        {
-            Warnings.print("hint: \(remark)")
+        if let hint = (try? TypedQuery(query, now: nil, times: TimeReading()))?.hint {
+            Warnings.print("hint: \(hint)")
         }
         return query
     }

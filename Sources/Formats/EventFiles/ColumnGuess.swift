@@ -39,6 +39,7 @@ struct ColumnGuess {
     /// nil if no rows have a date.
     init?(_ sample: TableSample, _ options: EventFile.Options) {
         var best: (separator: UInt8, all: [TableSample.Row], dated: [Int], width: Int)?
+        var bestScore = (0, 0, 0)
         for allowsNumbers in [false, true] where best == nil {
             for separator in sample.separators {
                 let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
@@ -47,9 +48,14 @@ struct ColumnGuess {
                         CellTime.time($0) != nil && (allowsNumbers || !CellTime.isNumber($0))
                     }
                 }
-                for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count })
-                where (rows.count, width) > (best?.dated.count ?? 0, best?.width ?? 0) {
-                    best = (separator, all, rows, width)
+                for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count }) {
+                    // A header counts for more than many rows: later ones may have gained a cell.
+                    let hasHeader =
+                        width > 2 && rows[0] == 1 && dated[0] == 1 && all[0].cells.count == width
+                    let score = (hasHeader ? 1 : 0, rows.count, width)
+                    if score > bestScore {
+                        (best, bestScore) = ((separator, all, rows, width), score)
+                    }
                 }
             }
         }
@@ -134,15 +140,16 @@ struct ColumnGuess {
         var completed: EventFile.Options = options
         completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
             .compactMap { try? EventConstant("\($0)=unknown") }
+        let clocks = timeColumns().flatMap { $0.dropFirst() }
         // A column of stops that cannot be read, or is empty, must not pass for runs without a length.
         let hasEnds = columns.contains { column in
-            !sources.values.joined().contains(column)
+            !sources.values.joined().contains(column) && !clocks.contains(column)
                 && (hints[column].isStop || hints[column].durationTarget != nil)
                 && rows.allSatisfy {
                     ForeignTime.isBlank($0[column]) || $0[column].contains(where: \.isNumber)
                 }
-                && (hints[column].durationTarget != nil
-                    || !rows.contains { Int($0[column]) != nil || $0[column].count == 10 })
+                && (hints[column].durationTarget != nil || keys[column].count <= 7
+                    || rows.contains { $0[column].contains(":") || $0[column].isEmpty })
         }
         if !hasEnds, sources["stop_time"] == nil,
             !sources.keys.contains(where: RunDuration.isTarget),
@@ -306,7 +313,9 @@ struct ColumnGuess {
         else { return nil }
         var sources: [String: [Int]] = ["start_time": start]
         sources["stop_time"] = stop(after: start, among: times, isNamed: true)
-        if sources["stop_time"] == nil, let (target, column) = duration(besides: start) {
+        if sources["stop_time"] == nil,
+            let (target, column) = duration(of: start, besides: Array(times.joined()))
+        {
             sources[target] = [column]
             if hints[start[0]].isStop { sources["stop_time"] = start }
         } else if sources["stop_time"] == nil {
@@ -341,7 +350,7 @@ struct ColumnGuess {
         if open.contains("script_name") {
             // Whatever it is called, a log begins with what has run.
             let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
-                isName(column) && !isStatus(column) && !isFlag(column)
+                isName(column) && !isIdentifier(column) && !isStatus(column) && !isFlag(column)
                     && rows.allSatisfy {
                         (1...64).contains($0[column].count) && !$0[column].contains("@")
                     }
@@ -373,7 +382,7 @@ struct ColumnGuess {
         return dated.map { column in
             let isDuration =
                 column + 1 < width && hints[column + 1].durationTarget != nil
-                && keys[column + 1] != "runtime"
+                && !keys[column + 1].contains("runtime")
             let pair: [Int] = [column, column + (isDuration ? 2 : 1)]
             // A number after a date is a time of day only by its name.
             let isPair: Bool =
@@ -422,11 +431,11 @@ struct ColumnGuess {
         }
     }
 
-    private func duration(besides start: [Int]) -> (target: String, column: Int)? {
+    private func duration(of start: [Int], besides times: [Int]) -> (target: String, column: Int)? {
         // SQL Server Agent writes 1:30 as 130.
         let isAgent = start.count == 2 && start.allSatisfy { CellTime.isNumber(rows[0][$0]) }
         return columns.lazy.compactMap { column -> (String, Int)? in
-            guard !start.contains(column), !isAgent, let target = hints[column].durationTarget
+            guard !times.contains(column), !isAgent, let target = hints[column].durationTarget
             else {
                 return nil
             }
@@ -469,8 +478,14 @@ struct ColumnGuess {
 
     /// A sentence is a message, and no host or file.
     private func unnamedRank(of column: Int, as parameter: String) -> Int? {
-        parameter == "script_name" || rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
-            ? 0 : nil
+        let isShort = rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
+        return (parameter == "script_name" || isShort) && !isIdentifier(column) ? 0 : nil
+    }
+
+    /// Whether each of many rows has its own value, with a number in it.
+    private func isIdentifier(_ column: Int) -> Bool {
+        rows.count > 10 && Set(rows.map { $0[column] }).count == rows.count
+            && rows.allSatisfy { $0[column].contains(where: \.isNumber) }
     }
 
     private func isName(_ column: Int) -> Bool {

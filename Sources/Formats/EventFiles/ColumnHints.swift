@@ -63,6 +63,12 @@ package struct ColumnHints {
         "errorlevel", "resultcode", "lastresult", "lasttaskresult",
     ]
 
+    private static let errorWords: Set<String> = ["error", "errors", "failed"]
+    private static let errorNeighbours: Set<String> = [
+        "has", "is", "last", "count", "code", "number", "message", "text", "details", "rows",
+        "records",
+    ]
+
     let key: String
     private let words: [String]
 
@@ -113,7 +119,10 @@ package struct ColumnHints {
     /// Whether any value but zero and false is a failure.
     package var isError: Bool {
         Self.errorKeys.contains(key)
-            || words.count <= 3 && words.contains { ["error", "errors", "failed"].contains($0) }
+            || !Self.errorWords.isDisjoint(with: words)
+                && words.allSatisfy {
+                    Self.errorWords.contains($0) || Self.errorNeighbours.contains($0)
+                }
     }
     /// Whether false is a failure.
     package var isSuccess: Bool {
@@ -123,7 +132,8 @@ package struct ColumnHints {
     var isNoJob: Bool {
         hasWord(beginning: [
             "user", "account", "owner", "author", "mail", "email", "desc", "detail", "note",
-            "comment", "hash", "uuid", "id", "guid", "application", "token", "key", "pass",
+            "comment", "hash", "uuid", "id", "guid", "branch", "application", "token", "key",
+            "pass",
         ])
             || isError || isMessage || decidesOutcome
             || words.last.map(Self.attributes.contains) == true

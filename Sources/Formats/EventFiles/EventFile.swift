@@ -314,7 +314,7 @@ package struct EventFile {
         let member = wrapped?.path.dropFirst().filter { $0 != "[" && $0 != "]" }.abbreviated
         if let wrapped, let member, wrapped.arrayStart == nil {
             throw UnreadableFile(
-                "has its events under \(member): extract them with "
+                "has its events under \(member.isEmpty ? "keys" : member): extract them with "
                     + "jq -c '\(wrapped.path)' FILE | daybook append -")
         }
         let start = wrapped?.arrayStart ?? 0

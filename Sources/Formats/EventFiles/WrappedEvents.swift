@@ -8,6 +8,7 @@ struct WrappedEvents {
     private var open: [(name: String, arrayStart: Int?)] = []
     /// The name whose value comes next.
     private var name: String = ""
+    private var keyedCount: Int = 0
 
     /// nil where the first object of `bytes` is an event or a row itself, or none was found. The text may
     /// be cut off.
@@ -24,6 +25,16 @@ struct WrappedEvents {
                     options.constant("start_time") == nil, JSONSample(bytes, from: offset).hasTimes
                 {
                     (path, arrayStart) = (written, offset)
+                }
+                // Runs may also be the members of an object, each under its own key.
+                if isAlone, path.isEmpty, (2...3).contains(open.count),
+                    open.allSatisfy({ $0.arrayStart == nil }),
+                    options.constant("start_time") == nil, JSONSample(bytes, from: offset).hasTimes
+                {
+                    keyedCount += 1
+                    if keyedCount == 3 {
+                        path = (open.count == 3 ? "." + open[1].name : ".") + "[]"
+                    }
                 }
             case UInt8(ascii: "}"), UInt8(ascii: "]"):
                 guard open.count > 1 else {

@@ -33,7 +33,7 @@ package struct EventQuery: Equatable, Sendable {
     /// nil unless people mean different moments by the text.
     package static func ambiguity(ofTime text: String) -> String? {
         if text.last == "m", let count = UInt8(text.dropLast().trimmingPrefix("-")), count <= 60 {
-            return "\(text) can mean minutes or months: write \(count)min, or count days"
+            return "\(text) can mean minutes or months: write \(text)in, or count days"
         }
         let bytes = Array(text.utf8)
         guard (try? WrittenTime(bytes.span, 0..<bytes.count))?.date.isAmbiguous == true else {

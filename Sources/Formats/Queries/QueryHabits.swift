@@ -27,6 +27,7 @@ struct QueryHabits {
 
     /// In the order of the text.
     private(set) var edits: [Edit] = []
+    private(set) var reliesOnPrecedence: Bool = false
     private var scanner: QueryScanner
     private let isResultEmpty: Bool
     private var items: [Item] = []
@@ -50,7 +51,9 @@ struct QueryHabits {
             if kind == .word || kind == .term { operandCount += 1 }
             self.scanner.skipSpace()
         }
-        for edit in SentenceHabits(items, in: scanner, isResultEmpty: isResultEmpty).edits {
+        let sentences = SentenceHabits(items, in: scanner, isResultEmpty: isResultEmpty)
+        reliesOnPrecedence = sentences.reliesOnPrecedence
+        for edit in sentences.edits {
             edits.removeAll { $0.range.overlaps(edit.range) }
             edits.append(edit)
         }

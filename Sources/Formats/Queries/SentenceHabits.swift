@@ -40,6 +40,21 @@ struct SentenceHabits {
         }
     }
 
+    /// Whether AND and OR stand side by side, so that only their precedence groups the terms.
+    var reliesOnPrecedence: Bool {
+        var levels: [Set<Item.Kind>] = [[]]
+        for (previous, item) in zip([nil] + items, items) {
+            let isImplicit =
+                previous?.endsOperand == true && ![.and, .or, .close].contains(item.kind)
+            if isImplicit || item.kind == .and { levels[levels.count - 1].insert(.and) }
+            if item.kind == .or { levels[levels.count - 1].insert(.or) }
+            if levels.last?.count == 2 { return true }
+            if item.kind == .open { levels.append([]) }
+            if item.kind == .close, levels.count > 1 { levels.removeLast() }
+        }
+        return false
+    }
+
     private func text(_ indices: ClosedRange<Int>) -> (range: Range<Int>, text: String) {
         let range =
             items[indices.lowerBound].range.lowerBound..<items[indices.upperBound].range.upperBound
@@ -119,7 +134,8 @@ struct SentenceHabits {
         let hasBefore = index > 0 && items[index - 1].kind != .open
         let hasAfter =
             last + 1 < items.count && ![.or, .close, .word].contains(items[last + 1].kind)
-        guard last > index, hasBefore || hasAfter else { return nil }
+        let endsInName = last + 1 < items.count && items[last + 1].kind == .word
+        guard last > index, hasBefore || hasAfter, !endsInName else { return nil }
         let (range, _) = text(index...last)
         let doubt = "AND binds tighter than OR, so parentheses may be missing"
         edits.append(.init(range: range.lowerBound..<range.lowerBound, text: "(", doubt: doubt))

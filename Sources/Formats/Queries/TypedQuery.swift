@@ -22,6 +22,8 @@ package struct TypedQuery: Equatable, Sendable {
     /// Whether `text` differs from what was typed.
     package let isTranslated: Bool
     package let hint: Hint?
+    /// Whether it has AND and OR side by side, without parentheses.
+    package let reliesOnPrecedence: Bool
     private let now: Timestamp?
 
     /// Without `now`, a relative time is an error.
@@ -31,7 +33,7 @@ package struct TypedQuery: Equatable, Sendable {
         let meant = Result { () throws(QueryError) in
             try EventQuery(parsing: translated, now: now, times: times)
         }
-        self.now = now
+        (self.now, reliesOnPrecedence) = (now, habits.reliesOnPrecedence)
         if case .success(let query) = meant, doubt == nil {
             (text, self.query, isTranslated) = (translated, query, !habits.edits.isEmpty)
             hint = Self.contradiction(in: query.expression, times)
@@ -55,6 +57,13 @@ package struct TypedQuery: Equatable, Sendable {
             hint(isResultEmpty: isResultEmpty)?.description,
         ]
         return parts == [nil, nil] ? nil : parts.compactMap(\.self).joined(separator: "; ")
+    }
+
+    /// Why a stored query may not select what was meant. It is never translated.
+    package static func remark(onStored text: String) -> String? {
+        guard let typed = try? TypedQuery(text, now: nil, times: TimeReading()) else { return nil }
+        return typed.isTranslated
+            ? "this older query is read literally; try \(typed.text)" : typed.hint?.description
     }
 
     /// An empty result also makes terms suspect that are often meant as they are written.
@@ -92,7 +101,7 @@ package struct TypedQuery: Equatable, Sendable {
         let either = withAlternatives(expression, &isFound)
         guard isFound else { return nil }
         return Hint(
-            message: "no event has two values in one field: join them with OR",
+            message: "no event has two values in one field, so AND and OR seem to be swapped",
             query: either.text(times))
     }
 
@@ -102,7 +111,17 @@ package struct TypedQuery: Equatable, Sendable {
         switch expression {
         case .term: return expression
         case .not(let operand): return .not(withAlternatives(operand, &isFound))
-        case .any(let operands): return .any(operands.map { withAlternatives($0, &isFound) })
+        case .any(let operands):
+            // Every event is `-host:a OR -host:b`.
+            let negated = operands.compactMap {
+                if case .not(let operand) = $0 { operand } else { nil }
+            }
+            if negated.count == operands.count, negated.count > 1, excludes(negated[0], negated[1])
+            {
+                isFound = true
+                return .all(operands)
+            }
+            return .any(operands.map { withAlternatives($0, &isFound) })
         case .all:
             var groups: [[QueryExpression]] = []
             for operand in expression.conjuncts {

@@ -111,6 +111,8 @@ struct ValueHabit {
         let isSpaced = ahead.isAtBoundary
         ahead.skipSpace()
         var next = ahead
+        _ = next.takeMinus()
+
         guard !ahead.isAtBoundary,
             isEnclosed || next.conditionName() == nil || Relation(&next) == nil
         else { return false }

@@ -23,6 +23,7 @@ enum HabitTable {
         host:fm1 OR host:fm2 outcome:failed ?> host:(fm1 OR fm2) outcome:failed
         script=A host=fm1 or host=fm2 ?> script:A host:(fm1 OR fm2)
         failed 0> outcome:failed
+        -host:fm1 OR -host:fm2 ?> -host:fm1 -host:fm2
         NOT failed ?> -outcome:failed
         rsync -avz 0> "rsync -avz"
         notes contains timeout ?> notes:timeout

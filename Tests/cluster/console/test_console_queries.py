@@ -81,7 +81,7 @@ def test_a_habit_is_translated_or_gets_a_hint_that_leads_to_the_result(scene):
     expect(page.locator("#query-remark")).to_contain_text("Read as host:fm1")
     scene.take("query-read-as")
     look_for(page, "host:(fm1 fm2) -fm1")
-    expect(page.locator("#query-remark")).to_contain_text("join them with OR")
+    expect(page.locator("#query-remark")).to_contain_text("AND and OR seem to be swapped")
     accessible(page, "query-hint")
     scene.take("query-hint")
     page.locator("#query-remark a").click()

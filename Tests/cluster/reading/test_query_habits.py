@@ -7,10 +7,18 @@ from support.wire import event
 
 INDEX = "/api/v1/audit_events_fmp/index"
 EVENTS = [
-    event("locked", host_name="fm1", start_time="2026-01-05T08:00Z", notes=["record is locked"]),
-    event("coded", host_name="fm2", start_time="2026-06-05T08:00Z", notes=[{"error": 301}]),
-    event("pasted", host_name="fm2", start_time="2026-06-05T09:00Z", notes=["Error:301 on host=fm1"]),
-    event("bare", host_name="fm3", start_time="2026-06-06T08:00Z", script_name="Nightly Import"),
+    event(
+        "locked", script_name="A", host_name="fm1", start_time="2026-01-05T08:00Z", notes=["record is locked"]
+    ),
+    event("coded", script_name="A", host_name="fm2", start_time="2026-06-05T08:00Z", notes=[{"error": 301}]),
+    event(
+        "pasted",
+        script_name="A",
+        host_name="fm2",
+        start_time="2026-06-05T09:00Z",
+        notes=["Error:301 on host=fm1"],
+    ),
+    event("bare", host_name="fm3", start_time="2026-06-06T08:00Z", script_name="Weekly Import"),
 ]
 EVENTS[-1].pop("notes", None)
 
@@ -34,7 +42,7 @@ def search(server, query):
         ("NOT host=fm1", "bare coded pasted"),
         ("error:301", "coded pasted"),
         ("-error:301", "bare locked"),
-        ("locked or Nightly", "bare locked"),
+        ("locked or 301", "coded locked pasted"),
         ("*", "bare coded locked pasted"),
         ("-notes:*", "bare"),
         ("started:>=2026-06-05 08:30", "bare pasted"),
@@ -75,8 +83,8 @@ def test_an_erasure_first_shows_what_it_understood(server):
 
 
 def test_an_erasure_warns_of_an_excluded_name_that_no_event_has(server):
-    done = server.run("erase", "--query=-host:fm1 -script:Nightly", "--dry-run")
-    assert "NOT script:Nightly spares nothing" in done.stderr
+    done = server.run("erase", "--query=-host:fm1 -script:Weekly", "--dry-run")
+    assert "NOT script:Weekly spares nothing" in done.stderr
     assert done.stderr.count("spares nothing") == 1
     assert done.stdout.splitlines()[:3] == ["coded", "pasted", "bare"]
 
@@ -86,6 +94,8 @@ def test_an_erasure_warns_of_an_excluded_name_that_no_event_has(server):
     [
         (("--query", "NOT record not found"), 1, 'try NOT "record not found"'),
         (("--query", "started:<11/01/2026"), 1, "more than one date"),
+        (("--query", "locked NOT host:fm1 OR host:fm2"), 1, "parentheses"),
+        (("--query", "(host!=fm1 OR host!=fm2)"), 1, "try NOT host:fm1 AND NOT host:fm2"),
         (("--query=-host:fm",), 1, "NOT host:fm spares nothing"),
         (("--filter", "not_host_name:FM1"), 1, "not_host_name:FM1 spares nothing"),
         (("--filter", "until:6m"), 2, "minutes or months"),
@@ -99,7 +109,7 @@ def test_an_erasure_refuses_what_it_may_have_misunderstood(server, words, code, 
     assert search(server, "*")["results"][3]
 
 
-def test_a_monitor_stores_the_translation_and_refuses_a_hint(server):
+def test_a_monitor_stores_the_translation_and_shows_a_hint(server):
     assert server.run("monitor", "create", "m", "--query", "host=fm1", "--json").json["query"] == "host:fm1"
-    refused = server.run("monitor", "create", "n", "--query", "host:(fm1 fm2)", code=1)
-    assert "try host:fm1 OR host:fm2" in refused.stderr
+    created = server.run("monitor", "create", "n", "--query", "host:(fm1 fm2)")
+    assert "try host:fm1 OR host:fm2" in created.stdout

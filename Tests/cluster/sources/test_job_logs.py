@@ -127,7 +127,7 @@ def test_a_duration_across_a_clock_change_is_kept(server, append):
 
 
 def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
-    page = json.dumps({"runs": [{"job": "A", "at": "2026-11-24 08:00", "pad": "x" * 70}] * 1000})
+    page = json.dumps({"runs": [{"job": "A", "at": "2026-11-24 08:00", "pad": "x" * 70}] * 4000})
     assert (
         "a second array" in append(f"{page}\n{page}\n", *suggested(append, page), "--dry-run", code=1).stdout
     )

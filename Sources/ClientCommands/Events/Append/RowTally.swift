@@ -20,7 +20,7 @@ struct RowTally {
 
     /// Whether flags have made the notes of columns, any of which may be the status.
     private let hasColumns: Bool
-    /// A repeated id is then a repeated row.
+
     private let derivesID: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
@@ -44,7 +44,7 @@ struct RowTally {
     }
 
     mutating func add(_ event: FileEvent, isRevision: Bool = false) {
-        if isRevision, derivesID { replacedCount += 1 }
+
         guard case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil
         else {
             return
@@ -64,6 +64,8 @@ struct RowTally {
             inspect(notes, of: bytes, decision.outcome, line: event.line)
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
+        let isDerived = derivesID && bytes[document[id].range].starts(with: #""row-"#.utf8)
+        if isRevision, isDerived { replacedCount += 1 }
         let (key, time) = (
             bytes[document[id].range].hashValue, bytes[document[start].range].hashValue
         )
@@ -71,11 +73,11 @@ struct RowTally {
             if starts.count < Self.idLimit { starts[key] = time }
             return
         }
-        repeatedCount += 1
-        guard first != time else {
-            if derivesID { outcomes[Int(decision.outcome.rawValue)] -= 1 }
-            return
+        if isDerived {
+            outcomes[Int(decision.outcome.rawValue)] -= 1
+            repeatedCount += 1
         }
+        guard first != time else { return }
         movedID =
             movedID ?? Finding(line: event.line, text: document.string(id, from: bytes.span) ?? "")
         movedID?.count += 1
@@ -202,7 +204,7 @@ struct RowTally {
         if replacedCount > 0 {
             Warnings.print(
                 "warning: \(Counted.text(replacedCount, "row was", "rows were")) imported before with other flags, and "
-                    + "got a new revision. The earlier flags will not bring the old one back: add --set updated_in=TEXT to them"
+                    + "got a new revision. To undo that, import again with the earlier flags and --set updated_in=undo"
             )
         }
         if let movedID {
@@ -210,7 +212,7 @@ struct RowTally {
                 "warning: unique_id \(Table.shorten(movedID.text, to: 64)) comes again with another "
                     + "start_time. Such rows (\(rows(movedID))) are revisions that replace the earlier "
                     + "one. If they are runs of their own, use --derive-id instead")
-        } else if derivesID, repeatedCount > 0 {
+        } else if repeatedCount > 0 {
             Warnings.print(
                 "warning: \(Counted.text(repeatedCount, "row is", "rows are")) the same in every column "
                     + "as an earlier one, and so no further event")

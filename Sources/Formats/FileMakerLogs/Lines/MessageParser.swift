@@ -56,12 +56,6 @@ enum MessageParser {
             return result
         }
         let message = text.text(cutTo: CollectLimits.stepTextBytes)
-        if entry.id == MessageID.processCrashed,
-            message.contains("Script") || message.contains("FMSE")
-        {
-            entry.id = MessageID.engineCrashed
-            return .understood
-        }
         entry.name = ""
         if text.has(scheduleWord, at: text.start) {
             let rest = text.part((text.start + scheduleWord.count)..<text.end)

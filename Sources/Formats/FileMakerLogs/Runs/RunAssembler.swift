@@ -136,13 +136,13 @@ struct RunAssembler {
             // It comes right after the end, as when a backup's verification fails.
             schedules[index].run?.loggedError = run.loggedError ?? entry.subject
         } else if ending == .aborted, isNewAttempt(of: schedules[index].run, entry),
-            entry.id != MessageID.error || !entry.subject.contains("mail")
+            entry.id != MessageID.error
+                || !entry.subject.replacing(entry.name, with: "").contains("mail")
         {
             // A schedule that cannot begin may log only that.
             start(at: index, entry)
             schedules[index].run?.end(.aborted, by: entry)
         } else if entry.id == MessageID.error {
-
             count(serverError: entry)
         } else if entry.isNew, schedules[index].run?.loggedError == nil {
             unmatched.endsWithoutStart += 1
@@ -161,6 +161,14 @@ struct RunAssembler {
 
     /// Servers in other languages begin the line with another word, and errors of a backup name its files.
     private mutating func addServerError(_ entry: LogEntry) {
+        if entry.code == MessageID.processCrashed,
+            entry.subject.contains("Script") || entry.subject.contains("FMSE")
+        {
+            var crash = entry
+            crash.id = MessageID.engineCrashed
+            loseRuns(by: crash)
+            return count(serverError: entry)
+        }
         let running = schedules.all.indices.filter {
             schedules[$0].isRunning && schedules[$0].key.host == entry.host
         }
@@ -178,6 +186,8 @@ struct RunAssembler {
         guard let index = named ?? (isAboutBackup ? backup : nil) else {
             return count(serverError: entry)
         }
+        // Which backup it is about is a guess, so it is shown too.
+        if named == nil { count(serverError: entry) }
         if schedules[index].run?.loggedError == nil {
             schedules[index].run?.loggedError = entry.subject
         }

@@ -110,6 +110,7 @@ function monitorRow(monitor, available, button) {
       coverageText(monitor),
       Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "After a start or an outage, missed and hanging runs can wait until ", timeElement(monitor.watches.waits_until)),
       monitor.next_due?.length > 0 && make("small", null, "Next due ", timeElement(monitor.next_due[0])),
+      monitor.hint && make("p", { class: "warn" }, `Hint: ${monitor.hint}`),
       monitor.error && make("p", { class: "bad" }, `It may not be evaluated: ${monitor.error}.`)),
     make("td", { class: "targets" }, monitor.targets.map((/** @type {string} */ target) => make("div", null, targetText(target))),
       deliveryWarnings(monitor.targets, available).map((text) => make("small", { class: "warn" }, text))),

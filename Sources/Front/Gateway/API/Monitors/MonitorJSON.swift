@@ -2,6 +2,7 @@ import Bytes
 import JSON
 import Ledger
 import Monitoring
+import Queries
 import Records
 import Times
 
@@ -24,7 +25,7 @@ struct MonitorJSON {
         .required("changed_at", .time), .optional("muted_until", .time),
         .required("open_incidents", .integer()), .optional("time_zone_in_effect", .text()),
         .optional("next_due", .array(.time)), .optional("error", .text()),
-        .optional("watches", coverageSchema),
+        .optional("watches", coverageSchema), .optional("hint", .text()),
     ])
 
     static let coverageSchema: Schema = .named(
@@ -82,6 +83,10 @@ struct MonitorJSON {
         appendDueTimes(of: row.definition.rule, in: &object, to: &output)
         if let coverage = row.coverage {
             Self.append(coverage, of: row.definition.rule, now: now, in: &object, to: &output)
+        }
+        let queries = [row.definition.rule.query, row.definition.rule.failedQuery]
+        if let hint = queries.compactMap(TypedQuery.remark(onStored:)).first {
+            object.member("hint", hint, to: &output)
         }
         if let error = fault(in: row.definition.rule) { object.member("error", error, to: &output) }
         object.close(to: &output)

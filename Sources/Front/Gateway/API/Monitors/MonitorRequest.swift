@@ -92,7 +92,7 @@ enum MonitorRequest {
         let text: String = members.text(name) ?? stored
         guard !text.allSatisfy(\.isWhitespace) else { return "" }
         return RequestedQuery.storable(
-            text, as: name, stored: stored, refusesHint: true, times, &members.reader.faults)
+            text, as: name, stored: stored, times, &members.reader.faults)
     }
 
     // MARK: When they are due

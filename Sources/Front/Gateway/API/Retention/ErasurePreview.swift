@@ -18,8 +18,6 @@ struct ErasurePreview: SliceReport {
 
     /// Of an event beside its unique_id and its matches.
     private static let eventBytes: Int = 96
-    /// Each can take a reading of the whole log.
-    private static let exclusionLimit: Int = 16
 
     private let plan: ErasurePlan
     private let texts: [String]
@@ -39,8 +37,7 @@ struct ErasurePreview: SliceReport {
         plan = ErasurePlan(query.expression)
         texts = query.quoted.texts
         understood = query.understood
-        exclusions = Array(
-            Self.excludedNames(in: query.expression, isNegated: false).prefix(Self.exclusionLimit))
+        exclusions = Self.excludedNames(in: query.expression, isNegated: false)
 
     }
 
@@ -80,7 +77,8 @@ struct ErasurePreview: SliceReport {
                     "NOT \(QueryExpression.term(exclusion).text(TimeReading())) spares nothing, because no event has "
                         + "that whole name: a part of one needs stars, outside any quotes")
             }
-            (exclusions, from) = (Array(exclusions.dropFirst()), .zero)
+            // One warning stops an erasure, and each takes a reading of the whole log.
+            (exclusions, from) = (warnings.isEmpty ? Array(exclusions.dropFirst()) : [], .zero)
             return
         }
 

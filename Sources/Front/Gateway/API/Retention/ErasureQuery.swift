@@ -24,6 +24,11 @@ struct ErasureQuery {
         }
         if let hint = typed.hint { throw Refusal.judging([ParameterFault(.query, hint)]) }
         let query = typed.query
+        guard !typed.reliesOnPrecedence else {
+            let detail =
+                "AND binds tighter than OR, so this means \(query.expression.text(times)): write the parentheses"
+            throw Refusal.judging([ParameterFault("q", .unrecognized, detail)])
+        }
         if let detail = query.ambiguity {
             throw Refusal.judging([ParameterFault("q", .notATime, detail)])
         }

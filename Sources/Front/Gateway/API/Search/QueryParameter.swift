@@ -45,10 +45,10 @@ extension RequestedQuery {
         }
     }
 
-    /// The text to store for a query that somebody typed; empty if it is blank. `refusesHint`: a hint is an
-    /// error. The text that is `stored` already keeps its meaning.
+    /// The text to store for a query that somebody typed; empty if it is blank. The text
+    /// that is `stored` already keeps its meaning.
     static func storable(
-        _ text: String, as name: ParameterName, stored: String?, refusesHint: Bool,
+        _ text: String, as name: ParameterName, stored: String?,
         _ times: TimeReading,
         _ faults: inout [ParameterFault]
     ) -> String {
@@ -58,7 +58,7 @@ extension RequestedQuery {
                 return stored
             }
             let typed = try TypedQuery(text, now: nil, times: times)
-            if let hint = typed.hint, refusesHint { faults.append(ParameterFault(name, hint)) }
+
             return typed.query.isBlank ? "" : EventQuery.portable(typed.text)
         } catch {
             faults.append(ParameterFault(name, error))

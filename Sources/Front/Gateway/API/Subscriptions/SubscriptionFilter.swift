@@ -40,7 +40,7 @@ package struct SubscriptionFilter {
         let times: TimeReading = state.times(of: application)
         let plain: EventFilter = Self.parse(filters, term, times, &request.parameters)
         query = RequestedQuery.storable(
-            text, as: .query, stored: existing?.query, refusesHint: false, times,
+            text, as: .query, stored: existing?.query, times,
             &request.parameters.faults)
         // A gateway of release 0.2.0 would deliver as if these conditions were not there.
         guard state.logRules < .v4 else { return }

@@ -1,4 +1,5 @@
 import JSON
+import Queries
 import Records
 
 /// Subscriptions as JSON.
@@ -6,7 +7,7 @@ enum SubscriptionJSON {
     static let schema: Schema = .object([
         .required("name", .text()), .required("application", .text()),
         .required("filters", .array(.text())), .optional("search.term", .text()),
-        .optional("q", .text()),
+        .optional("q", .text()), .optional("hint", .text()),
         .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .optional("read_until", .time),
         .optional("behind", .integer()),
@@ -39,6 +40,9 @@ enum SubscriptionJSON {
         object.member("name", row.name, to: &output)
         object.member("application", row.application, to: &output)
         append(conditionsOf: row, in: &object, to: &output)
+        if let hint = TypedQuery.remark(onStored: row.query) {
+            object.member("hint", hint, to: &output)
+        }
         object.member("reach", row.reach.slug, to: &output)
         object.member("made_by", row.maker, to: &output)
         object.member("created_at", RFC3339.text(row.createdAt), to: &output)
