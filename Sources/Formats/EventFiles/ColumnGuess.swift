@@ -148,7 +148,7 @@ struct ColumnGuess {
                 && rows.allSatisfy {
                     ForeignTime.isBlank($0[column]) || $0[column].contains(where: \.isNumber)
                 }
-                && (hints[column].durationTarget != nil || keys[column].count <= 7
+                && (hints[column].durationTarget != nil || keys[column].count <= 4
                     || rows.contains { $0[column].contains(":") || $0[column].isEmpty })
         }
         if !hasEnds, sources["stop_time"] == nil,
@@ -338,7 +338,10 @@ struct ColumnGuess {
             take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
         }
         for name in open {
-            let ranked = free.filter { isName($0) && !isStatus($0) && !isFlag($0) }.compactMap {
+            let ranked = free.filter {
+                isName($0) && !isStatus($0) && !isFlag($0)
+                    && !(keys[$0].hasSuffix("id") && isIdentifier($0))
+            }.compactMap {
                 column in
                 (header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name))
                     .map {

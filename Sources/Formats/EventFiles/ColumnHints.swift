@@ -11,7 +11,7 @@ package struct ColumnHints {
                 "workflow",
             ],
             ["pipeline", "dag", "flow", "package", "program", "robot", "command", "cmd"],
-            ["name", "nome", "nombre", "nom"],
+            ["name", "nome", "nombre", "nom", "label"],
             [
                 "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
                 "module", "routine", "rotina",
@@ -105,9 +105,12 @@ package struct ColumnHints {
         }
         guard let level else { return nil }
         let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
-        guard !isAttribute || parameter == "script_name" && ["id", "path"].contains(words.last)
+        guard
+            !isAttribute
+                || parameter == "script_name" && ["id", "path", "type"].contains(words.last)
         else { return nil }
-        return (isAttribute ? 9 : 0) + 2 * level + (isNamed || words.count == 1 ? 0 : 1)
+        return (isAttribute ? words.last == "id" ? 10 : 9 : 0) + 2 * level
+            + (isNamed || words.count == 1 ? 0 : 1)
     }
 
     var isStart: Bool { has(Self.starts) }
