@@ -58,7 +58,6 @@ extension RequestedQuery {
                 return stored
             }
             let typed = try TypedQuery(text, now: nil, times: times)
-
             return typed.query.isBlank ? "" : EventQuery.portable(typed.text)
         } catch {
             faults.append(ParameterFault(name, error))
