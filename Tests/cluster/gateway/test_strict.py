@@ -44,7 +44,8 @@ class TestParameters:
             for method in (name.upper() for name in item if name != "head"):
                 operation = item[method.lower()]
                 assert "strict" in [entry["name"] for entry in operation["parameters"]], path
-                kind = next(iter(operation.get("requestBody", {}).get("content", {})), None)
+                kinds = operation.get("requestBody", {}).get("content", {})
+                kind = "application/x-ndjson" if "application/x-ndjson" in kinds else next(iter(kinds), None)
                 target = re.sub(r"{\w+}", "x", path)
                 for query, switch in (("?typo=1&strict=true", []), ("?typo=1", STRICT)):
                     headers = [("Content-Type", kind), *switch]

@@ -61,7 +61,7 @@ async function preview(given, report, signal) {
   const query = String(given.get("query") ?? "");
   const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
   report("Searching the log…");
-  const { events, texts, understood = query, warnings = [] } = given.has("query") ? await findByQuery(query, signal)
+  const { events, texts, understood, warnings } = given.has("query") ? await findByQuery(query, signal)
     : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [], understood: "", warnings: [] };
   if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
