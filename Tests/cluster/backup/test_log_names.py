@@ -266,7 +266,7 @@ class TestImportsWithACheckpoint:
         done = append("--from-line", "11")
         append()
         assert sorted(imported(server)) == sorted(f"file-{number}" for number in range(11))
-        assert "restored" in done.stderr and done.stdout.startswith("1 event:"), done.stdout + done.stderr
+        assert "restored" in done.stderr and "\n1 event:" in done.stdout, done.stdout + done.stderr
 
     def test_an_interrupted_import_is_to_be_run_again(self, server, file, append):
         file.write_bytes(json_lines(events("file", 12)))

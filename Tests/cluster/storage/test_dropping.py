@@ -36,8 +36,9 @@ def until_signed(cluster, count=0):
     def is_signed():
         status = cluster.status()
         is_recorded = not status["retention"].get("segments_to_record")
+        # Just after a start, the gateway has no figures of a node yet.
         return is_recorded and all(
-            row["signed_events"] == row["next_sequence"] >= count for row in status["nodes"]
+            row.get("signed_events", -1) == row.get("next_sequence") >= count for row in status["nodes"]
         )
 
     until(is_signed, TIMEOUT, "the removals are recorded and signed")
