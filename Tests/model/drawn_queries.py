@@ -200,7 +200,7 @@ def may_get_hint(tree: Expression) -> bool:
     inner: list[Expression] = [part.part for part in parts if isinstance(part, Not)]
     inner += [each for part in parts if isinstance(part, Or) for each in part.parts]
     for either in (part for part in parts if isinstance(part, Or)):
-        if all(isinstance(each, Not) and isinstance(each.part, Field | Outcome) for each in either.parts[:2]):
+        if sum(isinstance(each, Not) and isinstance(each.part, Field | Outcome) for each in either.parts) > 1:
             return True
     return len(set(fields)) < len(fields) or any(map(may_get_hint, inner))
 

@@ -46,6 +46,14 @@ enum CellTime {
         return begin <= end
     }
 
+    /// Since 1970, as if a time without an offset were in UTC.
+    static func seconds(_ text: String) -> Double? {
+        guard let time = time(text) else { return nil }
+        return readings.lazy.compactMap { try? $0.moment(time) }.first.map {
+            Double($0.microseconds) / 1e6
+        }
+    }
+
     private static let readings: [TimeReading] = TimeConventions.DateOrder.allCases.map { order in
         var conventions = TimeConventions()
         conventions.dateOrder = order

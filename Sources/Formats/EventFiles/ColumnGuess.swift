@@ -211,53 +211,9 @@ struct ColumnGuess {
             keys[column] == "application"
                 && rows.contains { $0[column].contains { $0.isUppercase || " .".contains($0) } }
         }
-        return outcomeUses(among: free)
+        return outcomes.uses(among: free)
             + [("notes.Application", application), ("", rowNumber)]
             .compactMap { target, column in column.map { (target, $0) } }
-    }
-
-    /// Columns that tell how a run ended, under names that the outcome's rules do not know.
-    private func outcomeUses(among free: [Int]) -> [(target: String, column: Int)] {
-        let deciding = columns.filter { hints[$0].decidesOutcome }
-        let hasStatus = deciding.contains { column in
-            keys[column] == "success" || rows.contains { StatusWords.isGood($0[column]) }
-        }
-        guard !hasStatus else { return [] }
-        let others = free.filter { !deciding.contains($0) }
-        let names = OutcomeDecision.statusNames.filter { !keys.contains($0) }
-        var uses = zip(names, others.filter(isStatus)).map { (target: "notes.\($0)", column: $1) }
-        if uses.isEmpty, let flag = others.first(where: { hints[$0].isSuccess && isFlag($0) }) {
-            uses = [("notes.success", flag)]
-        }
-
-        if uses.isEmpty, !keys.contains("error"),
-            let error = others.first(where: { column in
-                hints[column].isError
-                    && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
-            })
-        {
-            uses = [("notes.error", error)]
-        }
-        let message = others.first { column in
-            hints[column].isMessage
-                && rows.contains { OutcomeDecision.reportsFailure(status: $0[column]) }
-        }
-        guard let message, uses.isEmpty, deciding.isEmpty else { return uses }
-        return [(EventParameter.notes, message)]
-    }
-
-    private func isFlag(_ column: Int) -> Bool {
-        rows.allSatisfy {
-            ["", "true", "false", "yes", "no", "0", "1"].contains($0[column].lowercased())
-        }
-    }
-
-    /// Whether most of its values are words such as `OK` and `FAILED`.
-    private func isStatus(_ column: Int) -> Bool {
-        let cells = rows.map { $0[column] }.filter {
-            !["", "true", "false"].contains($0.lowercased())
-        }
-        return 2 * cells.count { StatusWords.isShort($0) && StatusWords.isStatus($0) } > rows.count
     }
 
     /// A column has one name here. A stop in one column takes the date of its start by itself.
@@ -268,7 +224,7 @@ struct ColumnGuess {
                 names[column] = parameter
             }
         }
-        for (target, column) in outcomeUses(among: columns.filter { names[$0].isEmpty })
+        for (target, column) in outcomes.uses(among: columns.filter { names[$0].isEmpty })
         where header == nil {
             names[column] = target
         }
@@ -280,7 +236,49 @@ struct ColumnGuess {
     private var times: TimeColumnGuess {
         TimeColumnGuess(
             rows: rows, columns: columns, hints: hints, hasHeader: header != nil,
-            statedStart: stated("start_time"), statedStop: stated("stop_time"))
+            statedStart: stated("start_time"), statedStop: stated("stop_time"),
+            hasStartRows: outcomes.announcement != nil)
+    }
+
+    private var outcomes: OutcomeColumnGuess {
+        OutcomeColumnGuess(rows: rows, columns: columns, hints: hints)
+    }
+
+    /// What the rows leave open about the flags, as sentences.
+    func doubts() -> [String] {
+        guard let sources = sources() else { return [] }
+        func shown(_ column: Int) -> String {
+            let name = keys[column].isEmpty ? "column \(column + 1)" : header?.cells[column] ?? ""
+            let cell = rows.map { $0[column] }.first { !$0.isEmpty } ?? ""
+            return "\(name.abbreviated) (“\(cell.count > 32 ? cell.prefix(31) + "…" : cell)”)"
+        }
+        let free = columns.filter { !sources.values.joined().contains($0) }
+        let omitted = omissions.map { ColumnKey($0).text }
+        let others = free.filter {
+            isJobName($0) && !hints[$0].isNoJob && !times.all.joined().contains($0)
+                && !omitted.contains(keys[$0])
+        }
+        let choice =
+            others.isEmpty ? "" : " Others: \(others.prefix(3).map(shown).joined(separator: ", "))."
+        var doubts: [String] = []
+        if let name = sources["script_name"]?.first {
+            if name != stated("script_name"), !hints[name].namesJob {
+                doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
+            }
+        } else if options.constant("script_name") == nil {
+            doubts.append("No column seems to name the job: replace script_name=unknown.\(choice)")
+        }
+        doubts += times.doubts(sources, shown)
+        if let status = outcomes.announcement {
+            doubts.append(
+                "Rows with “\(status)” become runs that never end. If other rows end them, remove them first."
+            )
+        } else if outcomes.deciding.isEmpty, outcomes.uses(among: free).isEmpty {
+            doubts.append(
+                "No column seems to say how a run ended, so none counts as failed. Name one as outcome, or as notes.error."
+            )
+        }
+        return doubts
     }
 
     /// The columns of each parameter that has any.
@@ -304,8 +302,7 @@ struct ColumnGuess {
         }
         for name in open {
             let ranked = free.filter {
-                isName($0) && !isStatus($0) && !isFlag($0)
-                    && !(keys[$0].hasSuffix("id") && isIdentifier($0))
+                isJobName($0)
             }.compactMap {
                 column in
                 (header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name))
@@ -318,7 +315,7 @@ struct ColumnGuess {
         if open.contains("script_name") {
             // Whatever it is called, a log begins with what has run.
             let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
-                isName(column) && !isIdentifier(column) && !isStatus(column) && !isFlag(column)
+                isJobName(column) && !isIdentifier(column)
                     && rows.allSatisfy {
                         (1...64).contains($0[column].count) && !$0[column].contains("@")
                     }
@@ -380,6 +377,16 @@ struct ColumnGuess {
     private func isIdentifier(_ column: Int) -> Bool {
         rows.count > 10 && Set(rows.map { $0[column] }).count == rows.count
             && rows.allSatisfy { $0[column].contains(where: \.isNumber) }
+    }
+
+    /// Whether it could name a script, host or file. Each run may have an id of its own, but no name.
+    private func isJobName(_ column: Int) -> Bool {
+        let cells = rows.map { $0[column] }
+        let isID =
+            keys[column].hasSuffix("id") && Set(cells).count == cells.count
+            && cells.allSatisfy { $0.contains(where: \.isNumber) }
+        return isName(column) && !isID && !outcomes.isStatus(column) && !outcomes.isFlag(column)
+            && 2 * cells.count(where: ForeignTime.isBlank) <= cells.count
     }
 
     private func isName(_ column: Int) -> Bool {

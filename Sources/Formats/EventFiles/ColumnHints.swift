@@ -16,7 +16,7 @@ package struct ColumnHints {
                 "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
                 "module", "routine", "rotina",
             ],
-            ["source", "table", "dataset", "mode", "event"],
+            ["source", "table", "dataset", "event"],
         ],
         "host_name": [["host", "server", "serveur", "servidor", "machine", "computer", "node"]],
         "file_name": [["file", "database", "datei", "fichier"]],
@@ -63,10 +63,11 @@ package struct ColumnHints {
         "errorlevel", "resultcode", "lastresult", "lasttaskresult",
     ]
 
-    private static let errorWords: Set<String> = ["error", "errors", "failed"]
-    private static let errorNeighbours: Set<String> = [
-        "has", "is", "last", "count", "code", "number", "message", "text", "details", "rows",
-        "records",
+    private static let errorWords: Set<String> = ["error", "errors", "failed", "failures"]
+    /// With these, a number is no count of errors.
+    private static let errorMeasures: Set<String> = [
+        "rate", "ratio", "pct", "percent", "threshold", "max", "limit", "mean", "abs", "absolute",
+        "std", "squared", "margin", "log", "file", "path",
     ]
 
     let key: String
@@ -109,10 +110,12 @@ package struct ColumnHints {
             !isAttribute
                 || parameter == "script_name" && ["id", "path", "type"].contains(words.last)
         else { return nil }
-        return (isAttribute ? words.last == "id" ? 10 : 9 : 0) + 2 * level
+        return (isAttribute ? words.last == "id" ? 9 : 10 : 0) + 2 * level
             + (isNamed || words.count == 1 ? 0 : 1)
     }
 
+    /// Whether it leaves no doubt that the column is the script's name.
+    var namesJob: Bool { rank(as: "script_name").map { $0 <= 6 && $0.isMultiple(of: 2) } == true }
     var isStart: Bool { has(Self.starts) }
     var isStop: Bool { has(Self.stops) }
     /// The time of the record, or of something else than the run.
@@ -123,9 +126,7 @@ package struct ColumnHints {
     package var isError: Bool {
         Self.errorKeys.contains(key)
             || !Self.errorWords.isDisjoint(with: words)
-                && words.allSatisfy {
-                    Self.errorWords.contains($0) || Self.errorNeighbours.contains($0)
-                }
+                && words.count <= 3 && Self.errorMeasures.isDisjoint(with: words)
     }
     /// Whether false is a failure.
     package var isSuccess: Bool {
@@ -135,7 +136,8 @@ package struct ColumnHints {
     var isNoJob: Bool {
         hasWord(beginning: [
             "user", "account", "owner", "author", "mail", "email", "desc", "detail", "note",
-            "comment", "hash", "uuid", "id", "guid", "branch", "application", "token", "key",
+            "comment", "hash", "uuid", "id", "guid", "branch", "mode", "application", "token",
+            "key",
             "pass",
         ])
             || isError || isMessage || decidesOutcome

@@ -1,19 +1,26 @@
 import Bytes
+import Records
 
 /// Where the text of a column goes.
 package struct ColumnTarget: Equatable, Sendable {
     let parameter: String
     /// Its name in the object of notes, as in `notes.error`.
     var member: String?
+    /// Whether the member is the status of a job, as with `outcome=COLUMN`.
+    var isOutcome: Bool = false
 
     /// nil if `name` means no parameter.
-    init?(_ name: String, _ parameters: [EventParameter]) {
+    init?(_ name: String, _ parameters: [EventParameter], column: String = "") {
         let parts: [String] = name.split(ascii: ".", maxSplits: 1)
         if let found: EventParameter = ColumnKey(name).parameter(among: parameters) {
             parameter = found.name
         } else if parts.count == 2, ColumnKey(parts[0]).text == EventParameter.notes {
             parameter = EventParameter.notes
             member = parts[1]
+        } else if ColumnKey(name).text == "outcome" {
+            let key = ColumnKey(column).text
+            (parameter, isOutcome) = (EventParameter.notes, true)
+            member = OutcomeDecision.statusNames.contains(key) ? key : "status"
         } else if let unit = RunDuration.units.first(where: {
             ColumnKey($0.name) == ColumnKey(name)
         }) {
@@ -122,14 +129,16 @@ package enum ColumnNames: Equatable, Sendable {
             if name.isEmpty {
                 guard !column.isEmpty else { continue }
                 new = ColumnAssignment(target: nil, column: column)
-            } else if ColumnTarget(name, parameters).map({ RunDuration.isTarget($0.parameter) })
-                != false,
+            } else if ColumnTarget(name, parameters).map({
+                $0.isOutcome || RunDuration.isTarget($0.parameter)
+            }) != false,
                 let reversed: EventParameter = ColumnKey(column).parameter(among: parameters)
             {
                 // People write it the other way round, too.
                 new = ColumnAssignment(target: ColumnTarget(parameter: reversed.name), column: name)
             } else {
-                new = ColumnAssignment(target: try target(name, parameters), column: column)
+                new = ColumnAssignment(
+                    target: try target(name, parameters, column: column), column: column)
             }
             // Notes collect columns. For any other parameter the last one counts.
             let collects: Bool = new.target == nil || new.target?.parameter == EventParameter.notes
@@ -143,9 +152,9 @@ package enum ColumnNames: Equatable, Sendable {
     }
 
     private static func target(
-        _ name: String, _ parameters: [EventParameter]
+        _ name: String, _ parameters: [EventParameter], column: String = ""
     ) throws(UnreadableFile) -> ColumnTarget {
-        if let found = ColumnTarget(name, parameters) { return found }
+        if let found = ColumnTarget(name, parameters, column: column) { return found }
         throw UnreadableFile("unknown parameter \(name)")
     }
 }

@@ -1,6 +1,7 @@
 import Bytes
 import Crypto
 import JSON
+import Records
 
 // Invariants: a derived id depends only on the row and on the constants that fill its required
 // parameters. Its recipe never changes, because a later import must find the same ids.
@@ -143,8 +144,10 @@ struct EventCompletion {
         if row == nil { unseen = unseen ?? options.assignments.map(\.column) }
         var members = members(of: event, others: &others)
         members.removeAll { name, json in
-            name == "stop_time" && json.count > 2 && json.first == 0x22
-                && ForeignTime.isBlank(Self.text(of: json))
+            name == "stop_time"
+                && (others.outcome == .running
+                    || json.count > 2 && json.first == 0x22
+                        && ForeignTime.isBlank(Self.text(of: json)))
         }
         if others.isUnfinished { duration = nil }
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
@@ -160,7 +163,11 @@ struct EventCompletion {
             if row == nil { document.appendCanonical(document.root, from: event.span, to: &own) }
             Self.appendPart(own, to: &identity)
             let digits: String = Hex.encode(Array(hash.hash(identity).prefix(Self.idBytes)))
-            members.append((EventParameter.uniqueID, Array("\"row-\(digits)\"".utf8)))
+            members.append(
+                (
+                    EventParameter.uniqueID,
+                    Array("\"\(EventParameter.derivedIDPrefix)\(digits)\"".utf8)
+                ))
             if has("stop_time") || duration != nil {
                 hasStopped = true
             } else {
@@ -261,9 +268,10 @@ struct EventCompletion {
             let text = values.map { Self.text(of: Array(event[document[$0].range])) }.joined(
                 separator: " ")
             if let name = target.member, json.first == 0x22 {
-                others.add(NotesObject.Member(name), text: Array(text.utf8))
+                others.add(
+                    NotesObject.Member(name, isOutcome: target.isOutcome), text: Array(text.utf8))
             } else if let name = target.member {
-                others.add(NotesObject.Member(name), json: json)
+                others.add(NotesObject.Member(name, isOutcome: target.isOutcome), json: json)
             } else if RunDuration.isTarget(target.parameter) {
                 read(duration: text, as: target.parameter)
             } else if target.parameter == EventParameter.notes {

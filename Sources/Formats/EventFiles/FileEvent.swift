@@ -11,6 +11,7 @@ package struct EventParameter: Equatable, Sendable {
     }
 
     static let uniqueID: String = "unique_id"
+    package static let derivedIDPrefix: String = "row-"
     static let notes: String = "notes"
     static let token: String = "token"
     static let times: [String] = ["start_time", "stop_time"]

@@ -56,11 +56,13 @@ struct JSONSample {
         }
         // An object with nothing but parameters is a faulty event.
         let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
-        guard isForeign, lacking.count >= 2, let flags = ColumnGuess(table, options)?.flags(),
+        guard isForeign, lacking.count >= 2, let guess = ColumnGuess(table, options),
+            let flags = guess.flags(),
             flags[1].contains("=")
         else { return nil }
         return UnreadableFile(
-            "has objects without \(lacking.joined(separator: ", "))", suggestion: flags)
+            "has objects without \(lacking.joined(separator: ", "))", suggestion: flags,
+            doubts: guess.doubts())
     }
 
     private var table: TableSample {

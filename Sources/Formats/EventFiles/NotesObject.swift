@@ -13,9 +13,10 @@ struct NotesObject {
         fileprivate let isAboutErrors: Bool
         fileprivate let isSuccess: Bool
         fileprivate let isStatus: Bool
+        fileprivate let isOutcome: Bool
 
-        init(_ name: String) {
-            self.name = name
+        init(_ name: String, isOutcome: Bool = false) {
+            (self.name, self.isOutcome) = (name, isOutcome)
             let key: String = ColumnKey(name).text
             isAboutErrors = key.contains("error")
             isStatus = OutcomeDecision.statusNames.contains(key)
@@ -43,6 +44,8 @@ struct NotesObject {
     private var bytes: [UInt8] = []
     /// Whether a status says that the run goes on.
     private(set) var isUnfinished: Bool = false
+    /// What the columns of `outcome=` say against a finished, good run.
+    private(set) var outcome: EventOutcome?
 
     /// The name of a member for the column at `index`.
     static func name(ofColumn name: String, at index: Int) -> String {
@@ -60,6 +63,7 @@ struct NotesObject {
     /// Adds the text of a cell, unless it says nothing.
     mutating func add(_ member: Member, text: [UInt8]) {
         guard !text.isEmpty, !(member.isAboutErrors && Self.isNoError(text)) else { return }
+        judge(member, text)
         begin(member)
         if member.isStatus, StatusWords.isUnfinished(Self.word(text)) { isUnfinished = true }
         if member.isSuccess, Self.negatives.contains(Self.word(text)) {
@@ -72,8 +76,19 @@ struct NotesObject {
     /// Adds a JSON value that is no string.
     mutating func add(_ member: Member, json: [UInt8]) {
         guard !(member.isAboutErrors && Self.isNoError(json)) else { return }
+        judge(member, json)
         begin(member)
         bytes += json
+    }
+
+    private mutating func judge(_ member: Member, _ text: [UInt8]) {
+        guard member.isOutcome, outcome != .failed,
+            let found = StatusWords.outcome(ofJob: String(decoding: text, as: UTF8.self))
+        else { return }
+        outcome = found
+        guard found == .failed else { return }
+        begin(Member("outcome"))
+        JSONWriter.append(found.name, to: &bytes)
     }
 
     /// nil without members.

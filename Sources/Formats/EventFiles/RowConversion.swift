@@ -44,7 +44,9 @@ struct RowConversion {
                 isChosenID: layout.hasChosenID && $0.parameter.name == EventParameter.uniqueID,
                 name: Array("\"\($0.parameter.name)\":".utf8))
         }
-        members = layout.members.map { (column: $0.column, member: NotesObject.Member($0.name)) }
+        members = layout.members.map {
+            (column: $0.column, member: NotesObject.Member($0.name, isOutcome: $0.isOutcome))
+        }
         (identity, durationColumn) = (layout.identity, layout.duration)
         self.isExport = isExport
         recordedTimes = (isExport ? EventParameter.times : []).compactMap { time in

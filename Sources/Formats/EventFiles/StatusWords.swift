@@ -1,4 +1,4 @@
-import Records
+package import Records
 
 /// What the values of a status column say, beyond the failures that the outcome's rules know.
 package enum StatusWords {
@@ -13,6 +13,21 @@ package enum StatusWords {
         "running", "started", "start", "starting", "pending", "queued", "in", "inprogress",
         "executing",
     ]
+    /// An order with such a status is no failure, but a job is.
+    private static let stopped: Set<String> = [
+        "cancelled", "canceled", "cancelado", "cancelada", "annulé", "annullato", "interrupted",
+        "stopped", "terminated", "preempted", "blocked", "rejected", "denied", "expired", "lost",
+        "ko", "false",
+    ]
+
+    /// `failed` or `running`, if the status of a job says so.
+    package static func outcome(ofJob text: String) -> EventOutcome? {
+        let words = text.prefix(32).lowercased().split { !$0.isLetter }.prefix(2)
+        let isStopped =
+            words == ["no"] || !isGood(text) && words.contains { stopped.contains(String($0)) }
+        if isStopped || OutcomeDecision.reportsFailure(status: text) { return .failed }
+        return isUnfinished(text) ? .running : nil
+    }
 
     /// `Success`, or `OK: 12 rows`.
     package static func isGood(_ text: String) -> Bool { good.contains(firstWord(text)) }
@@ -22,12 +37,12 @@ package enum StatusWords {
     }
 
     static func isStatus(_ text: String) -> Bool {
-        isGood(text) || isUnfinished(text) || OutcomeDecision.reportsFailure(status: text)
+        isGood(text) || outcome(ofJob: text) != nil
     }
 
     /// Whether it is a word or two, and no message.
     package static func isShort(_ text: String) -> Bool {
-        text.utf8.count <= 24 && text.split { !$0.isLetter && !$0.isNumber }.count <= 2
+        text.utf8.count <= 24 && text.split { !$0.isLetter }.count <= 2
     }
 
     private static func firstWord(_ text: String) -> String {

@@ -132,7 +132,9 @@ struct TableColumns {
             return UnreadableFile(
                 "has neither JSON objects nor a table with named columns\(searched)")
         }
-        if let flags: [String] = guess?.flags() { return UnreadableFile(text, suggestion: flags) }
+        if let guess, let flags = guess.flags() {
+            return UnreadableFile(text, suggestion: flags, doubts: guess.doubts())
+        }
         let times: String = guess == nil ? "No column of its first rows has dates. " : ""
         return UnreadableFile("\(text). \(times)See `daybook append --help` for naming columns")
     }

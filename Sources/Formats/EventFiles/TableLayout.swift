@@ -12,6 +12,8 @@ struct TableLayout {
     struct Named {
         let column: Int
         let name: String
+        /// Of a member of the notes: see `ColumnTarget`.
+        var isOutcome: Bool = false
     }
 
     let width: Int
@@ -105,7 +107,7 @@ struct TableLayout {
                 plainNotes > 1
                 || options.keepsOtherColumns && NotesObject.decidesOutcome(names[column])
             if let name: String = target.member {
-                members.append(Named(column: column, name: name))
+                members.append(Named(column: column, name: name, isOutcome: target.isOutcome))
             } else if RunDuration.isTarget(target.parameter) {
                 duration = Named(column: column, name: target.parameter)
             } else if target.parameter == EventParameter.notes, isMember {
@@ -147,7 +149,7 @@ struct TableLayout {
                 name = "\(column.name) (\(counts[column.name, default: 0]))"
             }
             counts[name] = 1
-            return Named(column: column.column, name: name)
+            return Named(column: column.column, name: name, isOutcome: column.isOutcome)
         }
     }
 

@@ -9,6 +9,8 @@ struct TimeColumnGuess {
     /// The columns that a flag or the header has named so.
     let statedStart: Int?
     let statedStop: Int?
+    /// Whether runs have one row for their start, and another for their end.
+    let hasStartRows: Bool
 
     private var width: Int { rows[0].count }
 
@@ -35,17 +37,92 @@ struct TimeColumnGuess {
         let clocked = starts.filter(hasClock)
         guard let start = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
         else { return nil }
-        var sources: [String: [Int]] = ["start_time": start]
-        sources["stop_time"] = stop(after: start, among: times, isNamed: true)
-        if sources["stop_time"] == nil,
+        var stop = stop(after: start, among: times, isNamed: true)
+        let isNamed = rank(start) <= 1
+        if !isNamed, let pair = measuredPair(among: times) {
+            return ["start_time": pair.start, "stop_time": pair.stop]
+        }
+        // A duration says more about the start than a time that is not named so.
+        if stop == nil || !isNamed,
             let (target, column) = duration(of: start, besides: Array(times.joined()))
         {
-            sources[target] = [column]
-            if hints[start[0]].isStop { sources["stop_time"] = start }
-        } else if sources["stop_time"] == nil {
-            sources["stop_time"] = stop(after: start, among: times, isNamed: false)
+            if stop == nil, !isNamed,
+                hints[start[0]].isStop || hasStartRows || isEnd(start, of: column, as: target)
+            {
+                stop = start
+            }
+            var sources = ["start_time": stop ?? start, target: [column]]
+            sources["stop_time"] = stop
+            return sources
         }
+        var sources = ["start_time": start]
+        sources["stop_time"] = stop ?? self.stop(after: start, among: times, isNamed: false)
         return sources
+    }
+
+    /// What is open about the chosen times. `shown` names a column.
+    func doubts(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
+        guard let start = sources["start_time"], start[0] != statedStart, !hints[start[0]].isStart
+        else { return [] }
+        let stop = sources["stop_time"]
+        let others = all.filter { $0 != start && $0 != stop }.prefix(3).map { shown($0[0]) }
+        let choice = others.isEmpty ? "" : " Other times: \(others.joined(separator: ", "))."
+        let name = shown(start[0])
+        if stop == start { return ["\(name) is taken as the end of a run.\(choice)"] }
+        if let stop {
+            return [
+                "A run is taken to last from \(name) to \(shown(stop[stop.count - 1])).\(choice)"
+            ]
+        }
+        return sources.keys.contains(where: RunDuration.isTarget)
+            ? [
+                "\(name) is taken as the start of a run. If it is the end, name it as stop_time too.\(choice)"
+            ]
+            : [
+                "No column seems to have the end or duration of a run that began at \(name).\(choice)"
+            ]
+    }
+
+    /// Two times whose difference stands in a third column. The first 20 rows and 8 times count.
+    private func measuredPair(among times: [[Int]]) -> (start: [Int], stop: [Int])? {
+        let (rows, times) = (rows.prefix(20), times.prefix(8))
+        guard times.count > 1 else { return nil }
+        let moments = times.map { source in rows.map { CellTime.seconds(text(source, $0)) } }
+        let lengths = columns.filter { !times.joined().contains($0) }.map { column in
+            rows.map {
+                RunDuration.microseconds($0[column], as: hints[column].durationTarget ?? "duration")
+            }
+        }
+        for (start, begins) in zip(times, moments) {
+            for (stop, ends) in zip(times, moments) {
+                let spans = zip(begins, ends).map { begin, end in
+                    begin.flatMap { begin in end.map { $0 - begin } } ?? 0
+                }
+                let telling = spans.indices.filter { spans[$0] > 2 }
+                let isMeasured = lengths.contains { length in
+                    2 * telling.count { abs(Double(length[$0] ?? 0) / 1e6 - spans[$0]) <= 1 }
+                        > telling.count
+                }
+                if isMeasured, 2 * telling.count >= spans.count(where: { $0 != 0 }) {
+                    return (start, stop)
+                }
+            }
+        }
+        return nil
+    }
+
+    /// Whether runs would overlap if the time were their start, and hardly if it is their end.
+    private func isEnd(_ time: [Int], of duration: Int, as target: String) -> Bool {
+        let runs: [(time: Double, length: Double)] = rows.compactMap { row in
+            guard let seconds = CellTime.seconds(text(time, row)),
+                let length = RunDuration.microseconds(row[duration], as: target)
+            else { return nil }
+            return (seconds, Double(length) / 1e6)
+        }.sorted { $0.time < $1.time }
+        let pairs = zip(runs, runs.dropFirst())
+        let asStart = pairs.count { $0.length > $1.time - $0.time + 1 }
+        let asEnd = pairs.count { $1.length > $1.time - $0.time + 1 }
+        return asStart >= 2 && 4 * asEnd <= asStart
     }
 
     /// A column of stops that cannot be read, or is empty, must not pass for runs without a length.
@@ -57,8 +134,11 @@ struct TimeColumnGuess {
                 && rows.allSatisfy {
                     ForeignTime.isBlank($0[column]) || $0[column].contains(where: \.isNumber)
                 }
-                && (hints[column].durationTarget != nil || hints[column].key.count <= 4
-                    || rows.contains { $0[column].contains(":") || $0[column].isEmpty })
+                // Counters and plain dates are about the data that a run has handled.
+                && (hints[column].durationTarget != nil
+                    || !rows.allSatisfy {
+                        !$0[column].isEmpty && $0[column].count <= 10 && !$0[column].contains(":")
+                    })
         }
     }
 
@@ -71,9 +151,12 @@ struct TimeColumnGuess {
             }
         }
         return dated.map { column in
+            // `run_date` and `run_time` belong together.
             let isDuration =
                 column + 1 < width && hints[column + 1].durationTarget != nil
-                && !hints[column + 1].key.contains("runtime")
+                && !(hints[column].key.hasPrefix("run")
+                    && hints[column + 1].key.hasPrefix("runtime"))
+
             let pair: [Int] = [column, column + (isDuration ? 2 : 1)]
             // A number after a date is a time of day only by its name.
             let isPair: Bool =

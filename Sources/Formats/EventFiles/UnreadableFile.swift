@@ -6,8 +6,11 @@ package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertib
     package let description: String
     /// Flags that would read the file, as the words of a command line. They are a guess.
     package let suggestion: [String]
+    /// What the file leaves open about the suggestion, as sentences.
+    package let doubts: [String]
 
-    init(_ description: String, suggestion: [String] = []) {
+    init(_ description: String, suggestion: [String] = [], doubts: [String] = []) {
+        self.doubts = doubts
         self.description = description
         self.suggestion = suggestion
     }

@@ -8,6 +8,8 @@ struct WrappedEvents {
     private var open: [(name: String, arrayStart: Int?)] = []
     /// The name whose value comes next.
     private var name: String = ""
+    /// Of the object whose members have times, and their number.
+    private var keyedPath: String = ""
     private var keyedCount: Int = 0
 
     /// nil where the first object of `bytes` is an event or a row itself, or none was found. The text may
@@ -15,7 +17,7 @@ struct WrappedEvents {
     init?(_ bytes: [UInt8], _ options: EventFile.Options) {
         guard var offset = bytes.firstIndex(of: UInt8(ascii: "{")) else { return nil }
         let isAlone = !bytes[..<offset].contains(UInt8(ascii: "["))
-        while offset < bytes.count {
+        scan: while offset < bytes.count {
             switch bytes[offset] {
             case UInt8(ascii: "{"), UInt8(ascii: "["):
                 open.append((name, bytes[offset] == UInt8(ascii: "[") ? offset : nil))
@@ -27,19 +29,17 @@ struct WrappedEvents {
                     (path, arrayStart) = (written, offset)
                 }
                 // Runs may also be the members of an object, each under its own key.
-                if isAlone, path.isEmpty, (2...3).contains(open.count),
+                if isAlone, keyedCount < 3, (2...3).contains(open.count),
                     open.allSatisfy({ $0.arrayStart == nil }),
                     options.constant("start_time") == nil, JSONSample(bytes, from: offset).hasTimes
                 {
-                    keyedCount += 1
-                    if keyedCount == 3 {
-                        path = (open.count == 3 ? "." + open[1].name : ".") + "[]"
-                    }
+                    let parent = open.count == 3 ? Self.step(open[1].name) : "."
+                    (keyedCount, keyedPath) = (keyedPath == parent ? keyedCount + 1 : 1, parent)
                 }
             case UInt8(ascii: "}"), UInt8(ascii: "]"):
                 guard open.count > 1 else {
-                    if path.isEmpty || bytes[offset...].contains(UInt8(ascii: "{")) { return nil }
-                    return
+                    if bytes[offset...].contains(UInt8(ascii: "{")) { return nil }
+                    break scan
                 }
                 open.removeLast()
                 name = ""
@@ -60,7 +60,18 @@ struct WrappedEvents {
             }
             offset += 1
         }
+        if path.isEmpty, keyedCount == 3, !JSONSample(bytes, from: 0).hasTimes {
+            path = keyedPath + "[]"
+        }
         if path.isEmpty { return nil }
+    }
+
+    /// A member, as `jq` writes it.
+    private static func step(_ name: String) -> String {
+        let isPlain =
+            name.first?.isNumber != true
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+        return isPlain ? "." + name : ".\"\(name.replacing("'", with: "\\u0027"))\""
     }
 
     private var isOnlyArray: Bool {
@@ -79,7 +90,7 @@ struct WrappedEvents {
 
     private var written: String {
         open.dropFirst().map {
-            ($0.name.isEmpty ? "" : "." + $0.name) + ($0.arrayStart == nil ? "" : "[]")
+            ($0.name.isEmpty ? "" : Self.step($0.name)) + ($0.arrayStart == nil ? "" : "[]")
         }
         .joined()
     }

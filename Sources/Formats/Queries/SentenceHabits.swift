@@ -134,8 +134,13 @@ struct SentenceHabits {
         let hasBefore = index > 0 && items[index - 1].kind != .open
         let hasAfter =
             last + 1 < items.count && ![.or, .close, .word].contains(items[last + 1].kind)
-        let endsInName = last + 1 < items.count && items[last + 1].kind == .word
-        guard last > index, hasBefore || hasAfter, !endsInName else { return nil }
+        guard last > index, hasBefore || hasAfter else { return nil }
+        // A capitalised word after the last value is the rest of a name, which has its own hint.
+        if let next = items.dropFirst(last + 1).first, next.kind == .word,
+            next.text.first?.isUppercase == true
+        {
+            return nil
+        }
         let (range, _) = text(index...last)
         let doubt = "AND binds tighter than OR, so parentheses may be missing"
         edits.append(.init(range: range.lowerBound..<range.lowerBound, text: "(", doubt: doubt))

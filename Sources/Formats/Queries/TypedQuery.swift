@@ -116,10 +116,14 @@ package struct TypedQuery: Equatable, Sendable {
             let negated = operands.compactMap {
                 if case .not(let operand) = $0 { operand } else { nil }
             }
-            if negated.count == operands.count, negated.count > 1, excludes(negated[0], negated[1])
-            {
+            let pair = negated.first { one in negated.contains { excludes(one, $0) } }
+            if let pair {
                 isFound = true
-                return .all(operands)
+                let both = negated.filter { $0 == pair || excludes(pair, $0) }.map {
+                    QueryExpression.not($0)
+                }
+                let others = operands.filter { !both.contains($0) }
+                return others.isEmpty ? .all(both) : .any([.all(both)] + others)
             }
             return .any(operands.map { withAlternatives($0, &isFound) })
         case .all:

@@ -112,7 +112,6 @@ struct ValueHabit {
         ahead.skipSpace()
         var next = ahead
         _ = next.takeMinus()
-
         guard !ahead.isAtBoundary,
             isEnclosed || next.conditionName() == nil || Relation(&next) == nil
         else { return false }

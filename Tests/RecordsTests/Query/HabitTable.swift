@@ -23,6 +23,8 @@ enum HabitTable {
         host:fm1 OR host:fm2 outcome:failed ?> host:(fm1 OR fm2) outcome:failed
         script=A host=fm1 or host=fm2 ?> script:A host:(fm1 OR fm2)
         failed 0> outcome:failed
+        -script:x OR -host:a OR -host:b ?> -host:a -host:b OR -script:x
+        outcome:failed host:a OR host:b timeout ?> outcome:failed (host:a OR host:b) timeout
         -host:fm1 OR -host:fm2 ?> -host:fm1 -host:fm2
         NOT failed ?> -outcome:failed
         rsync -avz 0> "rsync -avz"

@@ -28,6 +28,15 @@ WITH_STOPS = {
     "2026-11-24 03:00:00 ET,Backup,2019-09-25,2020-10-21,90,true\n"
     "2026-11-24 04:00:00 ET,Import,2019-09-25,2020-10-21,1,false\n",
     "bare.csv": "2026-11-24T08:00Z,Backup,ok,2026-11-24T08:01:30Z\n2026-11-24T09:00Z,Import,failed,2026-11-24T09:01Z\n",
+    "cancelled.csv": "dag_id,task_id,job_type,start_date,end_date,state\n"
+    "etl,Backup,Local,2026-11-24 08:00,2026-11-24 08:01:30,success\n"
+    "etl,Import,Local,2026-11-24 09:00,2026-11-24 09:01,cancelled\n",
+    "measured.txt": "7|Backup|2026-11-24T07:00|2026-11-24T07:00|2026-11-24T08:00|2026-11-24T08:01:30|00:01:30|COMPLETED\n"
+    "8|Import|2026-11-24T07:00|2026-11-24T07:30|2026-11-24T09:00|2026-11-24T09:01|00:01:00|CANCELLED by 17\n",
+    "local.csv": "job,datetime,completed_at,duration_s,error_reason\n"
+    "Backup,2026-11-24 05:01:30,2026-11-24T08:01:30Z,90,\nImport,2026-11-24 06:01:00,2026-11-24T09:01:00Z,60,disk full\n",
+    "total.csv": "job,date,total_runtime,time,num_errors\n"
+    "Backup,2026-11-24 08:00,00:01:30,,0\nImport,2026-11-24 09:00,00:01:00,,2\n",
     "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:00:00","duration":"1m 30s","rc":0}\n'
     '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
     "wrapped.json": json.dumps(
@@ -91,6 +100,45 @@ def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_name
     assert "1 row is the same in every column" in done.stderr
 
 
+def test_a_time_is_the_end_if_runs_would_overlap_otherwise(append):
+    log = "timestamp,step,seconds\n" + "".join(
+        f"2026-11-24 08:{minute:02},Copy,{seconds}\n"
+        for minute, seconds in ((5, 300), (6, 60), (16, 600), (17, 60))
+    )
+    assert "is taken as the end of a run" in append(log, "--dry-run", code=1).stderr
+    assert "2026-11-24T08:00:00" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_a_run_in_progress_has_no_stop(append):
+    runs = [("completed", "success"), ("in_progress", None), ("completed", "cancelled")]
+    times = {"created_at": "2026-11-24T08:00:00Z", "updated_at": "2026-11-24T08:01:00Z"}
+    meta = dict.fromkeys("abc", times)
+    log = json.dumps(
+        {"meta": meta, "runs": [{"name": "CI", "status": a, "conclusion": b} | times for a, b in runs]}
+    )
+    assert "1 ok, 1 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize(
+    ("log", "text"),
+    [
+        (
+            "at,region,plan\n2026-11-24 08:00,east,full\n",
+            "region (“east”) is taken as the job's name. Others: plan",
+        ),
+        (
+            "at,job_id,rows\n2026-11-24 08:00,7a1,5\n2026-11-24 09:00,9c3,6\n",
+            "No column seems to name the job",
+        ),
+        ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the end, name it as stop_time too"),
+        ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
+        ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
+    ],
+)
+def test_a_suggestion_says_what_the_rows_leave_open(append, log, text):
+    assert text in append(log, "--dry-run", code=1).stderr
+
+
 def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
     log = "Start,Job,Duration\n01/02/2026 23:59,A,120\n13/02/2026 08:00,A,soon\n13/02/2026 09:00,A,1\n"
     done = append(log, *suggested(append, log), "--dry-run", code=1)
@@ -105,7 +153,7 @@ def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
         (f"{HEADER}\na,S,h,f,2026-11-24\n{HEADER},stop_time\nb,S,h,f,2026-11-24,\n", (), "1 row with a date"),
         (f"{HEADER}\nc,S,h,f,2026-11-24\nc,S,h,f,2026-11-25\n", (), "comes again with another start_time"),
         (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "If the file was cut off"),
-        (f"{HEADER},pump\ne,S,h,f,2026-11-24,FAIL\n", ("--other-to-notes",), "notes.status=pump"),
+        (f"{HEADER},pump\ne,S,h,f,2026-11-24,FAIL\n", ("--other-to-notes",), "outcome=pump"),
         (f"{HEADER}\nf,\x80,h,f,2026-11-24\n".encode("latin1"), ("--encoding", "latin1"), "windows-1252"),
         (
             f'{HEADER},notes\r\ng,S,h,f,2026-11-24,"Big\r\nh,S,h,f,2026-11-24,27"\r\n'.replace(",", "\t"),

@@ -20,7 +20,6 @@ struct RowTally {
 
     /// Whether flags have made the notes of columns, any of which may be the status.
     private let hasColumns: Bool
-
     private let derivesID: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
@@ -34,7 +33,8 @@ struct RowTally {
     private var kinds: [String: Kind] = [:]
     /// Rows with a derived id that were recorded before with other content.
     private var replacedCount: UInt64 = 0
-    private var hasNumericStatus: Bool = false
+    /// What `--columns` would need to judge the statuses that decide nothing.
+    private var statusAdvice: String = ""
     private var movedID: Finding?
     private var repeatedCount: UInt64 = 0
 
@@ -44,7 +44,6 @@ struct RowTally {
     }
 
     mutating func add(_ event: FileEvent, isRevision: Bool = false) {
-
         guard case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil
         else {
             return
@@ -64,7 +63,9 @@ struct RowTally {
             inspect(notes, of: bytes, decision.outcome, line: event.line)
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
-        let isDerived = derivesID && bytes[document[id].range].starts(with: #""row-"#.utf8)
+        let isDerived =
+            derivesID
+            && bytes[document[id].range].starts(with: "\"\(EventParameter.derivedIDPrefix)".utf8)
         if isRevision, isDerived { replacedCount += 1 }
         let (key, time) = (
             bytes[document[id].range].hashValue, bytes[document[start].range].hashValue
@@ -104,7 +105,11 @@ struct RowTally {
                     ? isTrue || StatusWords.isGood(text) : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                if Int(text) != nil, kind == .status { hasNumericStatus = true }
+                if kind == .status, Int(text) != nil {
+                    statusAdvice = ". For exit codes, use --columns notes.exit_code=COLUMN"
+                } else if let meant = StatusWords.outcome(ofJob: text), meant != outcome {
+                    statusAdvice = ". If it is a job's status, add outcome=\(name) to --columns"
+                }
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
@@ -192,14 +197,13 @@ struct RowTally {
             Warnings.print(
                 "warning: errors and the stop_time decide where a status reports no failure. That counts "
                     + statuses.joined(separator: "; ")
-                    + (hasNumericStatus
-                        ? ". For exit codes, use --columns notes.exit_code=COLUMN" : ""))
+                    + statusAdvice)
         }
         for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
             Warnings.print(
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, add "
-                    + "notes.\(kinds[name] == .error ? "error" : "status")=\(name) to --columns")
+                    + "\(kinds[name] == .error ? "notes.error" : "outcome")=\(name) to --columns")
         }
         if replacedCount > 0 {
             Warnings.print(

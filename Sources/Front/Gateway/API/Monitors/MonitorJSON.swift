@@ -84,10 +84,11 @@ struct MonitorJSON {
         if let coverage = row.coverage {
             Self.append(coverage, of: row.definition.rule, now: now, in: &object, to: &output)
         }
-        let queries = [row.definition.rule.query, row.definition.rule.failedQuery]
-        if let hint = queries.compactMap(TypedQuery.remark(onStored:)).first {
-            object.member("hint", hint, to: &output)
-        }
+        let hints = [
+            ("query", row.definition.rule.query), ("failed query", row.definition.rule.failedQuery),
+        ]
+        .compactMap { name, query in TypedQuery.remark(onStored: query).map { "\(name): \($0)" } }
+        if !hints.isEmpty { object.member("hint", hints.joined(separator: "; "), to: &output) }
         if let error = fault(in: row.definition.rule) { object.member("error", error, to: &output) }
         object.close(to: &output)
     }
