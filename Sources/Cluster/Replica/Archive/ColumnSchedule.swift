@@ -18,7 +18,9 @@ struct ColumnSchedule {
     private static let batchCount: Int = 256
     /// Files that one task removes.
     private static let removalCount: Int = 32
-    /// If events came during a task, the pause after it is this many times its duration, up to the limit.
+    /// The pause after a task, for each event that came during it. At 500 a second, tasks get half the time.
+    private static let pauseNanosecondsPerEvent: UInt64 = 2_000_000
+    /// A pause is at most this many times the task's duration, and at most the limit.
     private static let pauseFactor: UInt64 = 19
     /// Also the pause while the disk has no room.
     private static let pauseLimitNanoseconds: UInt64 = 10_000_000_000
@@ -166,11 +168,13 @@ struct ColumnSchedule {
     }
 
     private mutating func pause(after task: Running, _ log: ReplicatedLog, now: Instant) {
-        guard log.catalogue.nextSequence != task.nextSequence else { return }
-        let duration: UInt64 = min(
-            now.nanoseconds(since: task.startedAt), Self.pauseLimitNanoseconds)
+        let events =
+            log.catalogue.nextSequence.value
+            - min(task.nextSequence, log.catalogue.nextSequence).value
+        let duration = min(now.nanoseconds(since: task.startedAt), Self.pauseLimitNanoseconds)
+        let longest = min(duration * Self.pauseFactor, Self.pauseLimitNanoseconds)
         pausedUntil = now.advanced(
-            byNanoseconds: min(duration * Self.pauseFactor, Self.pauseLimitNanoseconds))
+            byNanoseconds: min(events * Self.pauseNanosecondsPerEvent, longest))
     }
 
     /// After a build only one queue has changed, at its end.
