@@ -143,7 +143,7 @@ let package = Package(
         module(
             "EventFiles",
             imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records", "Times"]),
-        module("Records", imports: ["Bytes", "Crypto", "JSON"]),
+        module("Records", imports: ["Bytes", "Crypto", "HTTPWire", "JSON"]),
         module("Times", imports: ["Bytes", "Records"]),
         module("Queries", imports: ["Bytes", "Records", "Times"]),
         module("FileMakerLogs", imports: ["Bytes", "Crypto", "JSON", "Records", "Times"]),

@@ -1,5 +1,6 @@
 package import Bytes
 import Crypto
+import HTTPWire
 import JSON
 
 /// One event as it is read: the parameters as sent, then what the log says of it, as a JSON object.
@@ -23,6 +24,12 @@ package enum EventRow {
                 member(",\"subject\":", bytes, record.scriptName, to: &row)
                 row.append(",\"details\":")
                 if let details = record.notes { row.append(json: bytes.extracting(details)) }
+                if includesOutcome,
+                    let origin = RecordOrigin(at: record.range.lowerBound, in: bytes)
+                {
+                    let text = Array(origin.address.description.utf8)
+                    member(",\"client_address\":", text.span, 0..<text.count, to: &row)
+                }
             } else {
                 appendParameters(record, bytes, noteBytes: noteBytes, to: &row)
                 if includesOutcome {
