@@ -164,7 +164,7 @@ struct ConditionHabit {
         case .value(let attribute, _):
             return translate(
                 String(name.dropFirst(4)), .attribute(attribute), Relation(.colon, isNegated: true))
-        case .state, .outcome: return false
+        case .state, .outcome, .alertsSuppressed: return false
         }
         // Splunk writes its own two names so. The others may be pasted.
         if relation.kind == .equal, !["earliest", "latest"].contains(name) {

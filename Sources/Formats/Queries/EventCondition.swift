@@ -12,6 +12,7 @@ package struct EventCondition: Sendable {
         /// Whole seconds from start_time to stop_time.
         case longer, shorter
         case outcome
+        case alertsSuppressed
     }
 
     package let name: StaticString
@@ -47,10 +48,16 @@ package struct EventCondition: Sendable {
         .init("longer_than", .longer, "finished after more than so many seconds"),
         .init("shorter_than", .shorter, "finished after less than so many seconds"),
         .init("outcome", .outcome, "with this outcome"),
+        .init("alerts_suppressed", .alertsSuppressed, "posted without alerts"),
     ]
 
     /// Whether it stands alone, without a value.
-    package var isFlag: Bool { if case .state = meaning { true } else { false } }
+    package var isFlag: Bool {
+        switch meaning {
+        case .state, .alertsSuppressed: true
+        default: false
+        }
+    }
 
     /// Whether its value is a text that a sender wrote into events.
     package var quotesEvents: Bool {

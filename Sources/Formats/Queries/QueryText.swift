@@ -47,6 +47,7 @@ extension QueryTerm {
         case .recorded(let range): return Self.text("recorded", range, times)
         case .outcome(let outcome): return "outcome:\(outcome.name)"
         case .finished: return ValueHabit.finished
+        case .alertsSuppressed: return "alerts_suppressed"
         }
     }
 

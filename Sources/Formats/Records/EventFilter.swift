@@ -52,7 +52,7 @@ package struct EventFilter: Equatable, Sendable {
 
     /// The version of the protocol that has words for it.
     package var spoken: PeerVersion {
-        guard query == nil else { return .v6 }
+        if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
         let isPlain =
             values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil
             && shorterThan == nil

@@ -166,7 +166,7 @@ package struct SegmentSummary: Equatable, Sendable {
         case .recorded(let range): return recordedAt.areWithin(range)
         case .duration: return stoppedAt.least <= stoppedAt.greatest ? nil : false
         // A run with an unreadable stop_time has finished too.
-        case .word, .member, .outcome, .finished: return nil
+        case .word, .member, .outcome, .finished, .alertsSuppressed: return nil
         }
     }
 

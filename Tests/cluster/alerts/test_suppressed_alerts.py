@@ -92,6 +92,15 @@ class TestImportedRuns:
         assert marks == expected | {("live", 1): None, ("live", 2): True}
         assert owed(server) == 1
 
+    def test_a_condition_finds_them(self, server, writer):
+        post(server, writer, [failed("ordinary")], "/v1/events")
+        marked = [("imported", 1), ("live", 2), ("long", 1), ("open", 1)]
+        for command in ("search", "replay"):
+            found = server.run(command, "--filter", "alerts_suppressed", "--json").rows
+            assert sorted((row["unique_id"], row["revision"]) for row in found) == marked, command
+        filters = {"filters": ["alerts_suppressed", "outcome:failed"], "by": ["script_name"]}
+        assert server.call("POST", "/api/v1/audit_events_fmp/counts", filters)["data"]["count"] == 2
+
 
 def test_a_log_of_release_0_2_needs_its_upgrade_first(start_cluster):
     store = start_cluster(RecordedStore, release=BY_VERSION["0.2.0"].recording)

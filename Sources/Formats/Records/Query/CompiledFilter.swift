@@ -19,6 +19,7 @@ package struct CompiledFilter: Sendable {
         case recorded(ClosedRange<Timestamp>)
         case outcome(EventOutcome)
         case finished
+        case alertsSuppressed
     }
 
     private struct Step: Sendable {
@@ -120,6 +121,7 @@ package struct CompiledFilter: Sendable {
         case .recorded(let range): return .recorded(range)
         case .outcome(let outcome): return .outcome(outcome)
         case .finished: return .finished
+        case .alertsSuppressed: return .alertsSuppressed
         }
     }
 
@@ -194,6 +196,7 @@ package struct CompiledFilter: Sendable {
             }
             return outcome == wanted
         case .finished: return record.stopTime != nil
+        case .alertsSuppressed: return record.suppressesAlerts
         }
     }
 }

@@ -17,6 +17,7 @@ private enum NodeTag: UInt8 {
     case recorded = 12
     case outcome = 13
     case finished = 14
+    case alertsSuppressed = 15
 }
 
 extension QueryExpression {
@@ -77,6 +78,7 @@ extension QueryTerm {
         case .recorded(let range): Self.append(.recorded, range, to: &output)
         case .outcome(let outcome): output += [NodeTag.outcome.rawValue, outcome.rawValue]
         case .finished: output.append(NodeTag.finished.rawValue)
+        case .alertsSuppressed: output.append(NodeTag.alertsSuppressed.rawValue)
         }
     }
 
@@ -164,6 +166,7 @@ private struct QueryDecoder {
             return tag == .started ? .started(first...last) : .recorded(first...last)
         case .outcome: return .outcome(try code(bytes))
         case .finished: return .finished
+        case .alertsSuppressed: return .alertsSuppressed
         }
     }
 

@@ -76,12 +76,14 @@ package enum QueryTerm: Equatable, Sendable {
     case outcome(EventOutcome)
     /// The event has a stop_time.
     case finished
+    /// The revision was posted without alerts. Only for nodes of `PeerVersion.v7`.
+    case alertsSuppressed
 
     var scansNotes: Bool {
         switch self {
         case .word(let text), .text(let text): text.attributes.contains(.notes)
         case .member, .outcome: true
-        case .exact, .pattern, .duration, .started, .recorded, .finished: false
+        case .exact, .pattern, .duration, .started, .recorded, .finished, .alertsSuppressed: false
         }
     }
 }

@@ -9,7 +9,7 @@ extension EventCondition {
         let kind: NativeParameter.Kind =
             switch meaning {
             case .value: .text
-            case .state: .flag
+            case .state, .alertsSuppressed: .flag
             case .since, .until: .time
             case .longer, .shorter: .number(Self.longestSeconds)
             case .outcome: .words(EventOutcome.allCases.map(\.name))
@@ -59,6 +59,7 @@ extension EventCondition {
                 throw Fault(kind: .unrecognized, detail: "ok, failed or running")
             }
             filter.require(.term(.outcome(outcome)))
+        case .alertsSuppressed: filter.require(.term(.alertsSuppressed))
         }
     }
 

@@ -42,9 +42,13 @@ package struct SubscriptionFilter {
         query = RequestedQuery.storable(
             text, as: .query, stored: existing?.query, times,
             &request.parameters.faults)
+        let detail: String = "only after `daybook upgrade finish`"
+        if plain.spoken > .v6, state.logRules < .v5 {
+            request.parameters.fault(.filters, .notAllowed, "alerts_suppressed: \(detail)")
+            return
+        }
         // A gateway of release 0.2.0 would deliver as if these conditions were not there.
         guard state.logRules < .v4 else { return }
-        let detail: String = "only after `daybook upgrade finish`"
         if !query.isEmpty { request.parameters.fault(.query, .notAllowed, detail) }
         if plain.query != nil {
             request.parameters.fault(.filters, .notAllowed, "outcome: \(detail)")
