@@ -105,6 +105,7 @@ import Testing
                 digest: password.digest, at: Moment(now: .zero, wall: gateway.wall),
                 requestID: "r-1", gateway.core.state, &gateway.core.features.rateLimits)
         }
+        if case .readLog(let search as SlugSearch) = admission { admission = try search.then([]) }
         guard case .command(let command) = admission else {
             if case .respond(let answer) = admission {
                 Issue.record("\(label): \(String(decoding: answer.body, as: UTF8.self))")

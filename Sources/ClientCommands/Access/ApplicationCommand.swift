@@ -40,7 +40,7 @@ package enum ApplicationCommand {
             ], isDestructive: { _ in true }, run: { try change("update", $0) }),
         Command(
             words: ["application", "delete"], operands: "SLUG", operandCount: 1,
-            summary: "delete an application that no token or user's role refers to",
+            summary: "delete an application that no event, token or user's role refers to",
             flags: Flag.connection + [.json],
             examples: [
                 "daybook application delete planoblue",

@@ -107,8 +107,8 @@ package enum UserCommand {
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(data) + "\n")
         } else {
-            StandardStream.output.write(
-                "user \(answer.text("id", data)): \(answer.text("email", data))\n")
+            let email = answer.optionalText("email", data).map { ": \($0)" } ?? ""
+            StandardStream.output.write("user \(answer.text("id", data))\(email)\n")
         }
         return .done
     }

@@ -25,7 +25,9 @@ package enum DirectoryCall {
         let answer = try call(resource, action, body, arguments)
         let text =
             try arguments.isSet("json")
-            ? answer.raw(data(answer)) : "\(action)d \(arguments.positional[0])"
+            ? answer.raw(data(answer))
+            : (["\(action)d \(arguments.positional[0])"] + WideningLines.lines(answer, data(answer)))
+                .joined(separator: "\n")
         StandardStream.output.write(text + "\n")
         return .done
     }

@@ -16,6 +16,8 @@ package struct Erased: Equatable, Sendable {
     package let sequences: [Sequence]
     /// The compaction that took its bytes out of the segments, once a majority has swapped.
     package internal(set) var removedBy: LogIndex?
+    /// `Erasure.owner`.
+    package internal(set) var owner: String?
 }
 
 /// All erasures of a log. An erasure is *pending* until a compaction has removed its bytes.
@@ -71,5 +73,33 @@ package struct ErasureTable: Equatable, Sendable {
         pendingCount += found.count
         firstPending = min(firstPending, found.first ?? firstPending)
         return found.map { rows[$0] }
+    }
+}
+
+// The owners in the state table. The section exists only while an erasure has one, so older logs keep
+// their digests.
+extension ErasureTable {
+    private static let ownerTag: UInt8 = StateSection.erasureOwners.rawValue
+
+    func appendOwners(to bytes: inout [UInt8]) {
+        let count = rows.count { $0.owner != nil }
+        guard count > 0 else { return }
+        bytes.append(Self.ownerTag)
+        bytes.append(littleEndian: UInt32(count))
+        for (offset, row) in rows.enumerated() {
+            guard let owner = row.owner else { continue }
+            bytes.append(littleEndian: UInt32(offset))
+            bytes.append(counted: owner)
+        }
+    }
+
+    mutating func readOwners(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == Self.ownerTag else { return }
+        _ = try cursor.take(1)
+        for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+            let offset = Int(try cursor.integer(bytes, as: UInt32.self))
+            guard offset < rows.count else { throw ByteDefect(offset: cursor.offset - 4) }
+            rows[offset].owner = try cursor.text(bytes)
+        }
     }
 }

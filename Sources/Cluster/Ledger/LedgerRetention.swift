@@ -102,6 +102,9 @@ extension Ledger {
         if let last = erasure.events.last, rules.version < .v4 || last >= header.firstSequence {
             throw .malformed(header.index, offset: record.range.upperBound)
         }
+        guard erasure.owner == nil || rules.version >= .v5 else {
+            throw .malformed(header.index, offset: record.range.upperBound)
+        }
         let sequences = try sequences(of: erasure)
         // Without the unique_id, only its mark tells which hold was about it.
         let named: [[UInt8]] =

@@ -77,6 +77,7 @@ extension Ledger {
         if format >= .fourthRules { retention.appendCaseSection(to: &bytes) }
         if format >= .fourthRules { directory.monitors.appendSection(to: &bytes) }
         if format >= .fourthRules { directory.tokenTable.appendExpiries(to: &bytes) }
+        if format >= .fifthRules { retention.erasures.appendOwners(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -119,6 +120,7 @@ extension Ledger {
             try directory.monitors.readSection(&cursor, bytes)
             try directory.tokenTable.readExpiries(&cursor, bytes)
         }
+        if format >= .fifthRules { try retention.erasures.readOwners(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

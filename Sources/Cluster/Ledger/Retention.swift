@@ -258,7 +258,7 @@ package struct Retention: Equatable, Sendable {
         erasures.append(
             Erased(
                 mark: erasure.closedMark, index: header.index, author: erasure.author,
-                erasedAt: header.timestamp, sequences: sequences))
+                erasedAt: header.timestamp, sequences: sequences, owner: erasure.owner))
         // The holds of a compaction that is done stand in state tables until it is collected. A
         // node that has its part still to do takes over what the others made.
         open?.held.removeAll(where: isNamed)

@@ -106,6 +106,7 @@ extension Retention {
                 erasedAt: one.erasedAt,
                 sequences: one.sequences.filter { $0 < restored })
             kept.removedBy = one.removedBy.map { min($0, seal.index) }
+            kept.owner = one.owner
             table.append(kept)
         }
         erasures = table

@@ -10,4 +10,5 @@ enum StateSection: UInt8 {
     case tokenExpiries = 61
     case inheritedKey = 62
     case coverage = 63
+    case erasureOwners = 75
 }

@@ -272,6 +272,8 @@ package struct Erasure: Equatable, Sendable {
     /// The events of the unique_id, oldest first, once an expiry was ordered: nodes drop expired
     /// index rows at different moments. Empty: each node asks its index.
     package var events: [Sequence] = []
+    /// The slug of the event's application; nil if it is not known, as always before `LogRules.v5`.
+    package var owner: String?
 
     /// Of `events`. A full list is continued from the index.
     package static let eventLimit: Int = 100_000
@@ -288,9 +290,11 @@ package struct Erasure: Equatable, Sendable {
 
     /// The same without the unique_id.
     package var redacted: Erasure {
-        Erasure(
+        var kept = Erasure(
             request: request, author: author, closedMark: closedMark, uniqueID: [],
             reason: reason)
+        kept.owner = owner
+        return kept
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -306,7 +310,7 @@ package struct Erasure: Equatable, Sendable {
             guard cursor.remaining > 0 else { return }
             events = try RecordErasure.numbers(&cursor, bytes, limit: Self.eventLimit)
                 .map { Sequence($0) }
-            guard !events.isEmpty else { throw ByteDefect(offset: cursor.offset - 4) }
+            if events.isEmpty || cursor.remaining > 0 { owner = try cursor.text(bytes) }
             return
         }
         records = try RecordErasure.numbers(&cursor, bytes).map { Sequence($0) }
@@ -319,7 +323,8 @@ package struct Erasure: Equatable, Sendable {
         closedMark.append(to: &body)
         body.append(counted: uniqueID)
         body.append(counted: reason)
-        if !events.isEmpty { RecordErasure.append(events.map(\.value), to: &body) }
+        if !events.isEmpty || owner != nil { RecordErasure.append(events.map(\.value), to: &body) }
+        if let owner { body.append(counted: owner) }
         guard RecordErasure.isMark(closedMark) else { return }
         RecordErasure.append(records.map(\.value), to: &body)
         RecordErasure.append(notifications, to: &body)

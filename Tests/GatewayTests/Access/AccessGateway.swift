@@ -84,6 +84,11 @@ struct AccessGateway {
             case .readLog(let check as PositionCheck):
                 gateway.core.state.logEnd = check.position
                 admission = gateway.admit(request).admission
+            case .readLog(let search as SlugSearch):
+                guard let next = try? search.then([]) else {
+                    preconditionFailure("no event was found")
+                }
+                admission = next
             case .read(let read): return answer(read)
             case .readLog(let replay as ReplayPlan): return Self.reached(replay.slice.filter)
             case .readLog(let period as PeriodPlan): return Self.reached(period.replay.slice.filter)

@@ -47,6 +47,8 @@ package struct Directory: Equatable, Sendable {
     package var users: RowTable<UserRow> { userTable.rows }
     package var sessions: RowTable<SessionRow> { sessionTable.rows }
 
+    package var hasDeletedApplications: Bool { applicationCount > applications.count }
+
     package var activeTokenCount: Int { tokenTable.count(in: .active) }
     package var revokedTokenCount: Int { tokens.count - activeTokenCount }
 

@@ -14,7 +14,7 @@ extension Directory {
 
     /// The roles of a new application, in the order of their slugs, as they are in logs with older
     /// rules.
-    static func firstRoles(of application: String) -> [RoleRow] {
+    package static func firstRoles(of application: String) -> [RoleRow] {
         [
             ("administrator", "Administrator", ["*"]),
             (tokenRole, "Application token", ["audit_events_fmp/*", "events/*"]),

@@ -66,6 +66,8 @@ extension Directory {
         of user: UserRow, to change: UserChange, _ author: Authority
     ) throws(DirectoryObjection) {
         let (old, new) = (Set(user.roles), Set(change.roles ?? user.roles))
+        // Changing nothing is no way to a user with whom the author has nothing to do.
+        guard old != new || mayUpdate(user, author) else { throw .unknownUser }
         for name in old.symmetricDifference(new) {
             guard let role = role(name) else { continue }
             // What the author holds there as a client, say, is not for the author to give.
@@ -73,6 +75,16 @@ extension Directory {
             guard there?.permits("users", "update") ?? false else { throw .beyondAuthor }
             try grant(role, author)
         }
+    }
+
+    /// Whether the author holds `users/update` for the cluster, or where the user has a role.
+    private func mayUpdate(_ user: UserRow, _ author: Authority) -> Bool {
+        author.permitsForCluster("users", "update")
+            || applications.contains { application in
+                !roles(of: user, in: application.slug).isEmpty
+                    && authority(of: author.id, application: application.slug)?
+                        .permits("users", "update") == true
+            }
     }
 
     /// Registering raises nobody: it is for users who never had a record, and gives that of a client.

@@ -157,7 +157,13 @@ extension ReplicatedLog {
         ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool,
         _ coverage: inout CoverageCheck, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
-        if let erased = ledger.erased(id) { return .done(.erased(UInt64(erased.sequences.count))) }
+        if let erased = ledger.erased(id) {
+            let isReached =
+                erased.owner == nil
+                || ledger.directory.reaches(
+                    request.command.author, "erase", as: request.application, eventOf: erased.owner)
+            return isReached ? .done(.erased(UInt64(erased.sequences.count))) : .refused
+        }
         let key = ledger.index.key(id.span, 0..<id.count)
         do {
             if checksOwner, let newest = try ledger.index.newest(of: key, withOverlay: true) {
@@ -231,6 +237,7 @@ extension ReplicatedLog {
                 request: command.request, author: command.author, closedMark: mark, uniqueID: id,
                 reason: reason)
             erasure.events = listedEvents(of: id, &turn)
+            erasure.owner = ownerToKeep(of: id, &turn)
             ControlPayload.erase(erasure).append(to: &payload)
         }
         if let author = ledger.directory.authority(of: command.author, application: ""),

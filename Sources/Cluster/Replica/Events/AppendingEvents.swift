@@ -14,8 +14,11 @@ extension ReplicatedLog {
         -> PendingSubmit.Decision?
     {
         let mayWrite = mayWrite(item.record.writtenBy, bytes, turn.wall)
-        // Whatever the token, as with a duplicate: it may have been recorded and erased since.
-        if isClosed(bytes, item.record.uniqueID) { return .erased }
+        if isClosed(bytes, item.record.uniqueID) {
+            // Whatever the token, as with a duplicate: it may have been recorded and erased since.
+            guard isForeign(toErased: item.record, bytes, &turn) else { return .erased }
+            return mayWrite ? .foreign : .tokenRefused
+        }
         do {
             let newest = try ledger.newest(of: item.record, in: bytes)
             var owner = NumberedWriter.unread

@@ -71,7 +71,31 @@ extension ReplicatedLog {
             eventOf: ledger.application(of: owner)?.slug)
     }
 
+    /// Whether `record` is about an erased event of another application, which its writer could not
+    /// have revised. The erasure may be only proposed.
+    mutating func isForeign(
+        toErased record: RecordView, _ bytes: Span<UInt8>, _ turn: inout Turn
+    ) -> Bool {
+        let id = bytes.copy(record.uniqueID)
+        let owner =
+            if let erased = ledger.erased(id) { erased.owner } else { ownerToKeep(of: id, &turn) }
+        guard let owner, !bytes.copy(record.application).elementsEqual(owner.utf8) else {
+            return false
+        }
+        return !mayRevise(record, bytes, eventOf: owner)
+    }
+
     // MARK: - The owner
+
+    /// `Erasure.owner` for the event with this unique_id.
+    mutating func ownerToKeep(of id: [UInt8], _ turn: inout Turn) -> String? {
+        let key = ledger.index.key(id.span, 0..<id.count)
+        guard ledger.rules.version >= .v5,
+            let newest = try? ledger.index.newest(of: key, withOverlay: true),
+            let owner = try? owner(of: newest, &turn)
+        else { return nil }
+        return ledger.application(of: owner)?.slug
+    }
 
     /// Whose event it is that `newest` is the newest revision of; nil as of `claim`.
     mutating func owner(of newest: IndexedRevision, _ turn: inout Turn) throws(IndexDamage)

@@ -65,9 +65,12 @@ package enum CommandOutcomeResponse {
                 or: Refusal(.notReady, "A run of compactions is under way already."))
         case .refused:
             let message: String =
-                isNative
-                ? "Only an administrator's token may do this."
-                : "Only an administrator's token may do this, and not to itself."
+                switch command.command.change {
+                case .erase:
+                    "This token or session may not erase the events of that event's application."
+                case .revokeToken(command.command.author): "A token cannot revoke itself."
+                default: "This token or session may not do this."
+                }
             return refuse(Refusal(.permissionDenied, message))
         case .objected(let objection):
             return refuse(Refusal(objection, to: command.command.change, state))

@@ -187,9 +187,10 @@ package struct GatewayCore {
             try requireLeader(route, head, raw, at: time.now)
             if route.needsToken {
                 credential = try authenticate(route, head, raw, counting: incoming.source, at: time)
-                if !isNative {
-                    credential = try authenticator.acting(credential, parameters, state)
-                }
+                credential =
+                    isNative
+                    ? credential.acting(on: route, incoming, raw, state)
+                    : try authenticator.acting(credential, parameters, state)
                 try Authorization.authorize(credential, for: route)
             }
         }

@@ -10,8 +10,8 @@ package struct CommandPlan: Sendable {
         /// A new token's text, which is shown once.
         case token(String)
         case login(Login, token: String)
-        case role(RoleAssignment)
-        case application(String)
+        case role(RoleAssignment, WidenedAccess)
+        case application(String, WidenedAccess)
         case notification(UInt64)
         case rules
         /// Makes the body from the number of erased records, and the index of the newest erasure.
@@ -22,7 +22,7 @@ package struct CommandPlan: Sendable {
 
     package let command: DirectoryCommand
     /// Empty if the request is too long for a record, which `RequestPlan.validated` refuses.
-    package let record: [UInt8]
+    package var record: [UInt8]
     package var reveal = Reveal.nothing
     package let surface: Route.Surface
     /// What is answered once the command is on record; nil: its own outcome.

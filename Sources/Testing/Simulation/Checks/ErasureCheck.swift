@@ -82,8 +82,8 @@ struct ErasureCheck {
     private func check(_ receipt: Receipt, isErased: Bool) throws(Violation) {
         guard isErased else { return }
         switch receipt.verdict {
-        case .erased, .tokenRefused, .unjudged: break
-        case .appended, .duplicate, .conflict, .foreign:
+        case .erased, .foreign, .tokenRefused, .unjudged: break
+        case .appended, .duplicate, .conflict:
             throw Violation(
                 "sequence \(receipt.sequence) is told of after its unique_id was erased")
         }

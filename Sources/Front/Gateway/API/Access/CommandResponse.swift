@@ -20,7 +20,7 @@ package enum CommandResponse {
             Envelope.appendSuccess(
                 status, message: status.message, views: command.views, requestID: requestID,
                 to: &body
-            ) { appendData(reply, command.reveal, state, to: &$0) }
+            ) { appendData(reply, command, state, to: &$0) }
             return Response(status: status.code, contentType: Envelope.contentType, body: body)
         } catch {
             return state.refuse(error, on: .compatible, requestID: requestID)
@@ -29,17 +29,21 @@ package enum CommandResponse {
 
     /// Appends the object that the command changed, or the bare reply if it has been deleted since.
     private static func appendData(
-        _ reply: CommandAnswer, _ reveal: CommandPlan.Reveal, _ state: GatewayState,
+        _ reply: CommandAnswer, _ command: CommandPlan, _ state: GatewayState,
         to output: inout [UInt8]
     ) {
-        if case .user(let id) = reply, let user = state.directory?.user(id) {
+        let reveal = command.reveal
+        if case .user(let id) = reply, let user = state.directory?.user(id),
+            shows(user, after: command.command, state)
+        {
             UserJSON.append(user, to: &output)
-        } else if case .role(let name) = reveal, let role = state.directory?.role(name) {
-            RoleJSON.append(role, to: &output)
-        } else if case .application(let slug) = reveal,
+        } else if case .role(let name, let access) = reveal, let role = state.directory?.role(name)
+        {
+            RoleJSON.append(role, access, to: &output)
+        } else if case .application(let slug, let access) = reveal,
             let application = state.directory?.application(slug)
         {
-            ApplicationJSON.append(application, to: &output)
+            ApplicationJSON.append(application, access, to: &output)
         } else if case .notification(let id) = reveal,
             let notification = ShownNotifications.find(id, state)
         {
@@ -55,6 +59,18 @@ package enum CommandResponse {
             if case .token(let text) = reveal { secret = text }
             RetentionJSON.append(reply, secret: secret, to: &output)
         }
+    }
+
+    /// An update shows a user only to that user, and to those who may read the user.
+    private static func shows(
+        _ user: UserRow, after command: DirectoryCommand, _ state: GatewayState
+    ) -> Bool {
+        guard case .directory(.updateUser(let change)) = command.change else { return true }
+        // A new password of one's own has ended the session.
+        guard let reader = state.directory?.authority(of: command.author, application: "") else {
+            return change.password != nil
+        }
+        return reader.user == user.id || DirectoryScope.mayRead(user, as: reader, state)
     }
 }
 

@@ -69,6 +69,9 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
         }
         try request.parameters.validateInDeclaredOrder()
         let reader: Authority = request.credential.authority
+        for filter in filters where names[filter.attribute] == "application" {
+            try DirectoryScope.require(filter.value, isListedFor: request, state)
+        }
         let after: String? = cursor.map { String($0.dropFirst(Self.cursorPrefix.count)) }
         let isInOrder: Bool = query.sortBy == nil || query.sortBy == attributes[0].name
         let page: Page

@@ -65,9 +65,23 @@ enum DirectoryScope {
         }
     }
 
+    /// Refuses a request for the rows of an application that its reader does not see. A list of sessions
+    /// is not limited by application.
+    static func require(
+        _ application: String, isListedFor request: Request, _ state: GatewayState
+    ) throws(Refusal) {
+        guard let resource = request.route.permission?.resource,
+            !request.route.options.contains(.sessionsSeeOwn),
+            !DirectoryScope(of: request.credential.authority, resource, state).sees(application)
+        else { return }
+        throw .otherApplication(request.credential)
+    }
+
     /// Whether the user has a role in an application in which the reader holds `users/read`.
     static func mayRead(_ user: UserRow, as reader: Authority, _ state: GatewayState) -> Bool {
-        guard let directory = state.directory else { return false }
+        guard let directory = state.directory,
+            !reader.isOfCluster || reader.permits("users", "read")
+        else { return false }
         return DirectoryScope(of: reader, "users", "read", state).sees(user, in: directory)
     }
 }

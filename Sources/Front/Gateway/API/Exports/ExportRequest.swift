@@ -33,7 +33,7 @@ struct ExportRequest {
         }
         let access = try EventAccess(
             request.credential, to: isComplete ? .completeExport : .export(filter.resources), state)
-        filter.reach = access.reach
+        try access.limit(&filter)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
 
         let slice = SliceRequest(

@@ -59,7 +59,7 @@ enum ReplayRoutes {
         default: faults.append(ParameterFault("purpose", .unrecognized, "erasure, of audit events"))
         }
         let access = try EventAccess(credential, to: .replay(filter.resources), state)
-        filter.reach = access.reach
+        try access.limit(&filter)
         let includesRemoved: Bool = query.flag("include_removed", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         var slice = SliceRequest(

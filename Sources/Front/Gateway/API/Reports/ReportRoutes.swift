@@ -48,7 +48,7 @@ enum ReportRoutes {
         (count.since, count.until) = (filter.since, filter.untilTime)
         request.parameters.readViews()
         let access = try EventAccess(request.credential, to: .index, state)
-        filter.reach = access.reach
+        try access.limit(&filter)
         try request.parameters.validateInDeclaredOrder()
         let search = CountSearch(count)
         try BucketList.validateSize(of: search.aggregate, count)

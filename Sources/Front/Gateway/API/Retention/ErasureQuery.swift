@@ -75,6 +75,7 @@ struct ErasureQuery {
         let text = request.parameters.text(.query) ?? ""
         try request.parameters.validateInDeclaredOrder()
         let query = try ErasureQuery(text, now: request.time.wall, request, state)
+        try access.validate(query.expression)
         return SearchRun(ErasurePreview(query), access, now: request.time.now)
     }
 
@@ -103,6 +104,7 @@ struct ErasureQuery {
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let query = try ErasureQuery(
             parameters.word("q") ?? "", now: now, request, state)
+        try access.validate(query.expression)
         let parts: [ErasurePlan.Part] = ErasurePlan(query.expression).parts
         guard index < UInt64(parts.count) else {
             throw Refusal.judging([ParameterFault("part", .notAllowed, "0 to \(parts.count - 1)")])

@@ -108,7 +108,7 @@ enum ScriptRoutes {
         let access = try EventAccess(request.credential, to: .index, state)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         var filter: EventFilter = filter
-        filter.reach = access.reach
+        try access.limit(&filter)
         var wanted = IndexRequest()
         wanted.seconds = seconds
         let context = ScriptContext(

@@ -29,7 +29,7 @@ enum SearchRoutes {
         let times: TimeReading = state.times(of: request.credential.application)
         var filter: EventFilter = EventSelection.searchFilter(&request.parameters, &wanted, times)
         let access = try EventAccess(request.credential, to: .index, state)
-        filter.reach = access.reach
+        try access.limit(&filter)
         var binding = SearchBinding(
             cluster: state.settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
             sort: wanted.sortBy.flatMap(SearchOrder.init) ?? .sequence,

@@ -28,6 +28,10 @@ enum SubscriptionCreation {
             filters: filter.filters, term: filter.term, query: filter.query,
             maker: String(decoding: credential.writtenBy, as: UTF8.self),
             position: from ?? .greatest)
+        if let wanted = try? SubscriptionFilter.filter(of: row, state) {
+            try EventAccess(credential, to: .subscription(row.reach), state).validate(
+                wanted.expression)
+        }
         var details: [UInt8] = []
         SubscriptionJSON.append(conditionsOf: row, to: &details)
         return .command(

@@ -67,7 +67,7 @@ struct Authenticator {
                 return lastActing
             }
             let slug = try Authorization.application(
-                String(decoding: set.text[range], as: UTF8.self), isIdentified: true, state)
+                String(decoding: set.text[range], as: UTF8.self), for: credential.authority, state)
             try Authorization.require(credential, mayActFor: slug)
             guard let authority = state.directory?.authority(of: credential.id, application: slug)
             else { throw Refusal(.invalidToken) }

@@ -55,13 +55,14 @@ package enum Authorization {
         return refusal
     }
 
-    /// `slug`, if it is an application's. Only an identified client is told which exist.
+    /// `slug`, if it is an application's. Only a `reader` who may list them is told which exist.
     static func application(
-        _ slug: String, isIdentified: Bool, _ state: GatewayState
+        _ slug: String, for reader: Authority?, _ state: GatewayState
     ) throws(Refusal) -> String {
         guard state.directory?.application(slug) == nil else { return slug }
         let known: String = state.directory?.applications.map(\.slug).joined(separator: ", ") ?? ""
-        throw .unknownApplication(.unrecognized, isIdentified ? known : "an application's slug")
+        let mayList = reader.map { (try? authorize($0, ("applications", "index"))) != nil } ?? false
+        throw .unknownApplication(.unrecognized, mayList ? known : "an application's slug")
     }
 
     /// An application's token acts only for its own application.

@@ -10,15 +10,19 @@ enum ApplicationJSON {
             .required("id", .integer()), .required("slug", .text()), .required("name", .text()),
             .required("time_zone", .text()),
             .required("date_order", .words(TimeConventions.DateOrder.allCases.map(\.slug))),
+            WidenedAccess.gainsMember, WidenedAccess.inheritsMember,
         ]))
 
-    static func append(_ application: ApplicationRow, to output: inout [UInt8]) {
+    static func append(
+        _ application: ApplicationRow, _ access: WidenedAccess = .init(), to output: inout [UInt8]
+    ) {
         var object = JSONObjectWriter(to: &output)
         object.member("id", UInt64(application.number), to: &output)
         object.member("slug", application.slug, to: &output)
         object.member("name", application.name, to: &output)
         object.member("time_zone", application.times.timeZone, to: &output)
         object.member("date_order", application.times.dateOrder.slug, to: &output)
+        access.append(in: &object, to: &output)
         object.close(to: &output)
     }
 

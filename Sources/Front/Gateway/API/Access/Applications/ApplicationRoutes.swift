@@ -33,11 +33,13 @@ enum ApplicationRoutes {
         settings.name = name
         settings.timeZone = times.timeZone
         settings.dateOrder = times.dateOrder
-        return .command(
-            DirectoryPlan.command(
-                .directory(.createApplication(slug: slug, name: name, roles: roles, times: times)),
-                subject: slug, details: ApplicationJSON.details(of: settings, from: nil),
-                reveal: .application(slug), &request, bytes, state))
+        let command = DirectoryPlan.command(
+            .directory(.createApplication(slug: slug, name: name, roles: roles, times: times)),
+            subject: slug, &request, bytes, state)
+        return creation(
+            command, of: slug, roles: roles,
+            details: ApplicationJSON.details(of: settings, from: nil),
+            by: request.credential, state)
     }
 
     static let read: Route = .init(
@@ -90,7 +92,7 @@ enum ApplicationRoutes {
             DirectoryPlan.command(
                 .directory(change), subject: slug,
                 details: ApplicationJSON.details(of: settings, from: old),
-                reveal: .application(slug), &request, bytes, state))
+                reveal: .application(slug, WidenedAccess()), &request, bytes, state))
     }
 
     static let delete: Route = .init(
@@ -101,9 +103,45 @@ enum ApplicationRoutes {
         let slug: String = ApplicationParameters.existingSlug(&request.parameters, state)
         request.parameters.readViews()
         try request.parameters.validate()
-        return .command(
+        let deletion = RequestPlan.command(
             DirectoryPlan.command(
                 .directory(.deleteApplication(slug: slug)), subject: slug, &request, bytes, state))
+        guard state.knowsOwners else { return deletion }
+        return .readLog(
+            SlugSearch(slug: slug, wanted: [.auditEvents]) { found throws(Refusal) in
+                guard !found.isEmpty else { return deletion }
+                let detail =
+                    "it has events, which a new application of this name would get. Keep it and "
+                    + "revoke its tokens, or delete it when its events have expired or are erased"
+                throw Refusal.judging([ParameterFault("id", .notAllowed, detail)])
+            })
+    }
+
+    /// `command` with a response and a record that say what the new application opens, and to whom.
+    private static func creation(
+        _ command: CommandPlan, of slug: String, roles: [RoleRow]?, details: [UInt8],
+        by credential: Credential, _ state: GatewayState
+    ) -> RequestPlan {
+        let directory = state.directory ?? Directory()
+        let gains = directory.gains(from: roles ?? Directory.firstRoles(of: slug), areNew: true)
+        let plan: @Sendable ([WidenedAccess.Inheritance]) -> RequestPlan = { inherits in
+            let access = WidenedAccess(gains: gains, inherits: inherits)
+            var command = command
+            command.record = AuditRecord.encode(
+                "applications/create", slug, access.added(to: details), by: credential)
+            command.reveal = .application(slug, access)
+            return .command(command)
+        }
+        guard directory.knowsOwners, directory.hasDeletedApplications,
+            directory.application(slug) == nil
+        else { return plan([]) }
+        let hasTokens = RowSelection(directory.tokenTable, in: [.application(slug)]).count > 0
+        return .readLog(
+            SlugSearch(slug: slug, wanted: [.auditEvents, .administration]) { found in
+                plan(
+                    found.map { $0 == .auditEvents ? .events : .administrativeEvents }
+                        + (hasTokens ? [.revokedTokens] : []))
+            })
     }
 
     private static func hasTimeSettings(_ set: ParameterSet) -> Bool {

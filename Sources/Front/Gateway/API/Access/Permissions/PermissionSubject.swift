@@ -24,7 +24,7 @@ struct PermissionSubject {
         let now: Timestamp = request.time.wall
         let application: String? = request.query.word("application")
         if let application {
-            _ = try Authorization.application(application, isIdentified: false, state)
+            _ = try Authorization.application(application, for: nil, state)
         }
         guard let who = request.query.text("who") else {
             guard let id = reader.authority.user else {

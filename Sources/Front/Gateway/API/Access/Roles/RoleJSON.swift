@@ -9,16 +9,18 @@ enum RoleJSON {
         .object([
             .required("application", .text()), .required("slug", .text()),
             .required("name", .text()), .required("permissions", .array(.text())),
-            .required("reach", .reach),
+            .required("reach", .reach), WidenedAccess.gainsMember,
         ]))
 
-    static func append(_ role: RoleRow, to output: inout [UInt8]) {
+    static func append(_ role: RoleRow, _ access: WidenedAccess = .init(), to output: inout [UInt8])
+    {
         var object = JSONObjectWriter(to: &output)
         object.member("application", role.application, to: &output)
         object.member("slug", role.slug, to: &output)
         object.member("name", role.name, to: &output)
         object.member("permissions", role.permissions, to: &output)
         object.member("reach", role.reach.slug, to: &output)
+        access.append(in: &object, to: &output)
         object.close(to: &output)
     }
 }

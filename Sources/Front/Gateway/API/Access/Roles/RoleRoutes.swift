@@ -18,8 +18,9 @@ enum RoleRoutes {
             application: role.application, slug: role.role, name: settings.name ?? role.role,
             permissions: settings.permissions ?? [],
             reach: settings.reach ?? (state.knowsOwners ? .own : .all))
-        return try plan(
-            .createRole(row), of: role, settings, reveal: .role(role), &request, bytes, state)
+        try requireReader(ofHolders: row, request.credential.authority, state)
+        let gains = state.directory?.gains(from: [row], areNew: true)
+        return try plan(.createRole(row), of: role, settings, gains: gains, &request, bytes, state)
     }
 
     static let index: Route = DirectoryIndex<RoleRow>(
@@ -43,7 +44,11 @@ enum RoleRoutes {
         let settings = RoleSettings(of: role, &request.parameters, bytes, state)
         let change: DirectoryChange = .updateRole(
             role, name: settings.name, permissions: settings.permissions, reach: settings.reach)
-        return try plan(change, of: role, settings, reveal: .role(role), &request, bytes, state)
+        var row = state.directory?.role(role)
+        if let permissions = settings.permissions { row?.permissions = permissions }
+        if let reach = settings.reach { row?.reach = reach }
+        let gains = row.flatMap { state.directory?.gains(from: [$0], areNew: false) }
+        return try plan(change, of: role, settings, gains: gains, &request, bytes, state)
     }
 
     static let delete: Route = .init(
@@ -53,7 +58,7 @@ enum RoleRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = existingRole(&request, state)
         return try plan(
-            .deleteRole(role), of: role, RoleSettings(), reveal: .nothing, &request, bytes, state)
+            .deleteRole(role), of: role, RoleSettings(), gains: nil, &request, bytes, state)
     }
 
     /// A part that is missing or malformed is empty, and its error is collected.
@@ -76,17 +81,33 @@ enum RoleRoutes {
         return role
     }
 
-    /// Reads the views, and refuses if any parameter had an error.
+    /// The role of a record would show all users with that record to the application's administrators.
+    private static func requireReader(
+        ofHolders role: RoleRow, _ author: Authority, _ state: GatewayState
+    ) throws(Refusal) {
+        let name = RoleAssignment(application: role.application, role: role.slug)
+        guard !author.isOfCluster, state.directory?.role(name) == nil,
+            PersonRecords.all.contains(where: { $0.slug == role.slug })
+        else { return }
+        throw Refusal(
+            .permissionDenied,
+            "Every user of the cluster with the record \(role.slug) would have this role. Choose "
+                + "another name, or ask an administrator of the cluster to create it.")
+    }
+
+    /// Reads the views, and refuses if any parameter had an error. `gains` is nil if the role goes.
     private static func plan(
         _ change: DirectoryChange, of role: RoleAssignment, _ settings: RoleSettings,
-        reveal: CommandPlan.Reveal, _ request: inout Request, _ bytes: Span<UInt8>,
+        gains: [AccessGain]?, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         request.parameters.readViews()
         try request.parameters.validate()
+        let access = WidenedAccess(gains: gains ?? [])
         return .command(
             DirectoryPlan.command(
                 .directory(change), subject: "\(role.application)/\(role.role)",
-                details: settings.auditDetails, reveal: reveal, &request, bytes, state))
+                details: access.added(to: settings.auditDetails),
+                reveal: gains == nil ? .nothing : .role(role, access), &request, bytes, state))
     }
 }

@@ -22,7 +22,7 @@ package struct Login: Sendable {
     ) throws(Refusal) -> RequestPlan {
         if case .text(let range) = request.parameters.set[.application], !range.isEmpty {
             let slug = String(decoding: request.parameters.set.text[range], as: UTF8.self)
-            _ = try Authorization.application(slug, isIdentified: false, state)
+            _ = try Authorization.application(slug, for: nil, state)
         }
         let email: String = request.parameters.text(.email) ?? ""
         let password: String = request.parameters.text(.password) ?? ""

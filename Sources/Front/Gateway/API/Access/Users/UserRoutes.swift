@@ -88,7 +88,7 @@ enum UserRoutes {
     static let update: Route = .init(
         compatible: "users", "update", summary: "Update a user",
         parameters: [.required(.id, .id), .optional(.email, .email)] + UserParameters.declared,
-        data: UserJSON.schema
+        data: .either([UserJSON.schema, .object([.required("id", .text())])])
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         let given = UserParameters(of: id, &request.parameters, bytes, state)

@@ -1,0 +1,25 @@
+import JSON
+
+/// Says who gains what by a new application, or by a new or changed role.
+enum WideningLines {
+    /// `data` is the application or role in the response.
+    static func lines(_ answer: JSONAnswer, _ data: Int) -> [String] {
+        var lines = answer.elements("gains", data).map { gain in
+            let count = answer.text("users", gain)
+            let reach =
+                answer.text("reach", gain) == "all" ? "all applications" : "this application"
+            return (count == "1" ? "1 user gains" : "\(count) users gain")
+                + " by the role \(answer.text("role", gain)), for \(reach): "
+                + answer.texts("permissions", gain).joined(separator: ", ")
+        }
+        let inherited = answer.texts("inherits", data).map {
+            $0.split(separator: "_").joined(separator: " ")
+        }
+        if !inherited.isEmpty {
+            lines.append(
+                "it inherits from a deleted application of this name: "
+                    + inherited.joined(separator: ", "))
+        }
+        return lines
+    }
+}

@@ -1,0 +1,50 @@
+package import Records
+
+/// What the users who have a role gain by its creation or change.
+package struct AccessGain: Equatable, Sendable {
+    /// With only those permissions that at least one of the users lacked at its reach.
+    package let role: RoleRow
+    /// How many lacked one of them.
+    package let users: Int
+}
+
+extension Directory {
+    /// What decides a user's roles in one application.
+    private struct Holding: Hashable {
+        let records: PersonRecords.RawValue
+        let given: [String]
+    }
+
+    /// Who gains what once one application has the roles `changed`. If they `areNew`, roles of their
+    /// names do not count as held, so that a repeated request gets the same result.
+    ///
+    /// Cluster administrators gain nothing, and neither do users without a record.
+    package func gains(from changed: [RoleRow], areNew: Bool) -> [AccessGain] {
+        guard let application = changed.first?.application else { return [] }
+        var holders: [Holding: (slugs: [String], count: Int)] = [:]
+        for user in RowSelection(userTable, in: Self.groups(holding: changed)).rows
+        where !user.records.isEmpty && !user.standing.contains(.administersCluster) {
+            let given = user.roles.filter { $0.application == application }.map(\.role)
+            let holding = Holding(records: user.records.rawValue, given: given)
+            holders[holding, default: (user.records.slugs + given, 0)].count += 1
+        }
+        let before = roles(in: application).filter { old in
+            !areNew || !changed.contains { $0.slug == old.slug }
+        }
+        return changed.compactMap { role in
+            var gained: Set<String> = []
+            var users = 0
+            for (slugs, count) in holders.values where slugs.contains(role.slug) {
+                let held = authority(
+                    of: before.filter { slugs.contains($0.slug) }, with: TokenID(0), user: nil,
+                    application: application)
+                let lacked = role.permissions.filter { !held.mayGrant($0, role.reach) }
+                gained.formUnion(lacked)
+                if !lacked.isEmpty { users += count }
+            }
+            var role = role
+            role.permissions.removeAll { !gained.contains($0) }
+            return users == 0 ? nil : AccessGain(role: role, users: users)
+        }
+    }
+}
