@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 import times
-from expressions import And, Context, Expression, conjuncts, required_times
+from expressions import And, Context, Expression, asks_for_other, conjuncts, required_times
 from outcome_rules import OUTCOMES
 from texts import contains
 from violations import expect
@@ -105,6 +105,13 @@ class Query(NamedTuple):
     @property
     def tree(self) -> Expression:
         return self.text.tree if self.text else And()
+
+    def is_beyond(self, reader: Any) -> bool:
+        """Whether it names an application that the reader does not reach."""
+        if reader.reaches_all:
+            return False
+        named: set[str] = {value for name, value in self.conditions if name == "application" and value}
+        return bool(named - {reader.application}) or asks_for_other(self.tree or And(), reader.application)
 
     def at(self, header: str | None, given: dict[str, Any]) -> "Query":
         """With the moment of relative times that a response has in `Daybook-Query-Time`."""

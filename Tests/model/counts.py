@@ -58,7 +58,7 @@ def check_counts(world, read):
     given = read.given | ({"every": "day"} if read.drawn.get("every") == "" else {})
     response = read.send(world)
     query = Query.of_search(given)
-    if refusals := read.refusals(invalid=not query.is_valid):
+    if refusals := read.refusals(invalid=not query.is_valid, denied=query.is_beyond(read.reader)):
         expect_status(response, *refusals)
         return
     if response.status == 400 and may_have_too_many_buckets(world, read, given, query):

@@ -50,6 +50,7 @@ def check_export(world, read):
         expect(response.status == 404 and world.checkpoint_size > 0, False, "a tar finds no checkpoint")
         return
     denied = resource_is_denied(read) or (is_complete and read.reader.application is not None)
+    denied |= Query.of_replay(read.given).is_beyond(read.reader)
     if refusals := read.refusals(invalid=invalid, denied=denied):
         expect_status(response, *refusals)
         return

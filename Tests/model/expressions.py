@@ -204,6 +204,15 @@ def terms(tree: Expression) -> list[Term]:
     return [tree] if isinstance(tree, Term) else [term for part in children(tree) for term in terms(part)]
 
 
+def asks_for_other(tree: Expression, application: str, is_negated: bool = False) -> bool:
+    """Whether a term that is not negated wants another application."""
+    if isinstance(tree, Field) and tree.attribute == "application":
+        return not is_negated and not fits(tree.pattern, application)
+    return any(
+        asks_for_other(part, application, is_negated != isinstance(tree, Not)) for part in children(tree)
+    )
+
+
 def cancel_negations(tree: Expression) -> Expression:
     while isinstance(tree, Not) and isinstance(tree.part, Not):
         tree = tree.part.part

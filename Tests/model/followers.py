@@ -11,7 +11,7 @@ import query_text
 import values
 import writes
 from conditions import Query
-from expressions import Field, Or
+from expressions import Field, Or, asks_for_other
 from model import APPLICATIONS, Credential
 from replays import unwrap
 from rows import compare_rows, select
@@ -44,7 +44,8 @@ class Follower:
         )
         if world.random.random() < 0.5:
             tree: Or = Or((drawn_queries.draw_tree(world), Field("file_name", (MARK_FILE,))))
-            self.parameters["q"] = query_text.write(tree, world.random)
+            if reader.reaches_all or not asks_for_other(tree, reader.application):
+                self.parameters["q"] = query_text.write(tree, world.random)
         self.is_sse = world.random.random() < 0.4
         self.position = start
         self.connection: wire.Connection | None = None

@@ -128,6 +128,8 @@ class Model:
     periods: dict[str, int] = field(default_factory=dict)
     # Erased ids, with the monotonic time at which the product confirmed that the bytes are gone, or None.
     erased: dict[str, float | None] = field(default_factory=dict)
+    # The application that owned each of them.
+    erased_owners: dict[str, str] = field(default_factory=dict)
     users: list[str] = field(default_factory=list)
     deleted_users: list[str] = field(default_factory=list)
     credentials: dict[str, Credential] = field(default_factory=dict)
@@ -169,9 +171,10 @@ class Model:
 
     def outcome(self, writer, content, expected_revision):
         """What a post does: "erased", "denied", "duplicate", "conflict" or "appended"."""
-        if content["unique_id"] in self.erased:
-            return "erased"
         revisions = self.events.get(content["unique_id"], [])
+        if content["unique_id"] in self.erased:
+            owner = self.erased_owners.get(content["unique_id"], writer.application)
+            return "erased" if writer.reaches_all or owner == writer.application else "denied"
         if revisions and not revisions[0].is_visible_to(writer):
             return "denied"
         is_current = expected_revision == len(revisions)
@@ -198,6 +201,7 @@ class Model:
         self.erased.setdefault(unique_id, None)
         for entry in self.events.get(unique_id, []):
             entry.state = "erased"
+            self.erased_owners.setdefault(unique_id, entry.owner)
 
     def removable(self, policy, now, periods=None):
         """Maps the sequences that a compaction at `now` changes to their new state."""

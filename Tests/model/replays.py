@@ -84,7 +84,9 @@ def check_replay(world, read):
     query = Query.of_replay(given)
     invalid = not query.is_valid or consistency_is_invalid(world, given)
     invalid |= "purpose" in given and given.get("resource") in ("administration", "all")
-    if refusals := read.refusals(invalid=invalid, denied=resource_is_denied(read)):
+    if refusals := read.refusals(
+        invalid=invalid, denied=resource_is_denied(read) or query.is_beyond(read.reader)
+    ):
         expect_status(read.send(world), *refusals)
         return
     if given.get("follow") and given.get("until", model.end + 1) > model.end:

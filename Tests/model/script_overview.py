@@ -138,7 +138,9 @@ def compare_row(
 def check_scripts(world: Any, read: Any) -> None:
     given: dict[str, Any] = read.given
     response = read.send(world)
-    if refusals := read.refusals(invalid=is_beyond_limits(given)):
+    is_other: bool = given.get("application") not in (None, read.reader.application)
+    denied: bool = is_other and not read.reader.reaches_all
+    if refusals := read.refusals(invalid=is_beyond_limits(given), denied=denied):
         expect_status(response, *refusals)
         return
     expect_status(response, 200)

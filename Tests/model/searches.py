@@ -58,7 +58,7 @@ def check_search(world, read):
     skipped = (given.get("page.number", 1) - 1) * given.get("page.size", 50)
     response = read.send(world)
     too_deep = by_start and skipped + given.get("page.size", 50) > 10_000
-    if refusals := read.refusals(invalid=not query.is_valid or too_deep):
+    if refusals := read.refusals(invalid=not query.is_valid or too_deep, denied=query.is_beyond(read.reader)):
         expect_status(response, *refusals)
         return
     page = expect_status(response, 200).json["data"]

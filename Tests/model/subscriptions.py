@@ -47,6 +47,9 @@ def create_subscription(world, selection: dict | None = None):
     world.sync()
     if body.get("from", 0) > end and response.status == 400:
         return
+    if Query.of_search(body).is_beyond(credential):
+        expect_status(response, 403)
+        return
     expect(expect_status(response, 200).json.get("q"), body.get("q"), "a subscription shows another query")
     subscription = Reader(name, credential.name, Query.of_search(body), body.get("from", end))
     model.subscriptions[name] = subscription

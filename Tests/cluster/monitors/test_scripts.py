@@ -296,7 +296,7 @@ class TestOverview:
         assert {row["application"] for row in own["scripts"]} == {"shop"}
         assert own["time_zone"] == SHOP_ZONE
         target = "/v1/scripts/detail?application=depot&file_name=Sales&script_name=Hourly"
-        assert server.ask("GET", target, token=token).status == 404
+        assert server.ask("GET", target, token=token).status == 403
 
     def test_dismissed_problems_move_aside_until_a_later_run_has_them(self, server, now):
         for script in ("Import", "Report"):

@@ -144,7 +144,7 @@ class TestQueries:
         request = {"application": "planoorder", "name": "own", "reach": "own"}
         request |= {"permissions": ["audit_events_fmp/*", "events/*"]}
         own = Reader(server, server.call("POST", "/api/v1/tokens/create", request)["data"]["token"])
-        wide = {"q": "application:planox2 OR NOT application:planox2"}
+        wide = {"q": "application:plano* OR NOT application:planox2"}
         expected = keys([row for row in posted if row["application"] == "planoorder"])
         assert keys(own.get("/v1/events", wide).lines) == expected
         assert keys(own.get("/v1/export", wide | {"format": "json"}).json["events"]) == expected
