@@ -176,9 +176,9 @@ struct MonitorRouteTests {
         }
         let beyond: TestRequest = request(target, members("planox2", 10), as: employee)
         guard case .readLog(let check as PositionCheck) = gateway.admit(beyond).admission,
-            case .command(let plan) = gateway.admit(
+            case .readLog(let search as NewestRunSearch) = gateway.admit(
                 request(target, members("planox2", 9), as: employee)
-            ).admission
+            ).admission, case .command(let plan) = search.plan(Sequence(9))
         else {
             Issue.record("another plan")
             return

@@ -11,4 +11,6 @@ enum StateSection: UInt8 {
     case inheritedKey = 62
     case coverage = 63
     case erasureOwners = 75
+    case monitorsWithoutRoom = 70
+    case dismissalApplications = 71
 }

@@ -32,6 +32,12 @@ package struct HoldScope: Equatable, Sendable {
         self.recordedUntil = recordedUntil
     }
 
+    /// The only application whose events it covers; nil if it covers those of all.
+    package var owner: String? { application.map { String(decoding: $0.slug, as: UTF8.self) } }
+
+    /// The oldest rules that can store it.
+    package var rules: LogRules { scriptName?.count ?? 0 > Limits.shortStringBytes ? .v5 : .v4 }
+
     package func covers(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool
     {
         guard record.resource == .auditEvent, includes(recordedAt) else { return false }
@@ -71,7 +77,7 @@ package struct HoldScope: Equatable, Sendable {
         let slug: [UInt8] = try Self.shortText(&cursor, bytes)
         application =
             slug.isEmpty ? nil : Application(slug: slug, number: try cursor.integer(bytes))
-        let script: [UInt8] = try Self.shortText(&cursor, bytes)
+        let script: [UInt8] = try Self.text(upTo: Limits.longStringBytes, &cursor, bytes)
         scriptName = script.isEmpty ? nil : script
         recordedSince = try Self.time(&cursor, bytes)
         recordedUntil = try Self.time(&cursor, bytes)
@@ -88,8 +94,14 @@ package struct HoldScope: Equatable, Sendable {
     static func shortText(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) -> [UInt8] {
+        try text(upTo: Limits.shortStringBytes, &cursor, bytes)
+    }
+
+    private static func text(
+        upTo limit: Int, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) -> [UInt8] {
         let range: Range<Int> = try cursor.counted(bytes)
-        guard range.count <= Limits.shortStringBytes else {
+        guard range.count <= limit else {
             throw ByteDefect(offset: range.lowerBound)
         }
         return bytes.copy(range)

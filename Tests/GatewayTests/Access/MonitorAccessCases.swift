@@ -15,7 +15,7 @@ enum MonitorAccessCases {
     }
 
     private static let scripts: [AccessCase] = [
-        AccessCase(route: "GET /v1/scripts"),
+        AccessCase(route: "GET /v1/scripts"), AccessCase(route: "GET /v1/scripts/dismissals"),
         AccessCase(
             route: "GET /v1/scripts/detail", path: "?application=planox2&file_name=f&script_name=s"),
         dismissal("dismiss", of: "planox2"), dismissal("dismiss", of: "planoorder"),

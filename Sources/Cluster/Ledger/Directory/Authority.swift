@@ -35,6 +35,12 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
         return isWide ? .all : .own
     }
 
+    /// Whether it may do `action` on what belongs to the application `owner`; nil: to all or to none.
+    package func reaches(_ resource: String, _ action: String, of owner: String?) -> Bool {
+        guard let reach = reach(resource, action) else { return false }
+        return reach == .all || owner == application
+    }
+
     /// Whether it may do what touches all applications. An application's administrator may not.
     package func permitsForCluster(_ resource: String, _ action: String) -> Bool {
         let named = isOfCluster ? permissions : permissions.filter { $0 != "*" }

@@ -59,9 +59,7 @@ extension Directory {
         }
         switch change {
         case .createToken(let row):
-            guard activeTokenCount < DirectoryLimits.activeTokens,
-                revokedTokenCount < DirectoryLimits.revokedTokens
-            else { throw .full }
+            guard hasRoom(forTokenOf: row.application) else { throw .full }
             try grant(row, authority)
             // Otherwise a token could outlast its expiry through one that it makes.
             if let limit = token(author)?.expiresAt, row.expiresAt.map({ $0 > limit }) ?? true {
@@ -139,7 +137,9 @@ extension Directory {
             guard application(row.application) != nil else { throw .unknownApplication }
             let name = RoleAssignment(application: row.application, role: row.slug)
             guard role(name) == nil else { throw .exists }
-            guard roles.count < DirectoryLimits.roles else { throw .full }
+            let own = roles(in: row.application).count
+            guard SharedRoom.admits(used: roles.count, of: DirectoryLimits.roles, own: own)
+            else { throw .full }
             try grant(row, author)
         case .updateRole(let name, _, let permissions, let reach):
             guard var role = role(name) else { throw .unknownRole }
@@ -168,7 +168,7 @@ extension Directory {
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)
-        case .monitor(let change): try monitors.validate(change)
+        case .monitor(let change): try monitors.validate(change, by: author)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission
@@ -200,6 +200,15 @@ extension Directory {
         guard application(session.application) != nil else { throw .unknownApplication }
         guard self.session(session.id) == nil, token(session.id) == nil else { throw .exists }
         guard sessionCount(at: now) < DirectoryLimits.sessions else { throw .full }
+    }
+
+    private func hasRoom(forTokenOf application: String) -> Bool {
+        let active = tokenTable.count(in: .activeIn(application: application))
+        let revoked = tokenTable.count(in: .application(application)) - active
+        return SharedRoom.admits(
+            used: activeTokenCount, of: DirectoryLimits.activeTokens, own: active)
+            && SharedRoom.admits(
+                used: revokedTokenCount, of: DirectoryLimits.revokedTokens, own: revoked)
     }
 
     /// Whether any user was given a role of the application.

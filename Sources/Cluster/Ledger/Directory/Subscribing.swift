@@ -18,7 +18,13 @@ extension Directory {
         else { throw .permission }
         guard reach == .all || row.reach == .own else { throw .beyondAuthor }
         guard subscription(row.id) == nil else { throw .exists }
-        guard subscriptions.count < DirectoryLimits.subscriptions else { throw .full }
+        guard hasRoom(for: row) else { throw .full }
+    }
+
+    func hasRoom(for row: SubscriptionRow) -> Bool {
+        SharedRoom.admits(
+            used: subscriptions.count, of: DirectoryLimits.subscriptions,
+            own: subscriptionTable.count(in: .application(row.application)))
     }
 
     func judge(deletionOf id: SubscriptionID, _ author: Authority) throws(DirectoryObjection) {

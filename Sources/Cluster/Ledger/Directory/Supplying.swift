@@ -14,9 +14,7 @@ extension Directory {
             throw .permission
         }
         guard subscription(row.id) == nil else { throw .exists }
-        guard sinkIDs.count < DirectoryLimits.sinks,
-            subscriptions.count < DirectoryLimits.subscriptions
-        else { throw .full }
+        guard sinkIDs.count < DirectoryLimits.sinks, hasRoom(for: row) else { throw .full }
     }
 
     /// Whether a report would change anything.

@@ -81,7 +81,9 @@ extension MailBook {
         guard hasUpgradedAlerts || !targetPauses.isEmpty || !targetLeases.isEmpty else {
             return false
         }
-        bytes += [Self.sectionTag, countsRuns ? 2 : hasUpgradedAlerts ? 1 : 0]
+        bytes += [
+            Self.sectionTag, reservesWatches ? 3 : countsRuns ? 2 : hasUpgradedAlerts ? 1 : 0,
+        ]
         bytes.append(littleEndian: UInt32(targetPauses.count))
         for pause in targetPauses {
             bytes.append(counted: pause.name)
@@ -103,8 +105,8 @@ extension MailBook {
         guard cursor.remaining > 0, bytes[cursor.offset] == Self.sectionTag else { return false }
         _ = try cursor.take(1)
         let stage: UInt8 = try cursor.integer(bytes)
-        guard stage <= 2 else { throw ByteDefect(offset: cursor.offset - 1) }
-        (hasUpgradedAlerts, countsRuns) = (stage >= 1, stage == 2)
+        guard stage <= 3 else { throw ByteDefect(offset: cursor.offset - 1) }
+        (hasUpgradedAlerts, countsRuns, reservesWatches) = (stage >= 1, stage >= 2, stage == 3)
         for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
             let name: String = try cursor.text(bytes)
             targetPauses.append(TargetPause(name: name, until: try cursor.time(bytes)))

@@ -29,7 +29,8 @@ struct Alerts: Equatable, Sendable {
     /// Judges an event that was applied at `time` by the rules `version`; appends what follows.
     mutating func judge(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, by rules: MailRules,
-        _ version: LogRules, marks: ClosedMark?, countsRuns: Bool, at time: Timestamp,
+        _ version: LogRules, marks: ClosedMark?, countsRuns: Bool, hasReserves: Bool,
+        at time: Timestamp,
         into changes: inout [MailChange]
     ) {
         if !watches.isEmpty, record.stopTime != nil {
@@ -47,7 +48,9 @@ struct Alerts: Equatable, Sendable {
                 let watch = AlertWatch(
                     endsAt: time.advanced(byMicroseconds: delay), event: event,
                     recipients: rule.recipients, rule: rule.text)
-                begin(watch, version, countsRuns: countsRuns, at: time, into: &changes)
+                begin(
+                    watch, version, countsRuns: countsRuns, hasReserves: hasReserves, at: time,
+                    into: &changes)
             } else {
                 owe(event, to: rule.recipients, of: rule.text, marks, at: time, into: &changes)
             }
@@ -105,7 +108,8 @@ struct Alerts: Equatable, Sendable {
     mutating func restart() { self = Alerts() }
 
     private mutating func begin(
-        _ watch: AlertWatch, _ version: LogRules, countsRuns: Bool, at time: Timestamp,
+        _ watch: AlertWatch, _ version: LogRules, countsRuns: Bool, hasReserves: Bool,
+        at time: Timestamp,
         into changes: inout [MailChange]
     ) {
         let event: AlertedEvent = watch.event
@@ -115,6 +119,10 @@ struct Alerts: Equatable, Sendable {
         let hasTooManyRuns: Bool = watching.isEmpty && watches.runCount >= MailLimits.watchedRuns
         guard hasTooManyRuns || watches.count >= MailLimits.watchLimit(countsRuns: countsRuns)
         else { return watches.insert(watch) }
+        let own = watches.countsByApplication[event.application, default: 0]
+        if hasReserves, own < SharedRoom.reserve(of: MailLimits.watchedRuns) {
+            return watches.insert(watch)
+        }
         // One notification in a period, for all rules together.
         guard count("", at: time) == 1 else { return }
         guard countsRuns else {

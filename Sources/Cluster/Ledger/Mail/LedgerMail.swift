@@ -25,7 +25,8 @@ extension Ledger {
         var changes: [MailChange] = []
         alerts.judge(
             record, in: entry.bytes.span, sequence: sequence, by: directory.mail.rules,
-            rules.version, marks: alertMarks, countsRuns: directory.mail.countsRuns, at: time,
+            rules.version, marks: alertMarks, countsRuns: directory.mail.countsRuns,
+            hasReserves: directory.mail.reservesWatches, at: time,
             into: &changes)
         derive(changes, at: time)
     }
@@ -42,6 +43,11 @@ extension Ledger {
 
     /// The report that the leader has to propose to bring alerts up to date, if any.
     package var neededAlertUpgrade: MailReport? {
+        if rules.version >= .v5, !directory.mail.reservesWatches,
+            watchCount >= SharedRoom.reserve(of: MailLimits.watchedRuns)
+        {
+            return .reserveWatches
+        }
         guard rules.version >= .v4, hasAlerts, !directory.mail.countsRuns else { return nil }
         if directory.mail.rules.alerts.contains(where: { $0.delay != nil }) { return .countRuns }
         return directory.mail.hasUpgradedAlerts ? nil : .upgradeAlerts

@@ -144,6 +144,8 @@ package struct MailBook: Equatable, Sendable {
     var hasUpgradedAlerts: Bool = false
     /// Whether an entry had `MailReport.countRuns`.
     var countsRuns: Bool = false
+    /// Whether an entry had `MailReport.reserveWatches`.
+    var reservesWatches: Bool = false
     var targetPauses: [TargetPause] = []
     /// In ascending order of names.
     var targetLeases: [TargetLease] = []
@@ -210,6 +212,7 @@ package struct MailBook: Equatable, Sendable {
         case .overdue(let id), .slow(let id): return owed(id).map { !$0.isReported } ?? false
         case .upgradeAlerts: return !hasUpgradedAlerts
         case .countRuns: return !countsRuns
+        case .reserveWatches: return !reservesWatches
         case .targetBusy(let name, let until): return isNews(pauseOf: name, until: until, at: time)
         case .witnessConflict(let witness, let size):
             // One for each conflict, and one unread at most, whatever sizes a witness names.
@@ -334,6 +337,7 @@ package struct MailBook: Equatable, Sendable {
             tell(of: place, "no gateway has tried it yet\(hint ?? "")", at: time)
         case .upgradeAlerts: hasUpgradedAlerts = true
         case .countRuns: (hasUpgradedAlerts, countsRuns) = (true, true)
+        case .reserveWatches: (hasUpgradedAlerts, countsRuns, reservesWatches) = (true, true, true)
         case .targetBusy(let name, let until): pause(target: name, until: until, at: time)
         case .slow(let id):
             guard let place = offset(ofOwed: id) else { return }

@@ -28,6 +28,8 @@ struct WatchTable: Equatable, Sendable {
     private var keys: [String: [[UInt8]: UInt64]] = [:]
     private(set) var nextSerial: UInt64 = 0
     private(set) var count: Int = 0
+    /// Of watches.
+    private(set) var countsByApplication: [String: Int] = [:]
     /// Runs that were looked up, compared or moved; tests bound it.
     private(set) var visitCount: Int = 0
 
@@ -71,7 +73,7 @@ struct WatchTable: Equatable, Sendable {
         runs[offset].insert(
             WatchedRun.Watch(endsAt: watch.endsAt, serial: nextSerial, event: event, rule: rule))
         nextSerial += 1
-        count += 1
+        tally(1, of: watch.event)
         siftUp(from: offset)
     }
 
@@ -80,7 +82,7 @@ struct WatchTable: Equatable, Sendable {
         guard let deadline = nextDeadline, deadline <= time else { return nil }
         let first: WatchedRun.Watch = runs[0].removeFirst()
         let watch: AlertWatch = runs[0].expanded(first, rules: rules)
-        count -= 1
+        tally(-1, of: watch.event)
         if runs[0].watches.isEmpty { removeRun(at: 0) } else { siftDown(from: 0) }
         return watch
     }
@@ -96,7 +98,7 @@ struct WatchTable: Equatable, Sendable {
         self.rules = rules
         self.nextSerial = nextSerial
         runs = []
-        count = 0
+        (count, countsByApplication) = (0, [:])
         for run in edited {
             guard !run.watches.isEmpty else {
                 unindex(run)
@@ -104,9 +106,14 @@ struct WatchTable: Equatable, Sendable {
             }
             offsets[run.key] = runs.count
             runs.append(run)
-            count += run.watches.count
+            for watch in run.watches { tally(1, of: run.events[watch.event]) }
         }
         for offset in (0..<runs.count / 2).reversed() { siftDown(from: offset) }
+    }
+
+    private mutating func tally(_ change: Int, of event: AlertedEvent) {
+        count += change
+        countsByApplication[event.application, default: 0] += change
     }
 
     private func keys(of uniqueID: String, _ version: LogRules) -> [UInt64] {
@@ -128,7 +135,7 @@ struct WatchTable: Equatable, Sendable {
     private mutating func removeRun(at offset: Int) {
         swapRuns(offset, runs.count - 1)
         let run: WatchedRun = runs.removeLast()
-        count -= run.watches.count
+        for watch in run.watches { tally(-1, of: run.events[watch.event]) }
         unindex(run)
         guard offset < runs.count else { return }
         siftDown(from: offset)

@@ -22,9 +22,10 @@ package struct IncidentTable: Equatable, Sendable {
 
     /// False if there is no room.
     mutating func insert(
-        _ key: IncidentKey, monitorName: String, _ cause: IncidentCause, at time: Timestamp
+        _ key: IncidentKey, monitorName: String, _ cause: IncidentCause, at time: Timestamp,
+        isInReserve: Bool = false
     ) -> Bool {
-        guard openByKey.count < MonitorLimits.openIncidents else { return false }
+        guard isInReserve || openByKey.count < MonitorLimits.openIncidents else { return false }
         count += 1
         openByKey[key] = Incident(
             id: count, key: key, monitorName: monitorName, cause: cause, openedAt: time)

@@ -35,6 +35,8 @@ package struct MonitorBook: Equatable, Sendable {
     package internal(set) var monitors: [MonitorRow] = []
     package internal(set) var incidents: IncidentTable = .init()
     package internal(set) var dismissals: [DismissalKey: Dismissal] = [:]
+    /// The monitors whose targets were told of the present lack of room for incidents.
+    package internal(set) var withoutRoom: Set<UInt64> = []
     /// Counts the commands and reports that were applied.
     package internal(set) var revision: UInt64 = 0
     /// Events before it have caused all their transitions; nil until a report says so.
@@ -71,17 +73,26 @@ package struct MonitorBook: Equatable, Sendable {
 
     // MARK: Commands
 
-    func validate(_ change: MonitorChange) throws(DirectoryObjection) {
+    func validate(_ change: MonitorChange, by author: Authority) throws(DirectoryObjection) {
+        let (resource, action) = change.permission
+        let rule: MonitorRule?
         switch change {
         case .create(let definition):
             guard offset(of: definition.name) == nil else { throw .exists }
-            guard monitors.count < MonitorLimits.monitors else { throw .full }
-        case .update(let definition):
-            guard offset(of: definition.name) != nil else { throw .unknownMonitor }
+            guard
+                SharedRoom.admits(
+                    used: monitors.count, of: MonitorLimits.monitors,
+                    own: monitors.count { $0.definition.rule.owner == definition.rule.owner })
+            else { throw .full }
+            rule = definition.rule
+        case .update(let definition): rule = monitor(named: definition.name)?.definition.rule
         case .delete(let name), .mute(let name, _), .test(let name):
-            guard offset(of: name) != nil else { throw .unknownMonitor }
-        case .dismiss, .undismiss: break
+            rule = monitor(named: name)?.definition.rule
+        // Only the gateway knows which script a mark stands for.
+        case .dismiss, .undismiss: return
         }
+        guard let rule else { throw .unknownMonitor }
+        guard author.reaches(resource, action, of: rule.owner) else { throw .beyondAuthor }
     }
 
     /// Returns the messages that it causes. A change of an unknown monitor does nothing.
@@ -95,7 +106,7 @@ package struct MonitorBook: Equatable, Sendable {
         case .mute(let name, let until):
             if let offset = offset(of: name) { monitors[offset].mutedUntil = until }
         case .test(let name):
-            if let row = monitor(named: name) { notices.addTest(of: row, at: time) }
+            if let row = monitor(named: name) { notices.add(.test, about: row, at: time) }
         case .dismiss(let dismissal): add(dismissal, at: time)
         case .undismiss(let script, let problem):
             dismissals[DismissalKey(script: script, problem: problem)] = nil
@@ -131,6 +142,8 @@ package struct MonitorBook: Equatable, Sendable {
         }
         monitors.removeAll { ids.contains($0.id) }
         for id in ids { namesByID[id] = nil }
+        withoutRoom.subtract(ids)
+        endLackOfRoom()
         // The next monitor starts at the end of the log.
         if monitors.isEmpty { position = nil }
     }
@@ -138,9 +151,7 @@ package struct MonitorBook: Equatable, Sendable {
     /// Monitors that see only this application go with it.
     mutating func delete(application slug: String, at time: Timestamp) {
         let count: Int = monitors.count
-        delete(at: time) {
-            $0.definition.rule.reach == .own && $0.definition.rule.application == slug
-        }
+        delete(at: time) { $0.definition.rule.owner == slug }
         if monitors.count != count { revision += 1 }
     }
 
@@ -150,10 +161,17 @@ package struct MonitorBook: Equatable, Sendable {
         dismissal.through = max(new.through, dismissals[key]?.through ?? .zero)
         dismissal.dismissedAt = time
         dismissals[key] = dismissal
-        guard dismissals.count > MonitorLimits.dismissals,
-            let oldest = dismissals.values.min(by: Self.isOlder)
-        else { return }
+        guard dismissals.count > MonitorLimits.dismissals else { return }
+        let candidates = new.application == nil ? Array(dismissals.values) : mostDismissals
+        guard let oldest = candidates.min(by: Self.isOlder) else { return }
         dismissals[DismissalKey(script: oldest.script, problem: oldest.problem)] = nil
+    }
+
+    /// Those of the applications that have the most.
+    private var mostDismissals: [Dismissal] {
+        let groups = Dictionary(grouping: dismissals.values, by: \.application).values
+        let most = groups.map(\.count).max()
+        return groups.filter { $0.count == most }.flatMap { $0 }
     }
 
     static func isOlder(_ left: Dismissal, _ right: Dismissal) -> Bool {
@@ -176,12 +194,16 @@ package struct MonitorBook: Equatable, Sendable {
         revision += 1
         position = max(position ?? .zero, report.position)
         var notices = NoticeBatch()
+        var warnings: [MailOrder] = []
         var isFull: Bool = false
         for transition in report.transitions {
             switch transition {
-            case .open(let key, let cause):
+            case .open(let key, let cause), .openInReserve(let key, let cause):
                 guard let row = monitor(key.monitor), incidents[key] == nil else { continue }
-                isFull = !incidents.insert(key, monitorName: row.name, cause, at: time) || isFull
+                let hasRoom = incidents.insert(
+                    key, monitorName: row.name, cause, at: time,
+                    isInReserve: transition == .openInReserve(key, cause))
+                isFull = isFull || !hasRoom
                 announce(key, at: time, &notices)
             case .announce(let key): announce(key, at: time, &notices)
             case .close(let key, let ending, let run):
@@ -197,9 +219,19 @@ package struct MonitorBook: Equatable, Sendable {
             case .coverage(let id, let coverage):
                 guard let offset = namesByID[id].flatMap(offset(of:)) else { continue }
                 monitors[offset].coverage = coverage
+            case .noRoom(let id):
+                guard let row = monitor(id), withoutRoom.insert(id).inserted else { continue }
+                var warning = NoticeBatch()
+                warning.add(.noRoom, about: row, at: time)
+                warnings += warning.orders
             }
         }
-        return (notices.orders, isFull)
+        endLackOfRoom()
+        return (notices.orders + warnings, isFull)
+    }
+
+    private mutating func endLackOfRoom() {
+        if incidents.openCount < MonitorLimits.roomyIncidents { withoutRoom = [] }
     }
 
     private mutating func announce(

@@ -6,7 +6,7 @@ import Records
 
 extension MonitorBook {
     private static let sectionTag: UInt8 = StateSection.monitors.rawValue
-    /// Follows directly, once a monitor has a coverage.
+    /// Follows, once a monitor has a coverage.
     private static let coverageTag: UInt8 = StateSection.coverage.rawValue
 
     func appendSection(to bytes: inout [UInt8]) {
@@ -28,7 +28,9 @@ extension MonitorBook {
         }
         incidents.append(to: &bytes)
         bytes.append(littleEndian: UInt32(dismissals.count))
-        for dismissal in dismissals.values.sorted(by: Self.isOlder) { dismissal.append(to: &bytes) }
+        let sorted = dismissals.values.sorted(by: Self.isOlder)
+        for dismissal in sorted { dismissal.append(to: &bytes) }
+        appendRoom(sorted, to: &bytes)
         guard monitors.contains(where: { $0.coverage != nil }) else { return }
         bytes.append(Self.coverageTag)
         for row in monitors {
@@ -57,7 +59,9 @@ extension MonitorBook {
             monitors.append(row)
         }
         incidents = try IncidentTable(&cursor, bytes)
-        for dismissal in try cursor.list(bytes, Dismissal.init) {
+        var sorted = try cursor.list(bytes, Dismissal.init)
+        try readRoom(&sorted, &cursor, bytes)
+        for dismissal in sorted {
             dismissals[DismissalKey(script: dismissal.script, problem: dismissal.problem)] =
                 dismissal
         }
@@ -65,6 +69,39 @@ extension MonitorBook {
         _ = try cursor.take(1)
         for offset in monitors.indices where try cursor.flag(bytes) {
             monitors[offset].coverage = try MonitorCoverage(&cursor, bytes)
+        }
+    }
+
+    /// The sections by which applications share room. Each exists only if it has something to say.
+    private func appendRoom(_ sorted: [Dismissal], to bytes: inout [UInt8]) {
+        if !withoutRoom.isEmpty {
+            bytes.append(StateSection.monitorsWithoutRoom.rawValue)
+            bytes.append(littleEndian: UInt32(withoutRoom.count))
+            for id in withoutRoom.sorted() { bytes.append(littleEndian: id) }
+        }
+        guard sorted.contains(where: { $0.application != nil }) else { return }
+        bytes.append(StateSection.dismissalApplications.rawValue)
+        for dismissal in sorted {
+            bytes.append(dismissal.application == nil ? 0 : 1)
+            if let application = dismissal.application { bytes.append(counted: application) }
+        }
+    }
+
+    private mutating func readRoom(
+        _ sorted: inout [Dismissal], _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        if cursor.remaining > 0, bytes[cursor.offset] == StateSection.monitorsWithoutRoom.rawValue {
+            _ = try cursor.take(1)
+            for _ in 0..<(try cursor.integer(bytes, as: UInt32.self)) {
+                withoutRoom.insert(try cursor.integer(bytes))
+            }
+        }
+        guard cursor.remaining > 0,
+            bytes[cursor.offset] == StateSection.dismissalApplications.rawValue
+        else { return }
+        _ = try cursor.take(1)
+        for offset in sorted.indices where try cursor.flag(bytes) {
+            sorted[offset].application = try cursor.text(bytes)
         }
     }
 }

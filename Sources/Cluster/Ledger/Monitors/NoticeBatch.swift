@@ -29,11 +29,11 @@ struct NoticeBatch {
         }
     }
 
-    mutating func addTest(of row: MonitorRow, at time: Timestamp) {
+    mutating func add(_ news: IncidentNotice.News, about row: MonitorRow, at time: Timestamp) {
         let incident = Incident(
             id: 0, key: IncidentKey(monitor: row.id, problem: .failing, subject: 0),
             monitorName: row.name, cause: IncidentCause(run: nil), openedAt: time)
-        add(.test, incident, of: row)
+        add(news, incident, of: row)
     }
 
     var orders: [MailOrder] {

@@ -210,6 +210,7 @@ struct Administration {
             return handOver(to: node, &stage, &log, &turn)
         }
         guard log.serves else { return ClusterReply.Outcome.none }
+        let reader = HoldReach(of: command.author, to: "index", log.ledger.directory)
         switch command.action {
         case .transfer: return nil
         case .seal:
@@ -223,10 +224,12 @@ struct Administration {
         case .change(let change): return begin(change, &stage, &log, &turn)
         case .estimate(let order, let place):
             return beginEstimate(order, from: place, &stage, log, &turn)
-        case .holds(let uniqueID): return .holds(log.holds(after: uniqueID))
-        case .caseHolds: return .caseHolds(log.ledger.retention.cases.rows)
+        case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)
+        case .caseHolds:
+            return .caseHolds(
+                log.ledger.retention.cases.rows.filter { reader.covers($0.hold.scope.owner) })
         case .coverage(let name, let from):
-            return beginCount(ofCase: name, from: from, &stage, log, &turn)
+            return beginCount(ofCase: name, from: from, for: reader, &stage, log, &turn)
         case .retention: return .retention(compactions.scheduled.status(log))
         case .raiseRules(let record):
             return raiseRules(record, &stage, olderClients: olderClients, &log, &turn)

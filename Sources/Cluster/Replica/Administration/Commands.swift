@@ -120,6 +120,8 @@ extension ReplicatedLog {
             case .monitor where ledger.rules.version < .v4: return .refused
             case .monitor(.dismiss(let dismissal)) where dismissal.through >= ledger.nextSequence:
                 return .refused
+            case .monitor(.dismiss(let dismissal)) where dismissal.application != nil:
+                return ledger.rules.version < .v5 ? .refused : nil
             case .changeSink where ledger.rules.version < .v4: return .refused
             case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
             case .createSession(_, .some) where ledger.rules.version < .v4: return .refused
@@ -137,14 +139,12 @@ extension ReplicatedLog {
             guard let order = setting?.order else { return nil }
             return ledger.knowsApplications(of: order) ? nil : .objected(.unknownApplication)
         case .addHold(let id, _):
-            if ledger.isClosed(id.uniqueID) { return .closed }
-            let isKnown = ledger.retention.hold(of: id.uniqueID) != nil
-            return isKnown || ledger.retention.holds.count < Retention.holdLimit ? nil : .full
+            return refusal(ofHolding: id.uniqueID, by: holdReach(of: request), &turn)
         case .removeHold(let id):
-            return ledger.retention.hold(of: id.uniqueID) == nil ? .unknownID : nil
-        case .addCaseHold(let hold): return refusal(ofAdding: hold)
+            return refusal(ofReleasing: id.uniqueID, by: holdReach(of: request), &turn)
+        case .addCaseHold(let hold): return refusal(ofAdding: hold, by: holdReach(of: request))
         case .removeCaseHold(let name):
-            return ledger.retention.cases[name] == nil ? .unknownID : nil
+            return refusal(ofReleasingCase: name, by: holdReach(of: request))
         case .erase(let id, _):
             return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused

@@ -120,17 +120,3 @@ extension RunningEstimate {
         return .estimate(found)
     }
 }
-
-extension ReplicatedLog {
-    func holds(after uniqueID: [UInt8]) -> HoldsPage {
-        let holds: [Hold] = ledger.retention.holds
-        let start: Int = holds.partitionPoint { !uniqueID.lexicographicallyPrecedes($0.uniqueID) }
-        let behind: ArraySlice<Hold> = holds[start...]
-        let rows = behind.prefix(HoldsPage.limit).map { hold in
-            HoldsPage.Row(
-                uniqueID: hold.uniqueID, reason: hold.reason, author: hold.author,
-                since: hold.since)
-        }
-        return HoldsPage(rows: rows, hasMore: behind.count > rows.count)
-    }
-}

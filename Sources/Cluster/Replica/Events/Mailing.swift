@@ -35,7 +35,7 @@ extension Replica {
                 // Only one of them can count, and each may be large.
                 mailing.reports.removeAll { if case .monitors = $0 { true } else { false } }
             }
-            if report == .upgradeAlerts || report == .countRuns { continue }
+            if [.upgradeAlerts, .countRuns, .reserveWatches].contains(report) { continue }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)

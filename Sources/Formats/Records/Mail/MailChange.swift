@@ -146,6 +146,9 @@ package enum MailReport: Equatable, Sendable {
     /// Implies `upgradeAlerts`. From this entry on a run counts once towards the limit of watched
     /// runs, however many rules watch it. The leader proposes it by itself, from `LogRules.v4` on.
     case countRuns
+    /// Implies `countRuns`. From this entry on each application has a reserve of watches. The leader
+    /// proposes it by itself, from `LogRules.v5` on.
+    case reserveWatches
     /// The chat target of this name wants no request before this time. From `LogRules.v4` on.
     case targetBusy(String, until: Timestamp)
     /// From `LogRules.v4` on.
@@ -159,7 +162,7 @@ package enum MailReport: Equatable, Sendable {
             .failed(mail, attempt: attempt, reason: reason)
         case .slow(let mail): .overdue(mail)
         case .witnessConflict: nil
-        case .upgradeAlerts, .countRuns, .targetBusy, .monitors: nil
+        case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .doubt, .sink, .compactionPassed: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
@@ -195,6 +198,7 @@ package enum MailReport: Equatable, Sendable {
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
         case 32: self = .countRuns
+        case 70: self = .reserveWatches
         case 60: self = .monitors(try MonitorReport(&cursor, bytes))
         case 31:
             let name: String = try cursor.text(bytes)
@@ -242,6 +246,7 @@ package enum MailReport: Equatable, Sendable {
             report.append(to: &bytes)
         case .upgradeAlerts: bytes.append(30)
         case .countRuns: bytes.append(32)
+        case .reserveWatches: bytes.append(70)
         case .monitors(let report):
             bytes.append(60)
             report.append(to: &bytes)

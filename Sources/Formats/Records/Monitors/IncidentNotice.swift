@@ -13,6 +13,12 @@ package struct IncidentNotice: Equatable, Sendable {
         case passed = 4
         /// Somebody tries the monitor's targets. The incident has the id 0, and only its monitor counts.
         case test = 5
+        /// A problem has found no room for its incident. Its item is like that of a test. From
+        /// `LogRules.v5` on.
+        case noRoom = 6
+
+        /// Whether it is about the monitor itself, and not about an incident.
+        package var isOfMonitor: Bool { self == .test || self == .noRoom }
     }
 
     package struct Item: Equatable, Sendable {

@@ -10,9 +10,13 @@ package enum MonitorLimits {
     package static let targets: Int = 20
     /// Open incidents. Further problems open theirs when there is room, and a notification says so.
     package static let openIncidents: Int = 20_000
+    /// Open incidents that each monitor may have even if the cluster is full, from `LogRules.v5` on.
+    package static let reservedIncidents: Int = 10
+    /// Below so many open incidents a lack of room is over.
+    package static let roomyIncidents: Int = openIncidents / 10 * 9
     /// Closed incidents that are kept. The one that closed first goes first.
     package static let closedIncidents: Int = 5_000
-    /// Dismissals that are kept. The oldest goes first.
+    /// Dismissals that are kept. The oldest of the application with the most goes first.
     package static let dismissals: Int = 20_000
     /// Bytes of a cron expression, a zone's name or a mail address. A longer one is refused.
     package static let textBytes: Int = 320
@@ -93,6 +97,9 @@ package struct MonitorRule: Equatable, Sendable {
     /// Missed runs in a row that open an incident; at least 1.
     package var misses: UInt16 = 1
     package var checks: Checks = []
+
+    /// The only application whose runs it sees; nil if it sees those of all.
+    package var owner: String? { reach == .own ? application : nil }
 
     package init() {}
 

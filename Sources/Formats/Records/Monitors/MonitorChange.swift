@@ -12,6 +12,8 @@ package struct Dismissal: Equatable, Sendable {
     package var through: Sequence
     /// The log's time; absent in a command.
     package var dismissedAt: Timestamp = .absent
+    /// The script's, or empty if it has none. From `LogRules.v5` on, and stored apart from the rest.
+    package var application: String?
 
     package init(script: UInt64, problem: ScriptProblem, through: Sequence) {
         self.script = script
@@ -65,6 +67,10 @@ package enum MonitorChange: Equatable, Sendable {
         case 5: self = .test(name: try cursor.text(bytes))
         case 6: self = .dismiss(try Dismissal(&cursor, bytes))
         case 7: self = .undismiss(script: try cursor.integer(bytes), try cursor.enumeration(bytes))
+        case 70:
+            var dismissal = try Dismissal(&cursor, bytes)
+            dismissal.application = try cursor.text(bytes)
+            self = .dismiss(dismissal)
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -88,8 +94,9 @@ package enum MonitorChange: Equatable, Sendable {
             bytes.append(5)
             bytes.append(counted: name)
         case .dismiss(let dismissal):
-            bytes.append(6)
+            bytes.append(dismissal.application == nil ? 6 : 70)
             dismissal.append(to: &bytes)
+            if let application = dismissal.application { bytes.append(counted: application) }
         case .undismiss(let script, let problem):
             bytes.append(7)
             bytes.append(littleEndian: script)

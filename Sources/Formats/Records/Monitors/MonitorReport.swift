@@ -36,6 +36,25 @@ package struct MonitorReport: Equatable, Sendable {
         case checked(monitor: UInt64, through: Timestamp)
         /// From `LogRules.v5` on.
         case coverage(monitor: UInt64, MonitorCoverage)
+        /// Like `open`, but out of the monitor's reserve. From `LogRules.v5` on.
+        case openInReserve(IncidentKey, IncidentCause)
+        /// An incident has found no room, and the monitor's targets are told. From `LogRules.v5` on.
+        case noRoom(monitor: UInt64)
+
+        /// The incident that it opens.
+        package var openedKey: IncidentKey? {
+            switch self {
+            case .open(let key, _), .openInReserve(let key, _): key
+            case .close, .announce, .checked, .coverage, .noRoom: nil
+            }
+        }
+
+        fileprivate var rules: LogRules {
+            switch self {
+            case .open, .close, .announce, .checked: .v4
+            case .coverage, .openInReserve, .noRoom: .v5
+            }
+        }
     }
 
     /// Transitions of one report. More wait for the next.
@@ -56,7 +75,7 @@ package struct MonitorReport: Equatable, Sendable {
 
     /// The oldest rules that know all its transitions.
     package var rules: LogRules {
-        transitions.contains { if case .coverage = $0 { true } else { false } } ? .v5 : .v4
+        transitions.lazy.map(\.rules).max() ?? .v4
     }
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -82,6 +101,10 @@ package struct MonitorReport: Equatable, Sendable {
         case 5:
             return .coverage(
                 monitor: try cursor.integer(bytes), try MonitorCoverage(&cursor, bytes))
+        case 70:
+            return .openInReserve(
+                try IncidentKey(&cursor, bytes), try IncidentCause(&cursor, bytes))
+        case 71: return .noRoom(monitor: try cursor.integer(bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -112,6 +135,13 @@ package struct MonitorReport: Equatable, Sendable {
                 bytes.append(5)
                 bytes.append(littleEndian: monitor)
                 coverage.append(to: &bytes)
+            case .openInReserve(let key, let cause):
+                bytes.append(70)
+                key.append(to: &bytes)
+                cause.append(to: &bytes)
+            case .noRoom(let monitor):
+                bytes.append(71)
+                bytes.append(littleEndian: monitor)
             }
         }
     }

@@ -54,6 +54,9 @@ struct IncidentText: Sendable {
 
     var title: String {
         guard item.news != .test else { return "Test of the monitor \(incident.monitorName)" }
+        guard item.news != .noRoom else {
+            return "The monitor \(incident.monitorName) cannot report all problems"
+        }
         guard let closure = incident.closure else {
             return (item.news == .reminder ? "Reminder: " : "") + headline
         }
@@ -62,6 +65,8 @@ struct IncidentText: Sendable {
         case _ where endedWithFailure: return "Ended with a failed run: \(headline)"
         case .withdrawn where closing?.run.isOpen == true: return "Started again: \(name)\(onHost)"
         case .withdrawn where closure.run != nil: return "Ended: \(headline)"
+        case .recovered where otherApplication != nil:
+            return "Ended by a good run of the application \(otherApplication ?? ""): \(headline)"
         case .recovered where otherHost != nil:
             return "Ended by a good run on \(otherHost ?? ""): \(headline)"
         case .recovered where item.news == .passed: return "\(headline), and has recovered"
@@ -81,6 +86,8 @@ struct IncidentText: Sendable {
         case (nil, .hung): "hang"
         case (nil, .slower): isTrend ? "are slower" : "took too long"
         case _ where endedWithFailure: "ran again and failed"
+        case (.recovered, _) where otherApplication != nil:
+            "had an incident that another application's run ended"
         case (.recovered, _) where otherHost != nil: "ran well on another host"
         case (.recovered, _): item.news == .passed ? "had a problem and recovered" : "recovered"
         case (.dismissed, _): "were dismissed"
@@ -126,6 +133,14 @@ struct IncidentText: Sendable {
         return Self.name(closing.hostName)
     }
 
+    /// The application of the run that ended the incident, if the problem was another one's.
+    private var otherApplication: String? {
+        guard let closing, closing.key.application != namedRun?.key.application,
+            !closing.key.application.isEmpty
+        else { return nil }
+        return Self.name(closing.key.application)
+    }
+
     private var isOneJob: Bool {
         context.monitors[incident.key.monitor]?.definition.rule.grouping == .whole
     }
@@ -138,8 +153,8 @@ struct IncidentText: Sendable {
     var fields: [ChatEntry.Field] {
         let monitor: String = incident.monitorName
         let all: [(name: String, value: String?)] =
-            item.news == .test
-            ? [("What", "Somebody asked for this test message."), ("Monitor", monitor)]
+            item.news.isOfMonitor
+            ? [("What", whatOfMonitor), ("Monitor", monitor)]
             : [
                 ("What", what), since, ("Last run", lastRun), ("Schedule", schedule),
                 ("Ended", ended), ("Where", location), ("Usual", usual),
@@ -150,6 +165,13 @@ struct IncidentText: Sendable {
         return all.compactMap { (field: (name: String, value: String?)) -> ChatEntry.Field? in
             field.value.map { ChatEntry.Field(name: field.name, value: $0) }
         }
+    }
+
+    private var whatOfMonitor: String {
+        item.news == .test
+            ? "Somebody asked for this test message."
+            : "Too many incidents are open, so further problems send no message until there is "
+                + "room. `daybook scripts` shows them. Dismiss old problems, or tell an administrator."
     }
 
     private var what: String {

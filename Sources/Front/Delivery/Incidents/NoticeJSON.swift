@@ -32,7 +32,7 @@ enum NoticeJSON {
         object.member("news", slug(item.item.news), to: &body)
         object.member("monitor", incident.monitorName, to: &body)
         object.member("subject", item.title, to: &body)
-        if item.item.news != .test { append(incident, &object, to: &body) }
+        if !item.item.news.isOfMonitor { append(incident, &object, to: &body) }
         if let absence = item.absence { object.member("run_missing", absence, to: &body) }
         if let run = item.cause {
             object.name("run", to: &body)
@@ -52,6 +52,7 @@ enum NoticeJSON {
         case .closed: "closed"
         case .passed: "opened-and-closed"
         case .test: "test"
+        case .noRoom: "no-room"
         }
     }
 

@@ -15,7 +15,7 @@ struct NoticeOrder {
     /// earlier messages that `mail` has to follow; nil if there are none.
     mutating func add(_ mail: OwedMail, rank: UInt32 = 0) -> UInt32? {
         guard let notice = mail.notice else { return nil }
-        let topics: [Topic] = notice.items.filter { $0.news != .test }.map {
+        let topics: [Topic] = notice.items.filter { !$0.news.isOfMonitor }.map {
             Topic(recipient: mail.order.recipient, key: $0.incident.key)
         }
         let earlier: [UInt32] = topics.compactMap { ranks[$0] }

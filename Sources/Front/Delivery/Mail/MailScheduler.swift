@@ -261,7 +261,7 @@ extension MailReport {
             .refused(let mail, _, _):
             mail
         case .witnessConflict: nil
-        case .upgradeAlerts, .countRuns, .targetBusy, .monitors: nil
+        case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
         }
     }

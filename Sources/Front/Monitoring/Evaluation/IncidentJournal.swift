@@ -42,12 +42,18 @@ struct IncidentJournal: Sendable {
     private(set) var revision: UInt64
     private var openKeys: Set<IncidentKey>
     private var openedCount: UInt64
-    private var hasRefused: Bool = false
+    /// Whether the log's rules give each monitor a reserve of incidents.
+    var hasReserves: Bool = false
+    /// Of `entries`, by monitor.
+    private var counts: [UInt64: Int] = [:]
+    /// The monitors with an incident that found no room.
+    private var refused: Set<UInt64> = []
     private var hasOverflowed: Bool = false
 
     init(_ book: MonitorBook) {
         for incident in book.incidents.open {
             entries[incident.key] = Entry(cause: incident.cause, openedAt: incident.openedAt)
+            counts[incident.key.monitor, default: 0] += 1
         }
         (revision, openKeys, openedCount) = (book.revision, Set(entries.keys), book.incidents.count)
     }
@@ -70,13 +76,17 @@ struct IncidentJournal: Sendable {
     mutating func open(
         _ key: IncidentKey, _ cause: IncidentCause, of job: TrackedRun?, _ time: EvaluationTime
     ) {
+        let isInReserve = entries.count >= MonitorLimits.openIncidents && hasRoom(for: key.monitor)
         var change = Change(
-            monitor: key.monitor, transition: .open(key, cause), checked: time.logged,
+            monitor: key.monitor,
+            transition: isInReserve ? .openInReserve(key, cause) : .open(key, cause),
+            checked: time.logged,
             news: Self.news(key, of: job, isOpening: true))
-        if entries.count < MonitorLimits.openIncidents {
+        if hasRoom(for: key.monitor) {
+            if entries[key] == nil { counts[key.monitor, default: 0] += 1 }
             entries[key] = Entry(cause: cause, openedAt: time.now)
         } else {
-            hasRefused = true
+            refused.insert(key.monitor)
             guard !hasOverflowed else { return }
             (hasOverflowed, change.isOverflow) = (true, true)
         }
@@ -87,12 +97,12 @@ struct IncidentJournal: Sendable {
         _ key: IncidentKey, _ ending: IncidentEnding, run: Sequence? = nil, of job: TrackedRun?,
         _ time: EvaluationTime
     ) {
-        entries[key] = nil
+        if entries.removeValue(forKey: key) != nil { counts[key.monitor]? -= 1 }
         queue.append(
             Change(
                 monitor: key.monitor, transition: .close(key, ending, run: run),
                 checked: time.logged, news: Self.news(key, of: job, isOpening: false)))
-        if entries.count < MonitorLimits.openIncidents / 10 * 9 { hasOverflowed = false }
+        if entries.count < MonitorLimits.roomyIncidents { hasOverflowed = false }
     }
 
     /// Says once that a job's runs are no longer expected: by an incident without a due time, which is
@@ -118,11 +128,25 @@ struct IncidentJournal: Sendable {
         queue.append(Change(monitor: monitor, transition: nil, checked: time.logged))
     }
 
+    private func hasRoom(for monitor: UInt64) -> Bool {
+        entries.count < MonitorLimits.openIncidents
+            || hasReserves && counts[monitor, default: 0] < MonitorLimits.reservedIncidents
+    }
+
     /// True once when there is room again after an incident found none.
     mutating func takeRoom() -> Bool {
-        guard hasRefused, entries.count < MonitorLimits.openIncidents else { return false }
-        hasRefused = false
+        guard refused.contains(where: hasRoom) else { return false }
+        refused = []
         return true
+    }
+
+    /// Tells the targets of monitors without room, unless the book shows that they know.
+    func warnings(_ book: MonitorBook, now: Timestamp) -> [MonitorReport.Transition] {
+        guard hasReserves else { return [] }
+        let ids = refused.subtracting(book.withoutRoom).filter {
+            !hasRoom(for: $0) && book.monitor($0)?.isMuted(at: now) == false
+        }
+        return ids.sorted().prefix(Self.reportLimit).map { .noRoom(monitor: $0) }
     }
 
     /// What the old rules have found stays, but says nothing of the new rules' progress.
@@ -190,7 +214,7 @@ struct IncidentJournal: Sendable {
         for change in sent {
             let row: MonitorRow? = book.monitor(change.monitor)
             if let row, row.checkedThrough < change.checked { isChecked = false }
-            if case .open(let key, _)? = change.transition, !change.isOverflow {
+            if let key = change.transition?.openedKey, !change.isOverflow {
                 possible += 1
                 if row != nil { certain += after.insert(key).inserted ? 1 : 0 }
             } else if case .close(let key, _, _)? = change.transition {
@@ -209,6 +233,8 @@ struct IncidentJournal: Sendable {
             book.monitor($0.monitor) != nil
         }
         entries = entries.filter { book.monitor($0.key.monitor) != nil }
+        counts = counts.filter { book.monitor($0.key) != nil }
+        refused = refused.filter { book.monitor($0) != nil }
         (revision, openKeys, openedCount) = (
             book.revision, isApplied ? after : before, book.incidents.count
         )

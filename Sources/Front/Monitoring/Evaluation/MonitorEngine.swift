@@ -121,6 +121,7 @@ package struct MonitorEngine: Sendable {
         if self.resumedAt != resumedAt { (self.resumedAt, mustJudgeAll) = (resumedAt, true) }
         observe(book)
         guard !isOutdated else { return }
+        journal.hasReserves = environment.rules >= .v5
         if follower.soughtTime == nil {
             if !hasRules { updateRules(book) }
             var work: Int = Self.workPerTurn
@@ -302,7 +303,9 @@ package struct MonitorEngine: Sendable {
         let isSettled: Bool = hasStarted && journal.queue.isEmpty && follower.cursor >= follower.end
         let announced: [IncidentKey] = isSettled ? reminders.take(book, now: moment.wall) : []
         let others: [MonitorReport.Transition] =
-            announced.map { .announce($0) } + (isSettled ? newCoverage(book, at: moment) : [])
+            announced.map { .announce($0) }
+            + (isSettled
+                ? newCoverage(book, at: moment) + journal.warnings(book, now: moment.wall) : [])
         let hasNews: Bool = !journal.queue.isEmpty || !others.isEmpty
         let bound: UInt64 = book.position.map { $0.value + Self.unreportedLimit } ?? 0
         guard hasNews || follower.cursor.value >= bound else { return }

@@ -9,6 +9,9 @@ extension Refusal {
         case .credential: self.init(.invalidToken)
         case .expired: self.init(.sessionExpired)
         case .permission: self.init(.permissionDenied)
+        case .beyondAuthor where change.isOfHolds:
+            self.init(
+                .permissionDenied, "You reach only the events and holds of your own application.")
         case .beyondAuthor:
             self.init(
                 .permissionDenied, "It would give, or touch, permissions that its author lacks.")
@@ -50,5 +53,14 @@ extension Refusal {
         _ parameter: String, _ kind: ParameterFault.Kind, _ detail: String
     ) -> Refusal {
         Refusal.judging([ParameterFault(parameter, kind, detail)])
+    }
+}
+
+extension DirectoryCommand.Change {
+    fileprivate var isOfHolds: Bool {
+        switch self {
+        case .addHold, .removeHold, .addCaseHold, .removeCaseHold: true
+        default: false
+        }
     }
 }

@@ -18,7 +18,7 @@ enum AlertRoutes {
             .init("updated_at") { RFC3339.text($0.updatedAt) },
             .init("read") { "\($0.readAt != nil)" },
         ],
-        rows: { _, state in ShownNotifications.all(state) },
+        rows: { reader, state in ShownNotifications.all(for: reader, to: "index", state) },
         append: { notification, _, output in NotificationJSON.append(notification, to: &output) }
     ).route("notifications", summary: "List notifications", row: NotificationJSON.schema)
 
@@ -27,8 +27,9 @@ enum AlertRoutes {
         parameters: [.required(.id, .id)], data: NotificationJSON.schema
     ) { request, bytes, state, _ throws(Refusal) in
         let id: String? = request.parameters.text(.id)
-        let found: Notification? = id.flatMap { UInt64($0) }.flatMap {
-            ShownNotifications.find($0, state)
+        let shown = ShownNotifications.all(for: request.credential.authority, to: "read", state)
+        let found: Notification? = id.flatMap { UInt64($0) }.flatMap { number in
+            shown.first { $0.id == number }
         }
         if id != nil, found == nil {
             request.parameters.fault(.id, .unknownID, "no such notification")

@@ -56,6 +56,9 @@ extension Notification {
     /// No alert rule begins with this word.
     private var isOfMonitor: Bool { rule.hasPrefix("monitor ") }
 
+    /// Of the monitor whose message it is about.
+    var monitorName: String? { isOfMonitor ? String(rule.dropFirst("monitor ".count)) : nil }
+
     /// Before `MailReport.countRuns` the log has the same notification for the limit of watches as
     /// for a rule's older quota. The rule's text may be cut before its `no stop_time`.
     private var mayBeWatchLimit: Bool {

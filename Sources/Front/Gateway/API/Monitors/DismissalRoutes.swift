@@ -15,15 +15,40 @@ enum DismissalRoutes {
         let key: ScriptKey
         let hostName: [UInt8]?
         let access: EventAccess
+        let rules: LogRules
 
         var mark: UInt64 { key.mark(host: hostName) }
+
+        /// Finds its newest run, and goes on with `plan`.
+        func findRun(then plan: @escaping @Sendable (Sequence?) -> RequestPlan) -> RequestPlan {
+            var filter = EventFilter()
+            filter.reach = access.reach
+            filter.values = [AttributeValue(.application, key.application)]
+            (filter.fileName, filter.scriptName) = (key.fileName, key.scriptName)
+            filter.hostName = hostName
+            return .readLog(NewestRunSearch(access: access, filter: filter, plan: plan))
+        }
+
+        func dismissal(_ mark: UInt64, _ problem: ScriptProblem, through run: Sequence)
+            -> MonitorChange
+        {
+            var dismissal = Dismissal(script: mark, problem: problem, through: run)
+            if rules >= .v5 {
+                dismissal.application = String(decoding: key.application, as: UTF8.self)
+            }
+            return .dismiss(dismissal)
+        }
     }
 
     static let dismiss: Route = .init(
         [.post], "/v1/scripts/dismiss", summary: "Dismiss a script's problem until it occurs again",
         permission: ("scripts", "dismiss"), body: .parameters,
         parameters: dismissalParameters + [.required(.sequence, .integer)],
-        response: .json(.object([.required("dismissed", .flag)]))
+        response: .json(
+            .object([
+                .required("dismissed", .flag), .optional("has_runs", .flag),
+                .optional("warning", .text()),
+            ]))
     ) { request, bytes, state, _ throws(Refusal) in
         let subject: Subject = try subject(&request, bytes, state)
         let problem: ScriptProblem = try problem(&request.parameters)
@@ -33,11 +58,18 @@ enum DismissalRoutes {
         {
             return check
         }
-        let dismissal = Dismissal(script: subject.mark, problem: problem, through: sequence)
-        return plan(
-            .dismiss(dismissal), "dismiss", subject, problem, by: request.credential,
-            request.commandID(bytes), result: #"{"dismissed":true}"#)
+        let (credential, id) = (request.credential, request.commandID(bytes))
+        return subject.findRun { (run: Sequence?) in
+            plan(
+                subject.dismissal(subject.mark, problem, through: sequence), "dismiss", subject,
+                problem, by: credential, id,
+                result: run == nil ? withoutRuns : #"{"dismissed":true,"has_runs":true}"#)
+        }
     }
+
+    private static let withoutRuns: String =
+        #"{"dismissed":true,"has_runs":false,"warning":"No run has these names, "#
+        + #"so no problem was hidden. Compare them with GET /v1/scripts."}"#
 
     static let undismiss: Route = .init(
         [.post], "/v1/scripts/undismiss", summary: "Show a dismissed problem of a script again",
@@ -58,19 +90,18 @@ enum DismissalRoutes {
         response: .json(.object([.required("retired", .flag)])), extraStatuses: [404]
     ) { request, bytes, state, _ throws(Refusal) in
         let subject: Subject = try subject(&request, bytes, state)
-        var filter = EventFilter()
-        filter.reach = subject.access.reach
-        filter.values = [AttributeValue(.application, subject.key.application)]
-        (filter.fileName, filter.scriptName) = (subject.key.fileName, subject.key.scriptName)
-        filter.hostName = subject.hostName
+        let requestID = request.id
         let (credential, id) = (request.credential, request.commandID(bytes))
-        return .readLog(
-            JobRetirement(access: subject.access, filter: filter) { (run: Sequence) in
-                let mark: UInt64 = Dismissal.retirementMark(of: subject.mark)
-                return plan(
-                    .dismiss(Dismissal(script: mark, problem: .overdue, through: run)), "retire",
-                    subject, nil, by: credential, id, result: #"{"retired":true}"#)
-            })
+        return subject.findRun { (run: Sequence?) in
+            guard let run else {
+                let message = "No run of this script, file and application was found on this host."
+                return .respond(.problem(404, "no-such-script", message, requestID))
+            }
+            let mark: UInt64 = Dismissal.retirementMark(of: subject.mark)
+            return plan(
+                subject.dismissal(mark, .overdue, through: run), "retire",
+                subject, nil, by: credential, id, result: #"{"retired":true}"#)
+        }
     }
 
     static let unretire: Route = .init(
@@ -101,7 +132,7 @@ enum DismissalRoutes {
     private static func subject(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> Subject {
-        try MonitorRoutes.requireMonitors(state)
+        let caller = try MonitorReach(of: request, state)
         let access = try EventAccess(request.credential, to: .index, state)
         try request.readKnownMembers(bytes)
         let application: String = request.parameters.text(.application) ?? ""
@@ -111,15 +142,11 @@ enum DismissalRoutes {
             scriptName: Array((request.parameters.text(.scriptName) ?? "").utf8))
         let hostName: [UInt8]? = request.parameters.text(.hostName).map { Array($0.utf8) }
         try request.parameters.validate()
-        let reachesAll: Bool =
-            access.reach.auditEvents == .all
-            && request.credential.authority.reach("scripts", "dismiss") == .all
-        guard reachesAll || (!application.isEmpty && application == request.credential.application)
-        else {
+        guard caller.covers(application) else {
             throw Refusal(
                 .permissionDenied, "You may dismiss only the problems of your own application.")
         }
-        return Subject(key: key, hostName: hostName, access: access)
+        return Subject(key: key, hostName: hostName, access: access, rules: state.logRules)
     }
 
     private static func problem(_ parameters: inout ParameterReader) throws(Refusal)
@@ -146,7 +173,7 @@ enum DismissalRoutes {
         return Sequence(UInt64(value))
     }
 
-    private static func text(ofMark mark: UInt64) -> String {
+    static func text(ofMark mark: UInt64) -> String {
         let digits = String(mark, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
     }

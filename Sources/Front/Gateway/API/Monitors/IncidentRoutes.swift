@@ -20,8 +20,9 @@ enum IncidentRoutes {
             .sequence("before", "only those with a smaller id: `next` of the previous page"),
         ], response: .json(IncidentPage.schema)
     ) { request, _, state, _ throws(Refusal) in
-        try MonitorRoutes.requireMonitors(state)
-        guard let page = try page(request.query, state.directory?.monitors ?? MonitorBook()) else {
+        let caller = try MonitorReach(of: request, state)
+        let book = state.directory?.monitors ?? MonitorBook()
+        guard let page = try page(request.query, book, for: caller) else {
             return .respond(MonitorResponse.notFound(request.id))
         }
         // A reader who may not search events gets the incidents without their runs.
@@ -35,7 +36,7 @@ enum IncidentRoutes {
     /// nil if `monitor` names neither a monitor nor one that has left incidents behind: a misspelled
     /// name must not look like a monitor without problems.
     private static func page(
-        _ query: NativeQuery, _ book: MonitorBook
+        _ query: NativeQuery, _ book: MonitorBook, for caller: MonitorReach
     ) throws(Refusal) -> IncidentPage? {
         var faults: [ParameterFault] = []
         let wanted: String = query.word("state") ?? "open"
@@ -49,10 +50,15 @@ enum IncidentRoutes {
         let before: UInt64 = query.sequence("before", &faults)?.value ?? .max
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let name: String? = query.word("monitor")
-        let open: [Incident] = book.incidents.open.filter { name == nil || $0.monitorName == name }
-        let closed: [Incident] = book.incidents.closed.filter {
-            name == nil || $0.monitorName == name
+        if let row = name.flatMap(book.monitor(named:)) { try caller.require(row.definition.rule) }
+        // Nothing says whose a deleted monitor was, so its incidents need the reach `all`.
+        func isShown(_ incident: Incident) -> Bool {
+            (name == nil || incident.monitorName == name)
+                && (caller.reach == .all
+                    || caller.covers(book.monitor(incident.key.monitor)?.definition.rule.owner))
         }
+        let open: [Incident] = book.incidents.open.filter(isShown)
+        let closed: [Incident] = book.incidents.closed.filter(isShown)
         if let name, closed.isEmpty, book.monitor(named: name) == nil { return nil }
         var found: [Incident] = wanted == "closed" ? [] : open
         if wanted != "open" { found += closed }

@@ -1,27 +1,52 @@
 import Ledger
 import Records
 
-/// Whose runs a caller may watch: those that it may search. Whoever changes a monitor can send its
-/// findings anywhere, so this holds for an update as for a new monitor.
+/// Whose monitors, incidents and dismissals a caller reaches with one permission. They belong to the
+/// application whose runs they are about. A monitor of all applications needs the reach `all`.
 struct MonitorReach {
+    /// Whoever has one of these learns of runs, or can send them anywhere. So they reach no further
+    /// than the caller's searches.
+    private static let readingRuns: [Route.Permission] = [
+        ("monitors", "create"), ("monitors", "update"), ("scripts", "dismiss"),
+    ]
+
     let reach: Reach
     /// The caller's own.
     let application: String
 
-    /// Refuses a caller without `audit_events_fmp/index`.
-    init(of credential: Credential, _ state: GatewayState) throws(Refusal) {
-        reach = try EventAccess(credential, to: .index, state).reach.auditEvents
+    /// Refuses a caller who needs `audit_events_fmp/index` too, and lacks it.
+    init(
+        of credential: Credential, to permission: Route.Permission, _ state: GatewayState
+    ) throws(Refusal) {
+        var reach = credential.authority.reach(permission.resource, permission.action) ?? .own
+        if Self.readingRuns.contains(where: { $0 == permission }),
+            try EventAccess(credential, to: .index, state).reach.auditEvents == .own
+        {
+            reach = .own
+        }
+        self.reach = reach
         application = credential.application
     }
 
-    /// Refuses if the rule sees runs that the caller does not.
+    /// With the permission of the request's route. Refuses before rules 4, which have monitors.
+    init(of request: Request, _ state: GatewayState) throws(Refusal) {
+        try MonitorRoutes.requireMonitors(state)
+        guard let permission = request.route.permission else {
+            preconditionFailure("a route of monitors has no permission")
+        }
+        try self.init(of: request.credential, to: permission, state)
+    }
+
+    /// `owner` is nil for all applications, and empty for none.
+    func covers(_ owner: String?) -> Bool {
+        reach == .all || owner == application && !application.isEmpty
+    }
+
+    /// Refuses if the rule sees runs beyond the reach.
     func require(_ rule: MonitorRule) throws(Refusal) {
-        guard reach == .own else { return }
-        if rule.reach == .own, rule.application == application, !application.isEmpty { return }
-        let watched: String = rule.reach == .all ? "all applications" : rule.application
+        guard !covers(rule.owner) else { return }
+        let watched: String = rule.reach == .all ? "all applications" : "another application"
         throw Refusal(
-            .permissionDenied,
-            "The monitor watches \(watched), and your audit_events_fmp/index reaches only your "
-                + "own application.")
+            .permissionDenied, "The monitor watches \(watched), and you reach only your own.")
     }
 }

@@ -34,8 +34,7 @@ enum MonitorRequest {
         replacing old: MonitorDefinition?, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> MonitorDefinition {
-        let caller = try MonitorReach(of: request.credential, state)
-        if let old { try caller.require(old.rule) }
+        let caller = try MonitorReach(of: request, state)
         try request.readKnownMembers(bytes)
         var members = MonitorMembers(
             request.parameters, bytes, isUpdate: old != nil)

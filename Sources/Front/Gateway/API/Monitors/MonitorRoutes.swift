@@ -4,8 +4,8 @@ import HTTPWire
 import Ledger
 import Records
 
-/// Routes of monitors. Like those of sinks they belong to the cluster, because a monitor sends what it
-/// finds to others.
+/// Routes of monitors. An application's `*` lacks their permissions, because a monitor sends what it
+/// finds to others. `MonitorReach` says whose monitors they reach.
 enum MonitorRoutes {
     static let all: [Route] = [create, index, read, delete, update, mute, unmute, test, preview]
 
@@ -15,7 +15,6 @@ enum MonitorRoutes {
         parameters: [.required(.name, .slug)] + MonitorRequest.parameters,
         response: .json(MonitorJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireMonitors(state)
         let definition: MonitorDefinition = try MonitorRequest.definition(
             replacing: nil, &request, bytes, state)
         return plan(
@@ -27,8 +26,8 @@ enum MonitorRoutes {
         [.get, .head], "/v1/monitors", summary: "List the monitors",
         permission: ("monitors", "index"), response: .json(MonitorJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
-        try requireMonitors(state)
-        return .respond(.json(MonitorJSON(at: request.time.wall, state).list()))
+        let caller = try MonitorReach(of: request, state)
+        return .respond(.json(MonitorJSON(at: request.time.wall, state).list(for: caller)))
     }
 
     static let read: Route = .init(
@@ -44,9 +43,12 @@ enum MonitorRoutes {
         permission: ("monitors", "delete"), query: [name], options: .destructive,
         response: .json(SubscriptionResponse.deletedSchema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireMonitors(state)
+        let caller = try MonitorReach(of: request, state)
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard ChatTarget.isName(name) else { return .respond(MonitorResponse.notFound(request.id)) }
+        if let row = state.directory?.monitors.monitor(named: name) {
+            try caller.require(row.definition.rule)
+        }
         return .command(
             request.command(
                 .directory(.monitor(.delete(name: name))), auditedAs: "monitors/delete",
@@ -92,7 +94,6 @@ enum MonitorRoutes {
         permission: ("monitors", "update"), query: [name],
         response: .json(MonitorResponse.queuedSchema),
         handler: withMonitor { row, request, bytes, state throws(Refusal) in
-            try MonitorReach(of: request.credential, state).require(row.definition.rule)
             let targets: [String] = row.definition.delivery.targets
             guard !targets.isEmpty else {
                 return request.problem(409, "no-targets", "This monitor has no targets to notify.")
@@ -110,7 +111,6 @@ enum MonitorRoutes {
         parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
         response: .json(MonitorPreview.schema)
     ) { request, bytes, state, _ throws(Refusal) in
-        try requireMonitors(state)
         let rule: MonitorRule = try MonitorRequest.definition(
             replacing: nil, &request, bytes, state
         ).rule
@@ -141,14 +141,16 @@ enum MonitorRoutes {
         @Sendable (MonitorRow, inout Request, Span<UInt8>, GatewayState) throws(Refusal) ->
         RequestPlan
 
-    /// Calls `handler` with the monitor that the path names, or responds with 404.
+    /// Calls `handler` with the monitor that the path names, or responds with 404. Refuses one
+    /// beyond the caller's reach.
     private static func withMonitor(_ handler: @escaping MonitorHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
-            try requireMonitors(state)
+            let caller = try MonitorReach(of: request, state)
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.monitors.monitor(named: name) else {
                 return .respond(MonitorResponse.notFound(request.id))
             }
+            try caller.require(row.definition.rule)
             return try handler(row, &request, bytes, state)
         }
     }

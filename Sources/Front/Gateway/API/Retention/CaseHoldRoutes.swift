@@ -26,7 +26,7 @@ enum CaseHoldRoutes {
         parameters: [
             .required(.name, .name), .required(.reason, .text(CaseHold.reasonBytes)),
             .optional(.application, .slug),
-            .optional(.scriptName, .text(Limits.shortStringBytes)),
+            .optional(.scriptName, .text(Limits.longStringBytes)),
             .optional(.recordedSince, .text(64)), .optional(.recordedUntil, .text(64)),
         ], response: .json(RetentionJSON.heldSchema(true))
     ) { request, bytes, state, _ throws(Refusal) in
@@ -92,6 +92,10 @@ enum CaseHoldRoutes {
         let scope = HoldScope(
             application: application, scriptName: script, recordedSince: since, recordedUntil: until
         )
+        guard state.logRules >= scope.rules else {
+            let detail = "\(Limits.shortStringBytes) bytes at most before `daybook upgrade finish`"
+            throw Refusal.judging([ParameterFault("script_name", .tooLong, detail)])
+        }
         return CaseHold(name: Array(name.utf8), scope: scope, reason: reason)
     }
 

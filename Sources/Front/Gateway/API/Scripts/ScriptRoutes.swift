@@ -5,7 +5,7 @@ import Times
 
 /// What failed, did not run, hangs or got slower, for every script.
 enum ScriptRoutes {
-    static let all: [Route] = [list, detail]
+    static let all: [Route] = [list, detail, dismissals]
 
     /// After so long a response has what was read, and `complete` is false.
     private static let seconds: UInt64 = 60
@@ -48,6 +48,24 @@ enum ScriptRoutes {
         ], response: .json(ScriptPage.schema), extraStatuses: [404]
     ) { request, _, state, _ throws(Refusal) in
         .readLog(try detailSearch(request, state))
+    }
+
+    static let dismissals: Route = .init(
+        [.get, .head], "/v1/scripts/dismissals",
+        summary: "List the dismissals and retirements in force, newest first",
+        permission: ("audit_events_fmp", "index"),
+        query: [
+            .query("limit", .number(rowLimit), "rows: 100 by default"),
+            .sequence("offset", "rows to skip"),
+        ], response: .json(DismissalList.schema)
+    ) { request, _, state, _ throws(Refusal) in
+        var faults: [ParameterFault] = []
+        let view = DismissalList(
+            state.directory?.monitors ?? MonitorBook(),
+            offset: Int(request.query.sequence("offset", &faults)?.value ?? 0),
+            limit: number("limit", upTo: rowLimit, request.query, &faults) ?? 100)
+        let today = ScriptDays(count: 1, through: request.time.wall, zoneName: "UTC", zone: .utc)
+        return .readLog(try search(view, today, EventFilter(), faults, request, state))
     }
 
     private static func listSearch(

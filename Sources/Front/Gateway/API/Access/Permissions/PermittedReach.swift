@@ -33,6 +33,10 @@ enum PermittedReach: String {
             guard !operation.routes.isEmpty, credential.session != nil else { throw error }
             return .oneself
         }
+        if ["monitors", "scripts"].contains(permission.resource) {
+            return try MonitorReach(of: credential, to: permission, state).reach == .all
+                ? .all : .own
+        }
         return ofHeld(permission, by: credential.authority)
     }
 
@@ -49,7 +53,9 @@ enum PermittedReach: String {
         _ permission: Route.Permission, by authority: Authority
     ) -> PermittedReach {
         let (resource, action) = permission
-        if ["audit_events_fmp", "events", "administration"].contains(resource) {
+        if ["audit_events_fmp", "events", "administration", "holds", "notifications"].contains(
+            resource)
+        {
             return authority.reach(resource, action) == .all ? .all : .own
         }
         return authority.isOfCluster || Permission.isOfCluster(resource, action) ? .all : .own

@@ -1,13 +1,13 @@
 import PeerWire
 import Records
 
-/// Finds the newest run of a job, and retires the job as of that run. A misspelled name must not look like
-/// a job that is no longer watched.
-struct JobRetirement: BufferedReader {
+/// Finds the newest run of a script or job before it is dismissed or retired. A misspelled name must not
+/// look like a change with an effect.
+struct NewestRunSearch: BufferedReader {
     let access: EventAccess
     let filter: EventFilter
-    /// Makes the command from the sequence of that run.
-    let command: @Sendable (Sequence) -> RequestPlan
+    /// What follows from the sequence of that run, which is nil if there is none.
+    let plan: @Sendable (Sequence?) -> RequestPlan
     /// Where the search goes on; nil at the end of the log.
     var until: Sequence?
 
@@ -25,10 +25,8 @@ struct JobRetirement: BufferedReader {
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) -> [ExchangeAction] {
         guard case .slice(let slice) = input else { return askFirstQuestion }
-        if let run = slice.places.first { return [.carryOut(command(run.sequence))] }
+        if let run = slice.places.first { return [.carryOut(plan(run.sequence))] }
         until = slice.head.next
-        guard slice.head.next == .zero else { return askFirstQuestion }
-        let message: String = "No run of this script, file and application was found on this host."
-        return [.respond(.problem(404, "no-such-script", message, context.requestID))]
+        return slice.head.next == .zero ? [.carryOut(plan(nil))] : askFirstQuestion
     }
 }
