@@ -262,11 +262,17 @@ struct ColumnGuess {
             others.isEmpty ? "" : " Others: \(others.prefix(3).map(shown).joined(separator: ", "))."
         var doubts: [String] = []
         if let name = sources["script_name"]?.first {
-            if name != stated("script_name"), !hints[name].namesJob {
+            if rows.count > 3, isNumbered(name) {
+                doubts.append(
+                    "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
+                )
+            } else if name != stated("script_name"), !hints[name].namesJob {
                 doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
             }
         } else if options.constant("script_name") == nil {
-            doubts.append("No column seems to name the job: replace script_name=unknown.\(choice)")
+            doubts.append(
+                "No column seems to name the job: replace script_name=unknown before you import, because the ids depend on it.\(choice)"
+            )
         }
         doubts += times.doubts(sources, shown)
         if let status = outcomes.announcement {
@@ -275,7 +281,7 @@ struct ColumnGuess {
             )
         } else if outcomes.deciding.isEmpty, outcomes.uses(among: free).isEmpty {
             doubts.append(
-                "No column seems to say how a run ended, so none counts as failed. Name one as outcome, or as notes.error."
+                "No column seems to say how a run ended, so none counts as failed. In --columns, outcome= takes a status, and notes.error= an exit code or error."
             )
         }
         return doubts
@@ -373,9 +379,11 @@ struct ColumnGuess {
         return (parameter == "script_name" || isShort) && !isIdentifier(column) ? 0 : nil
     }
 
-    /// Whether each of many rows has its own value, with a number in it.
-    private func isIdentifier(_ column: Int) -> Bool {
-        rows.count > 10 && Set(rows.map { $0[column] }).count == rows.count
+    private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }
+
+    /// Whether each row has its own value, with a number in it.
+    private func isNumbered(_ column: Int) -> Bool {
+        Set(rows.map { $0[column] }).count == rows.count
             && rows.allSatisfy { $0[column].contains(where: \.isNumber) }
     }
 
@@ -383,8 +391,8 @@ struct ColumnGuess {
     private func isJobName(_ column: Int) -> Bool {
         let cells = rows.map { $0[column] }
         let isID =
-            keys[column].hasSuffix("id") && Set(cells).count == cells.count
-            && cells.allSatisfy { $0.contains(where: \.isNumber) }
+            keys[column].hasSuffix("id") && isNumbered(column)
+            || cells.allSatisfy { $0.count >= 16 && $0.allSatisfy { $0.isHexDigit || $0 == "-" } }
         return isName(column) && !isID && !outcomes.isStatus(column) && !outcomes.isFlag(column)
             && 2 * cells.count(where: ForeignTime.isBlank) <= cells.count
     }

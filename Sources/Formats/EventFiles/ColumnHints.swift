@@ -131,6 +131,7 @@ package struct ColumnHints {
     /// Whether false is a failure.
     package var isSuccess: Bool {
         ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)
+            || words.count == 2 && ["ok", "success"].contains(words[1])
     }
     /// Whether it is about a person, or is text of another kind than a name.
     var isNoJob: Bool {

@@ -19,8 +19,9 @@ struct OutcomeColumnGuess {
         let statuses =
             deciding.filter { free.contains($0) && hasJobStatus($0) } + others.filter(isStatus)
         guard statuses.isEmpty else { return statuses.map { ("outcome", $0) } }
-        if let flag = others.first(where: { hints[$0].isSuccess && isFlag($0) }) {
-            return [("notes.success", flag)]
+        let flags = others.filter { hints[$0].isSuccess && isFlag($0) }
+        if let first = flags.first {
+            return [("notes.success", first)] + flags.dropFirst().map { ("outcome", $0) }
         }
         let error = others.first { column in
             hints[column].isError

@@ -37,7 +37,10 @@ struct TimeColumnGuess {
         let clocked = starts.filter(hasClock)
         guard let start = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
         else { return nil }
-        var stop = stop(after: start, among: times, isNamed: true)
+        var stop = stop(
+            after: start,
+            among: hasClock(start) ? times.filter { hasClock($0) || $0[0] == statedStop } : times,
+            isNamed: true)
         let isNamed = rank(start) <= 1
         if !isNamed, let pair = measuredPair(among: times) {
             return ["start_time": pair.start, "stop_time": pair.stop]
@@ -79,7 +82,7 @@ struct TimeColumnGuess {
                 "\(name) is taken as the start of a run. If it is the end, name it as stop_time too.\(choice)"
             ]
             : [
-                "No column seems to have the end or duration of a run that began at \(name).\(choice)"
+                "\(name) is taken as both start and end: no column seems to have a duration.\(choice)"
             ]
     }
 

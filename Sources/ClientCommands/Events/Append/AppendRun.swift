@@ -82,8 +82,8 @@ struct AppendRun: ~Copyable {
         }
         if totals.duplicates > 0, let application = plan.application {
             tell(
-                "events that were already there keep their application and times, and do not move "
-                    + "to \(application)")
+                "events that were already there keep their application and times, also if that is "
+                    + "not \(application)")
         }
     }
 

@@ -87,17 +87,12 @@ package enum ImportFlags {
 }
 
 extension CommandFailure {
-    /// `name`: of the file.
+    /// Prints the doubts about a suggestion. `name`: of the file.
     package static func unreadable(_ error: UnreadableFile, _ name: String) -> CommandFailure {
         let flags: String = error.suggestion.map { ShellWord.quoted($0) }.joined(separator: " ")
-        guard !flags.isEmpty else {
-            return CommandFailure(.refused, Printable.text("\(name) \(error)"))
-        }
-        let lines =
-            ["\(name) \(error)."] + error.doubts.map { "  " + $0 } + [
-                "Check this guess, and add it: \(flags)"
-            ]
-        return CommandFailure(.refused, lines.map { Printable.text($0) }.joined(separator: "\n"))
+        let advice: String = flags.isEmpty ? "" : ". Check this guess, and add it: \(flags)"
+        for doubt in error.doubts { Warnings.print("note: \(doubt)") }
+        return CommandFailure(.refused, Printable.text("\(name) \(error)\(advice)"))
     }
 }
 

@@ -91,9 +91,11 @@ struct RowTally {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
         var all = members(of: notes, bytes).filter { !$0.text.isEmpty }
         if outcome == .failed {
-            // An error has failed the run, although its status is good.
+            // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
-            guard all.allSatisfy({ StatusWords.isGood($0.text) }) else { return }
+            guard !all.contains(where: { StatusWords.outcome(ofJob: $0.text) == .failed }) else {
+                return
+            }
         }
         for (name, text) in all {
             let kind = kind(of: name)
