@@ -59,7 +59,7 @@ extension Consensus {
         advanceTransfer(into: &outcome)
     }
 
-    private func transferRefusal(to target: NodeID, now: Instant) -> TransferRefusal? {
+    package func transferRefusal(to target: NodeID, now: Instant) -> TransferRefusal? {
         guard role == .leader else { return .notLeading }
         guard configuration.hasVoter(target), let follower = progress(of: target) else {
             return .notVoter(target)

@@ -71,6 +71,8 @@ package struct Ledger {
     /// The newest root of the tree over all events that a majority has; nil before the first.
     package internal(set) var checkpoint: TreeRoot?
     package internal(set) var anchors: TreeAnchors = .init()
+    /// Of the key that the last leader with a key had.
+    package internal(set) var signingKeyID: UInt32?
     /// All members; empty before the genesis.
     package internal(set) var membership = MemberList()
     package internal(set) var rules = RulesInForce()
@@ -384,6 +386,7 @@ package struct Ledger {
         if case .anchor(let holder, let size)? = payload, rules.version >= .v4 {
             return anchors.raise(holder, to: size)
         }
+        if case .signingKey(let id)? = payload, rules.version >= .v5 { return signingKeyID = id }
         guard case .checkpoint(let size, let root)? = payload, size <= nextSequence.value,
             size > checkpoint?.size ?? 0
         else { throw .malformed(header.index, offset: cursor.offset) }

@@ -38,7 +38,7 @@ extension Ledger {
         stateTable = .zero
         // The new cluster signs with a key and a name of its own.
         checkpoint = nil
-        anchors = TreeAnchors()
+        (anchors, signingKeyID) = (TreeAnchors(), nil)
         retention.end(with: seal, segmentCount: UInt64(segmentCount))
         retentionSetting = retentionSetting?.restored(through: seal.index)
         if rules.version >= .v4 { baseline = .complete }

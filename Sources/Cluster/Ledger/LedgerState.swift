@@ -72,6 +72,10 @@ extension Ledger {
         if format >= .fourthRules { directory.appendSinkHistories(to: &bytes) }
         if format >= .fourthRules { appendAlertSection(to: &bytes) }
         if format >= .fourthRules { anchors.appendSection(to: &bytes) }
+        if format >= .fifthRules, let signingKeyID {
+            bytes.append(StateSection.signingKey.rawValue)
+            bytes.append(littleEndian: signingKeyID)
+        }
         if format >= .fourthRules { appendExpirySection(to: &bytes) }
         if format >= .fourthRules { retentionSetting?.append(to: &bytes) }
         if format >= .fourthRules { retention.appendCaseSection(to: &bytes) }
@@ -113,6 +117,12 @@ extension Ledger {
         if format >= .fourthRules { try directory.readSinkHistories(&cursor, bytes) }
         if format >= .fourthRules { try readAlertSection(&cursor, bytes) }
         if format >= .fourthRules { try anchors.readSection(&cursor, bytes) }
+        if format >= .fifthRules, cursor.remaining > 0,
+            bytes[cursor.offset] == StateSection.signingKey.rawValue
+        {
+            _ = try cursor.take(1)
+            signingKeyID = try cursor.integer(bytes, as: UInt32.self)
+        }
         if format >= .fourthRules { try readExpirySection(&cursor, bytes) }
         if format >= .fourthRules {
             retentionSetting = try RetentionSettingState.read(&cursor, bytes)

@@ -5,6 +5,7 @@ enum StateSection: UInt8 {
     case retentionSetting = 8
     case expiry = 20
     case anchors = 40
+    case signingKey = 41
     case caseHolds = 52
     case monitors = 60
     case tokenExpiries = 61

@@ -47,8 +47,11 @@ package struct ClusterCommand: Equatable, Sendable {
     /// The administrator's token in whose name it comes; the leader looks at it again.
     package let author: TokenID
     package let action: Action
+    /// For the record of a change. From `PeerVersion.v7` on.
+    package var origin: RecordOrigin?
 
-    package init(id: UInt64, author: TokenID, action: Action) {
+    package init(id: UInt64, author: TokenID, action: Action, origin: RecordOrigin? = nil) {
+        self.origin = origin
         self.id = id
         self.author = author
         self.action = action
@@ -80,6 +83,7 @@ package struct ClusterCommand: Equatable, Sendable {
             action = .raiseRules(record: record)
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
+        if cursor.remaining > 0 { origin = try RecordOrigin(&cursor, bytes) }
         try cursor.finish()
     }
 
@@ -112,6 +116,7 @@ package struct ClusterCommand: Equatable, Sendable {
             payload.append(7)
             payload.append(counted: record)
         }
+        origin?.append(to: &payload)
     }
 }
 

@@ -259,6 +259,7 @@ package struct Replica {
         answerSubmits(&turn)
         administrate(&turn)
         integrity.recorder.propose(&log, &turn)
+        signing.proposeKey(&log, &turn)
         reviewPlacement(&turn)
         heed(&turn)
         answerQueries(&turn)

@@ -349,6 +349,8 @@ package enum ControlPayload: Equatable, Sendable {
     /// Somebody outside holds the root of the first `size` events, so expiry has to keep consistency
     /// from there provable. From `LogRules.v4` on; the length of the body tells it from a checkpoint.
     case anchor(holder: UInt64, size: UInt64)
+    /// The id of the key with which leaders sign from here on. From `LogRules.v5` on; told apart like an anchor.
+    case signingKey(id: UInt32)
     /// The apply rules from this entry on.
     case upgrade(applyRules: UInt32)
 
@@ -361,7 +363,7 @@ package enum ControlPayload: Equatable, Sendable {
         case .compactAbandoned: .compactAbandoned
         case .collect: .collect
         case .erase: .erase
-        case .checkpoint, .anchor: .checkpoint
+        case .checkpoint, .anchor, .signingKey: .checkpoint
         case .upgrade: .upgrade
         }
     }
@@ -388,6 +390,8 @@ package enum ControlPayload: Equatable, Sendable {
             self = .compactAbandoned(compaction: compaction, reason)
         case .collect: self = .collect(compaction: LogIndex(try cursor.integer(bytes)))
         case .erase: self = .erase(try Erasure(&cursor, bytes))
+        case .checkpoint where cursor.remaining == 4:
+            self = .signingKey(id: try cursor.integer(bytes))
         case .checkpoint where cursor.remaining == 16:
             let holder: UInt64 = try cursor.integer(bytes)
             self = .anchor(holder: holder, size: try cursor.integer(bytes))
@@ -421,6 +425,7 @@ package enum ControlPayload: Equatable, Sendable {
         case .anchor(let holder, let size):
             body.append(littleEndian: holder)
             body.append(littleEndian: size)
+        case .signingKey(let id): body.append(littleEndian: id)
         case .upgrade(let applyRules): body.append(littleEndian: applyRules)
         }
     }

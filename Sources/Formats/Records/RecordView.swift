@@ -13,7 +13,7 @@ package struct RecordView: Equatable, Sendable {
     package let suppressesAlerts: Bool
     package internal(set) var startedAt: Timestamp
     package internal(set) var stoppedAt: Timestamp
-    /// SHA-256 of the content; zero in administrative records.
+    /// SHA-256 of the content; in administrative records the `RecordOrigin`.
     package let digest: Range<Int>
     package let salt: Range<Int>
     /// The canonical record, which the leaf entry commits to.

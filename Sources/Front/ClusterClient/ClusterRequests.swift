@@ -15,12 +15,14 @@ extension ClusterClient {
     }
 
     package mutating func request(
-        _ action: ClusterCommand.Action, author: TokenID, exchange: ExchangeID, now: Instant
+        _ action: ClusterCommand.Action, author: TokenID, origin: RecordOrigin? = nil,
+        exchange: ExchangeID, now: Instant
     ) {
         requests.append(
             PendingRequest(
                 exchange: exchange,
-                command: ClusterCommand(id: takeID(), author: author, action: action),
+                command: ClusterCommand(
+                    id: takeID(), author: author, action: action, origin: origin),
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds)))
     }
 

@@ -172,8 +172,10 @@ extension GatewayServer {
         case .readLog(let reader): beginRead(reader, connection, now: now)
         case .command(let command):
             begin(.command(command), connection)
+            var record = command.record
+            core.state.origin(of: command, from: connection.source)?.put(in: &record)
             cluster.command(
-                command.command, record: command.record, exchange: connection.exchangeID, now: now)
+                command.command, record: record, exchange: connection.exchangeID, now: now)
         case .hash(let work): hash(work, connection, now: now)
         case .settings: respond(ClusterSettingsJSON.response(core.state), on: connection, now: now)
         case .subscription(let name, let application):
@@ -188,7 +190,10 @@ extension GatewayServer {
         case .awaitUse(let id): preconditionFailure("the request of \(id) waits")
         case .cluster(let action, let author):
             begin(.cluster, connection)
-            cluster.request(action, author: author, exchange: connection.exchangeID, now: now)
+            cluster.request(
+                action, author: author,
+                origin: core.state.origin(of: author, from: connection.source),
+                exchange: connection.exchangeID, now: now)
         case .fetch(let item, let node):
             // Anybody may ask a public log, but not hold its connections.
             if case .tree(.inclusion(let sequence)) = item, connection.isIdentified,

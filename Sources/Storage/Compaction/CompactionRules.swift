@@ -65,6 +65,12 @@ package struct CompactionRules: Equatable, Sendable {
         expiry = compaction.expiry ?? ExpiryStep()
     }
 
+    /// Whether the stored record at `offset` has the address of a deleted user.
+    func removesOrigin(at offset: Int, in bytes: Span<UInt8>) -> Bool {
+        guard let knownUsers else { return false }
+        return RecordOrigin(at: offset, in: bytes)?.isOfOthers(than: knownUsers) ?? false
+    }
+
     /// Whether the command of the entry at `index` loses something.
     func redacts(_ command: DirectoryCommand, at index: LogIndex) -> Bool {
         if case .directory(.useSubscriptions(let uses)) = command.change {

@@ -102,6 +102,14 @@ struct EntryRewriter {
             if !one.fate.isPruned, !run.isEmpty { byteCount += append(run.takeRuns(), to: &output) }
             if case .stays = one.fate {
                 count(staying: one)
+                if rules.removesOrigin(at: one.stored.range.lowerBound, in: bytes) {
+                    var record = bytes.copy(one.stored.range)
+                    RecordOrigin.remove(from: &record)
+                    byteCount += copy(bytes, kept, to: &output) + append(record, to: &output)
+                    kept = 0..<0
+                    tally.redacted += 1
+                    continue
+                }
                 kept =
                     (kept.isEmpty ? one.stored.range : kept)
                     .lowerBound..<one.stored.range.upperBound

@@ -262,7 +262,7 @@ extension Maintainer {
         }
     }
 
-    /// Reads the directory entries of the segment alone.
+    /// Reads only the segment's entries with commands.
     private func describesOthers(
         than knownUsers: Set<UserID>, orNames marks: Set<Digest>, at place: Int
     ) throws(ReadFailure) -> Bool {
@@ -275,9 +275,17 @@ extension Maintainer {
             while index <= segment.lastIndex {
                 let entry = places.place(of: index, term: manifest.term(at: index))
                 index = entry.header.index.next
-                guard entry.header.kind == .directory,
-                    let command = try LogReader(disk: disk).command(at: entry)
-                else { continue }
+                guard [.directory, .erase].contains(entry.header.kind) else { continue }
+                let read = try LogReader(disk: disk).read(entry)
+                if read.header.recordCount > 0,
+                    RecordOrigin(at: read.header.bodyRange.lowerBound, in: read.bytes.span)?
+                        .isOfOthers(than: knownUsers) == true
+                {
+                    return true
+                }
+                guard read.header.kind == .directory else { continue }
+                // What cannot be read may have anything.
+                guard let command = try? read.directoryCommand() else { return true }
                 if let user = command.describedUser, !knownUsers.contains(user) { return true }
                 if erasesQuotes, command.withoutQuotedText != nil { return true }
                 switch command.change {

@@ -26,14 +26,6 @@ package struct LogReader<D: Disk> {
         }
         return entry
     }
-
-    /// The command of the directory entry at `place`; nil where another kind of entry is.
-    package func command(at place: Place) throws(ReadFailure) -> DirectoryCommand? {
-        let entry = try read(place)
-        do { return try entry.directoryCommand() } catch {
-            throw .corrupt(file: place.file, offset: place.offset, defect: .entry(error))
-        }
-    }
 }
 
 extension LogReader: Sendable where D: Sendable {}

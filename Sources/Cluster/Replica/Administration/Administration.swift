@@ -207,6 +207,15 @@ struct Administration {
                 .notAllowed, detail: "Only an administrator's token may do this.")
         }
         if case .transfer(let node) = command.action {
+            if log.serves, node != log.consensus.id,
+                log.placement.refusal(ofTransferTo: node, now: turn.now) == nil,
+                log.consensus.transferRefusal(to: node, now: turn.now) == nil
+            {
+                let nodes = [log.consensus.id, node].map { [Setting("leader", number: $0.value)] }
+                log.record(
+                    "cluster/transfer", subject: "\(node)",
+                    SettingChanges(from: nodes[0], to: nodes[1]), of: command, &turn)
+            }
             return handOver(to: node, &stage, &log, &turn)
         }
         guard log.serves else { return ClusterReply.Outcome.none }
@@ -221,7 +230,7 @@ struct Administration {
             turn.wantsTurn = true
             return nil
         case .members: return .members(log.memberReport(now: turn.now))
-        case .change(let change): return begin(change, &stage, &log, &turn)
+        case .change(let change): return begin(change, of: command, &stage, &log, &turn)
         case .estimate(let order, let place):
             return beginEstimate(order, from: place, &stage, log, &turn)
         case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)

@@ -146,7 +146,7 @@ extension ReplicatedLog {
         case .removeCaseHold(let name):
             return refusal(ofReleasingCase: name, by: holdReach(of: request))
         case .erase(let id, _):
-            return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
+            return refusal(ofErasing: id, request, &coverage, &turn)
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
     }
@@ -154,7 +154,7 @@ extension ReplicatedLog {
     /// Why the erasure of `id` is not proposed, or its result if it was erased before. The result does
     /// not count while `coverage` is unfinished.
     mutating func refusal(
-        ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool,
+        ofErasing id: [UInt8], _ request: CommandRequest,
         _ coverage: inout CoverageCheck, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
         if let erased = ledger.erased(id) {
@@ -166,7 +166,7 @@ extension ReplicatedLog {
         }
         let key = ledger.index.key(id.span, 0..<id.count)
         do {
-            if checksOwner, let newest = try ledger.index.newest(of: key, withOverlay: true) {
+            if let newest = try ledger.index.newest(of: key, withOverlay: true) {
                 guard let mayErase = try mayErase(request, newest, &turn) else {
                     return CommandReply.Outcome.none
                 }
@@ -240,35 +240,11 @@ extension ReplicatedLog {
             erasure.owner = ownerToKeep(of: id, &turn)
             ControlPayload.erase(erasure).append(to: &payload)
         }
-        if let author = ledger.directory.authority(of: command.author, application: ""),
-            author.kind == .session, author.administersCluster
-        {
-            let target = targetApplication(of: command.change, &turn)
-            body = RecordFiling.refile(body, target: target)
-        }
+        body = completed(body, of: request, &turn)
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         let index = propose(kind, records: 1, body: body + payload, &turn)
         openCommand = (index, command.change)
         return index
-    }
-
-    /// The application of the event or token that a change is about; empty if none is known.
-    private mutating func targetApplication(
-        of change: DirectoryCommand.Change, _ turn: inout Turn
-    ) -> String {
-        var id: [UInt8] = []
-        switch change {
-        case .createToken(let row): return row.application
-        case .revokeToken(let token): return ledger.directory.token(token)?.application ?? ""
-        case .addHold(let named, _), .removeHold(let named): id = named.uniqueID
-        case .erase(let uniqueID, _): id = uniqueID
-        default: return ""
-        }
-        let key = ledger.index.key(id.span, 0..<id.count)
-        guard let newest = try? ledger.index.newest(of: key, withOverlay: true),
-            let owner = try? owner(of: newest, &turn)
-        else { return "" }
-        return ledger.application(of: owner)?.slug ?? ""
     }
 
     /// `Erasure.events`.

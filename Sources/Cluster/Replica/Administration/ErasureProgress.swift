@@ -35,7 +35,6 @@ struct ErasureProgress {
         self.batch = batch
         remaining = batch.uniqueIDs.indices.reversed()
         reachesAll = Self.reachesAll(request, ledger)
-        guard readsOwners(ledger) || !ledger.retention.cases.isEmpty else { return }
         // In the order of the log, neighbours share the read of their entry.
         let sequences: [Sequence] = batch.uniqueIDs.map { id in
             let key: RevisionKey = ledger.index.key(id.span, 0..<id.count)
@@ -47,11 +46,6 @@ struct ErasureProgress {
     private static func reachesAll(_ request: CommandRequest, _ ledger: Ledger) -> Bool {
         ledger.directory.reaches(
             request.command.author, "erase", as: request.application, eventOf: nil)
-    }
-
-    /// Whether the owner of each event has to be read, for the permission or for a session's record.
-    private func readsOwners(_ ledger: Ledger) -> Bool {
-        !reachesAll || ledger.directory.session(request.command.author) != nil
     }
 
     var isProposed: Bool { remaining.isEmpty }
@@ -103,9 +97,8 @@ struct ErasureProgress {
             command: DirectoryCommand(
                 request: ErasureBatch.request, author: request.command.author,
                 change: .erase(uniqueID: id, reason: batch.reason)))
-        let checksOwner: Bool = readsOwners(log.ledger)
         let refusal: CommandReply.Outcome? = log.refusal(
-            ofErasing: id, single, checksOwner: checksOwner, &coverage, &turn)
+            ofErasing: id, single, &coverage, &turn)
         // The index is opened anew, and then this unique_id is validated again.
         guard turn.failure == nil, !coverage.isUnfinished else { return true }
         guard let refusal else {

@@ -11,12 +11,20 @@ extension Administration {
     /// Makes the change, or says why not. What the core objects to may pass: until an election timeout is
     /// over it is asked again.
     mutating func begin(
-        _ change: MemberChange, _ stage: inout Request.Stage, _ log: inout ReplicatedLog,
+        _ change: MemberChange, of command: ClusterCommand, _ stage: inout Request.Stage,
+        _ log: inout ReplicatedLog,
         _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         switch judge(change, log, now: turn.now) {
         case .done: return .members(log.memberReport(now: turn.now))
         case .propose(let rows):
+            let (old, new) = (
+                log.memberRows.first { $0.id == change.node }, rows.first { $0.id == change.node }
+            )
+            log.record(
+                change.action, subject: "\(change.node)",
+                SettingChanges(from: old?.settings, to: new?.settings),
+                of: command, &turn)
             stage = .proposed(log.propose(rows, &turn), answer: nil)
             return nil
         case .handOver:
@@ -54,6 +62,18 @@ extension Administration {
             log.consensus.changeRefusal(to: log.consensus.configuration, now: turn.now) == nil
         else { return }
         log.propose(rows, &turn)
+    }
+}
+
+extension MemberChange {
+    /// Of its record.
+    fileprivate var action: String {
+        switch self {
+        case .add: "members/create"
+        case .move: "members/update"
+        case .promote: "members/promote"
+        case .remove: "members/delete"
+        }
     }
 }
 

@@ -25,7 +25,13 @@ extension Administration {
             if wait(&stage, log, now: turn.now) { return nil }
             return .refused(.olderRelease, detail: obstacles.joined(separator: " "))
         }
-        var body = record
+        var filed = FiledRecord(record)
+        let versions = [log.ledger.rules.version, .newest].map {
+            [Setting("rules", number: $0.rawValue)]
+        }
+        filed?.application = ""
+        filed?.changes = SettingChanges(from: versions[0], to: versions[1])
+        var body = filed?.stored ?? record
         RecordEncoder.decide(revision: Revision(1), salts: log.salts, at: 0, in: &body)
         ControlPayload.upgrade(applyRules: LogRules.newest.rawValue).append(to: &body)
         let index = log.propose(.upgrade, records: 1, body: body, &turn)

@@ -3,6 +3,7 @@ import Consensus
 import Ledger
 import PeerWire
 import Records
+import SegmentLog
 import Transparency
 
 // Invariant: a size that is reported to a client is at least that of every checkpoint that any node
@@ -27,6 +28,8 @@ struct SigningWatch {
     let keyID: UInt32?
     private var peerKeyIDs: [NodeID: UInt32] = [:]
     private var requests: [SizeRequest] = []
+    /// The entry in which this node last named its key.
+    private var keyEntry: LogIndex = .zero
     private var signedSize: UInt64 = 0
     /// Since when there are unsigned events and no new checkpoint.
     private var waitingSince: Instant?
@@ -36,6 +39,23 @@ struct SigningWatch {
     }
 
     // MARK: Keys
+
+    /// A leader names its key in the log, with a record if the log had another one.
+    mutating func proposeKey(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        guard log.serves else { return keyEntry = .zero }
+        guard let keyID, keyID != log.ledger.signingKeyID, keyEntry <= log.ledger.applied,
+            log.ledger.rules.version >= .v5
+        else { return }
+        if let old = log.ledger.signingKeyID {
+            var record = FiledRecord(
+                "cluster/signing_key", subject: "\(log.identity.nodeID)", writtenBy: "leader")
+            record.changes = SettingChanges(
+                from: [Setting("log_key_id", SigningStatus.text(ofKey: old))],
+                to: [Setting("log_key_id", SigningStatus.text(ofKey: keyID))])
+            log.propose(record, by: TokenID(0), &turn)
+        }
+        keyEntry = log.propose(.signingKey(id: keyID), &turn)
+    }
 
     mutating func note(_ health: NodeHealth, of peer: NodeID, _ turn: inout Turn) {
         let previous: UInt32? = peerKeyIDs[peer]

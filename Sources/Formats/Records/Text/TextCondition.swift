@@ -1,4 +1,5 @@
 import Bytes
+import HTTPWire
 
 /// A text to be found in one of some attributes, as people read them; notes without the escapes of
 /// their JSON.
@@ -41,6 +42,15 @@ package struct TextCondition: Equatable, Sendable {
             || isFound(.updatedIn, bytes, record.updatedIn)
             || attributes.contains(.notes)
                 && (record.notes.map { text.isFound(inJSON: $0, of: bytes) } ?? false)
+            || record.resource == .administration && isAddress(of: record, in: bytes)
+    }
+
+    /// The client's address is the host of an administrative record.
+    private func isAddress(of record: RecordView, in bytes: Span<UInt8>) -> Bool {
+        guard attributes.contains(.hostName),
+            let origin = RecordOrigin(at: record.range.lowerBound, in: bytes)
+        else { return false }
+        return isFound(in: Array(origin.address.description.utf8))
     }
 
     /// Whether `value` of any of the attributes but notes would be accepted.

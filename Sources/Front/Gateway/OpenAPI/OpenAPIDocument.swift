@@ -97,6 +97,7 @@ private struct Operation {
         // Only one: generators repeat an operation for each tag, which Go does not compile.
         object.member("tags", [resource], to: &output)
         if route.options.contains(.streaming) { object.member("x-streaming", true, to: &output) }
+        if route.isRecorded { object.member("x-recorded", true, to: &output) }
         if route.options.contains(.destructive) {
             object.member("x-destructive", true, to: &output)
         }

@@ -55,6 +55,8 @@ package final class Route: Sendable {
         static let grantable: Options = .init(rawValue: 1 << 7)
         /// A 503 has the media type of a success.
         static let unreadyLikeSuccess: Options = .init(rawValue: 1 << 8)
+        /// Despite its method it changes nothing that administrators set, so it needs no record.
+        static let unrecorded: Options = .init(rawValue: 1 << 9)
     }
 
     package let surface: Surface
@@ -80,6 +82,13 @@ package final class Route: Sendable {
     package let label: String
 
     package var needsToken: Bool { access != .open }
+
+    /// Whether each success leaves an administrative event. A test walks all such routes.
+    var isRecorded: Bool {
+        let reads = ["read", "index", "history", "counts"].contains { label.hasSuffix("/" + $0) }
+        return !methods.contains(.get) && body != .events && !options.contains(.unrecorded)
+            && !(surface == .compatible && reads)
+    }
 
     /// Whether a request needs no parameter but its token.
     var requiresOnlyToken: Bool {

@@ -1,5 +1,6 @@
 import JSON
-import Records
+import Ledger
+package import Records
 
 /// The stored record of an administrative event.
 enum AuditRecord {
@@ -10,7 +11,8 @@ enum AuditRecord {
         _ action: String, _ subject: String, _ details: [UInt8], by credential: Credential
     ) -> [UInt8] {
         RecordEncoder.administration(
-            action: action, subject: subject, details: details, application: credential.application,
+            action: action, subject: subject, details: TokenRedaction.redact(details),
+            application: credential.application,
             writtenBy: String(decoding: credential.writtenBy, as: UTF8.self)) ?? []
     }
 
@@ -24,5 +26,21 @@ enum AuditRecord {
         }
         object.close(to: &json)
         return json
+    }
+}
+
+extension GatewayState {
+    /// nil before rules 5: older nodes would not remove a deleted user's address.
+    package func origin(of author: TokenID, from source: RequestSource) -> RecordOrigin? {
+        guard logRules >= .v5 else { return nil }
+        let maker = Array((directory?.token(author)?.maker ?? "").utf8)
+        let user = directory?.session(author)?.user ?? Writer.user(maker.span, 0..<maker.count)
+        return RecordOrigin(address: source.address, user: user.flatMap { directory?.user($0)?.id })
+    }
+
+    package func origin(of plan: CommandPlan, from source: RequestSource) -> RecordOrigin? {
+        guard case .directory(.createSession(let row, _)) = plan.command.change, logRules >= .v5
+        else { return origin(of: plan.command.author, from: source) }
+        return RecordOrigin(address: source.address, user: row.user)
     }
 }

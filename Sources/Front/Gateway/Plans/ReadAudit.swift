@@ -87,7 +87,7 @@ package struct ReadAudit {
             }
         }
         object.close(to: &json)
-        return TokenRedaction.redact(json)
+        return json
     }
 
     private static func appendFilters(

@@ -55,7 +55,7 @@ enum ClusterRoutes {
 
     static let seal: Route = .init(
         [.post], "/v1/cluster/seal", summary: "Seal the open segment, for a backup",
-        permission: ("cluster", "backup"), options: .destructive,
+        permission: ("cluster", "backup"), options: [.destructive, .unrecorded],
         response: .json(ClusterResponse.sealSchema)
     ) { request, _, _, _ throws(Refusal) in
         .cluster(.seal, author: request.credential.id)

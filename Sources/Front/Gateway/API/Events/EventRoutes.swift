@@ -14,7 +14,7 @@ package enum EventRoutes {
             .required(.hostName, .text(255)), .required(.fileName, .text(1_024)),
             .required(.startTime, .time), .optional(.stopTime, .time), .optional(.notes, .values),
             .optional(.updatedIn, .text(255)), .optional(.expectedRevision, .integer),
-        ], data: EventJSON.receipt
+        ], options: .unrecorded, data: EventJSON.receipt
     ) { request, bytes, state, features throws(Refusal) in
         .append(try features.events.plan(&request, bytes, &features.warnings, state))
     }

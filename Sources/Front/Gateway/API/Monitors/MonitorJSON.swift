@@ -128,7 +128,7 @@ struct MonitorJSON {
         var object = JSONObjectWriter(to: &output)
         append(definition, in: &object, to: &output)
         object.close(to: &output)
-        return TokenRedaction.redact(output)
+        return output
     }
 
     /// The zone in which a rule's schedule is read.

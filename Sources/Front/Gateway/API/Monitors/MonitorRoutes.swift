@@ -109,7 +109,7 @@ enum MonitorRoutes {
         summary: "Show a monitor's next due times, and what it would have found in the past",
         permission: ("monitors", "create"), body: .parameters,
         parameters: [.optional(.name, .slug)] + MonitorRequest.parameters,
-        response: .json(MonitorPreview.schema)
+        options: .unrecorded, response: .json(MonitorPreview.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         let rule: MonitorRule = try MonitorRequest.definition(
             replacing: nil, &request, bytes, state

@@ -70,7 +70,7 @@ enum ProofRoutes {
         query: [
             .query("name", .words(["backup-checkpoint", "backup-previous"]), "what has this size"),
             .sequence("size", "its number of events"),
-        ], response: .json(TreeResponse.anchorSchema), extraStatuses: [404]
+        ], options: .unrecorded, response: .json(TreeResponse.anchorSchema), extraStatuses: [404]
     ) { request, _, _, _ throws(Refusal) in
         var faults: [ParameterFault] = []
         var holder: UInt64?

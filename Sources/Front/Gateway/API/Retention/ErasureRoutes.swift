@@ -54,7 +54,8 @@ enum ErasureRoutes {
         [.post], "/v1/erasures/preview",
         summary: "List the events that the query of an erasure selects",
         permission: ("events", "replay"), body: .parameters,
-        parameters: [.required(.query, .query)], response: .media("application/x-ndjson")
+        parameters: [.required(.query, .query)], options: .unrecorded,
+        response: .media("application/x-ndjson")
     ) { request, bytes, state, _ throws(Refusal) in
         try ErasureQuery.authorize(request)
         try request.readBody(bytes)
@@ -64,7 +65,8 @@ enum ErasureRoutes {
     static let planQuery: Route = .init(
         [.post], "/v1/erasures/plan", summary: "Split the query of an erasure into parts to list",
         permission: ("events", "replay"), body: .parameters,
-        parameters: [.required(.query, .query)], response: .json(ErasureQuery.planSchema)
+        parameters: [.required(.query, .query)], options: .unrecorded,
+        response: .json(ErasureQuery.planSchema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ErasureQuery.authorize(request)
         try request.readBody(bytes)

@@ -6,16 +6,18 @@ import Times
 
 /// An administrative record that contains a text.
 struct QuotingRecord: Sendable {
-    /// Records of looking at events. All others are the trail of who changed what, and stay.
+    /// Records that can quote events, and those of refusals. All others are the trail of who changed what, and stay.
     private static let erasableActions: Set<String> = [
         "events/export", "events/replay", "audit_events_fmp/index", "audit_events_fmp/counts",
         "subscriptions/create", "sinks/create", "sinks/update", "monitors/create",
-        "monitors/update",
+        "monitors/update", "monitors/delete", "subscriptions/delete", "sinks/delete",
+        "alerts/update",
+        "sessions/refuse", "tokens/refuse",
     ]
 
     /// Parameters that hold a query, and those that hold a plain text to look for.
     private static let queryParameters: Set<String> = ["q", "query", "failed_query"]
-    private static let termParameters: Set<String> = ["search.term", "search"]
+    private static let termParameters: Set<String> = ["search.term", "search", "rules"]
 
     /// The parameters of reads, by action. Release 0.2.0 also recorded any others, which it ignored.
     private static let knownParameters: [String: Set<String>] = [
@@ -63,6 +65,10 @@ struct QuotingRecord: Sendable {
             Self.knownParameters[action].map { json.members(of: details, except: $0) } ?? []
         if Self.erasableActions.contains(action) {
             quotations += json.quotations(in: details, for: text, applications)
+        }
+        // A refusal has no author whose deletion would remove the address.
+        if action.hasSuffix("/refuse") {
+            quotations.append(json.string("client_address", of: document.root))
         }
         let isQuoted: Bool = quotations.contains(where: has)
         guard action != "audit_events_fmp/remove",
@@ -185,7 +191,8 @@ struct QuotingRecord: Sendable {
         func quotations(in details: Int, for text: QuotedText, _ applications: Set<String>)
             -> [String]
         {
-            parameters(in: details).flatMap { (name, values) -> [String] in
+            let changes = member("changes", of: details).map(parameters(in:)) ?? []
+            return (parameters(in: details) + changes).flatMap { (name, values) -> [String] in
                 if QuotingRecord.termParameters.contains(name) { return values }
                 if QuotingRecord.queryParameters.contains(name) {
                     return values.flatMap {

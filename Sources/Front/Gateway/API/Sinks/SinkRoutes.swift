@@ -78,7 +78,8 @@ enum SinkRoutes {
 
     static let test: Route = .init(
         [.post], "/v1/sinks/{name}/test", summary: "Send a test event to a sink's receiver",
-        permission: ("sinks", "test"), query: [name], response: .json(SinkTestResponse.schema),
+        permission: ("sinks", "test"), query: [name], options: .unrecorded,
+        response: .json(SinkTestResponse.schema),
         handler: withSink { row, _, _, _ throws(Refusal) in .trySink(row) })
 
     // MARK: What the routes share

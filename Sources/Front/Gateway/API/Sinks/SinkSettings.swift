@@ -28,7 +28,9 @@ enum SinkSettings {
             maker: String(decoding: request.credential.writtenBy, as: UTF8.self),
             position: from ?? .greatest, sink: sink)
         var details: [UInt8] = []
-        SinkJSON.append(settingsOf: row, to: &details)
+        var recorded = row
+        recorded.sink?.address = Sink.recorded(address: sink.address)
+        SinkJSON.append(settingsOf: recorded, to: &details)
         return SinkChangeRequest(
             .createSubscription(row), auditedAs: "sinks/create", details: details
         )
@@ -125,7 +127,9 @@ enum SinkSettings {
     private static func details(of update: SinkUpdate) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
-        if let address = update.address { object.member("address", address, to: &output) }
+        if let address = update.address {
+            object.member("address", Sink.recorded(address: address), to: &output)
+        }
         if let filters = update.filters { object.member("filters", filters, to: &output) }
         if let term = update.term { object.member("search.term", term, to: &output) }
         if let query = update.query { object.member("q", query, to: &output) }

@@ -59,7 +59,7 @@ enum SubscriptionRoutes {
         summary: "Acknowledge a subscription's events through a sequence",
         permission: ("events", "subscribe"), query: [name], body: .parameters,
         parameters: [.required(.sequence, .integer), .required(.lease, .slug)],
-        response: .json(SubscriptionJSON.schema),
+        options: .unrecorded, response: .json(SubscriptionJSON.schema),
         handler: withSubscription(SubscriptionReading.acknowledge))
 
     /// Sorted by application and name. Sinks have their own list.

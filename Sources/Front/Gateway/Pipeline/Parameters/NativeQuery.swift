@@ -54,7 +54,7 @@ struct NativeQuery {
             object.member("query_time", RFC3339.text(queryTime), to: &json)
         }
         object.close(to: &json)
-        return TokenRedaction.redact(json)
+        return json
     }
 
     func flag(

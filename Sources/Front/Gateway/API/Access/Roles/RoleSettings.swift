@@ -1,3 +1,4 @@
+import JSON
 import Ledger
 import Records
 
@@ -26,9 +27,14 @@ struct RoleSettings {
 
     /// The log keeps the command's name forever, so the event has it too, where a search finds it.
     var auditDetails: [UInt8] {
-        let granted: String = permissions?.joined(separator: ",") ?? ""
-        guard let name else { return AuditRecord.details(["permissions": granted]) }
-        return AuditRecord.details(["permissions": granted, "name": name])
+        var details: [UInt8] = []
+        var object = JSONObjectWriter(to: &details)
+        if let permissions {
+            object.member("permissions", permissions.joined(separator: ","), to: &details)
+        }
+        if let name { object.member("name", name, to: &details) }
+        object.close(to: &details)
+        return details
     }
 
     private static func readPermissions(

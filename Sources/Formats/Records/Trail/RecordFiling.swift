@@ -1,12 +1,14 @@
 import Bytes
 
-/// Which application's readers may see what a cluster administrator's session did.
+/// Which application's readers may see what a cluster administrator's session did in earlier releases.
 ///
-/// Such a session acts everywhere, so the application of its login says nothing about its records.
-/// The leader files new records by these rules. Earlier releases filed all of them under the login's
-/// application, so readers apply the rules again.
-package enum RecordFiling {
-    package enum Scope: Sendable {
+/// Such a session acts everywhere, so the application of its login says nothing about its records. Some
+/// releases filed all of them there, so readers judge each record that is not marked as filed.
+enum RecordFiling {
+    /// Behind the `RecordOrigin`: 1 if the leader has filed the record under the application that it concerns.
+    private static let filedOffset: Int = RecordLayout.digestOffset + 24
+
+    private enum Scope: Sendable {
         /// Concerns the application that the session acts for.
         case acting
         /// Concerns the application that is the record's subject.
@@ -16,7 +18,7 @@ package enum RecordFiling {
         case cluster
     }
 
-    package static func scope(ofAction action: String) -> Scope {
+    private static func scope(ofAction action: String) -> Scope {
         if action.hasPrefix("roles/") || action.hasPrefix("subscriptions/") { return .acting }
         return switch action {
         case "sessions/create": .acting
@@ -28,34 +30,21 @@ package enum RecordFiling {
         }
     }
 
-    /// The stored administrative `record`, filed correctly. `target` is the application of the event
-    /// or token that it is about; empty if there is none, or it is unknown.
-    package static func refile(_ record: [UInt8], target: String) -> [UInt8] {
-        let bytes = record.span
-        guard let view = try? RecordView(decoding: bytes, at: 0, end: record.count) else {
-            return record
-        }
-        func text(_ range: Range<Int>) -> String { String(decoding: record[range], as: UTF8.self) }
-        var details = view.notes.map { Array(record[$0]) } ?? []
-        let application: String
-        switch scope(ofAction: text(view.uniqueID)) {
-        case .acting: return record
-        case .subject: application = text(view.scriptName)
-        case .cluster: application = ""
-        case .target:
-            application = target
-            if !target.isEmpty, details.count >= 2, !names(target, in: details) {
-                details.insert(
-                    contentsOf: member(target) + (details.count > 2 ? [0x2C] : []), at: 1)
-            }
-        }
-        return RecordEncoder.administration(
-            action: text(view.uniqueID), subject: text(view.scriptName), details: details,
-            application: application, writtenBy: text(view.writtenBy)) ?? record
+    static func markFiled(_ record: inout [UInt8]) { record[filedOffset] = 1 }
+
+    /// The member by which the details of tokens, holds and erasures name their application.
+    static func member(naming application: String, for action: String, lackingIn details: [UInt8])
+        -> [UInt8]?
+    {
+        let isLacking =
+            !application.isEmpty && scope(ofAction: action) == .target
+            && !names(application, in: details)
+        return isLacking ? member(application) : nil
     }
 
     /// Whether a cluster administrator's record concerns the application that it is filed under.
     static func concernsItsApplication(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
+        if bytes[record.range.lowerBound + filedOffset] == 1 { return true }
         let application = String(decoding: bytes.copy(record.application), as: UTF8.self)
         switch scope(ofAction: String(decoding: bytes.copy(record.uniqueID), as: UTF8.self)) {
         case .acting: return true

@@ -1,0 +1,159 @@
+package import Records
+
+/// What a command does to the applied state, as its record tells it.
+package struct ChangeEffect {
+    /// The application that it concerns: empty for the cluster, nil for the one that its author acts for.
+    package var application: String?
+    /// nil where the record's own details say everything.
+    package var changes: SettingChanges?
+    /// Where it concerns several applications: what each of them may know.
+    package var parts: [(application: String, changes: SettingChanges)] = []
+
+    private init(_ application: String?, from old: [Setting]? = nil, to new: [Setting]? = nil) {
+        self.application = application
+        changes = old == nil && new == nil ? nil : SettingChanges(from: old, to: new)
+    }
+
+    /// `owner`: the application of the event that the command names, or empty.
+    package init(of change: DirectoryCommand.Change, in ledger: Ledger, owner: String) {
+        func held(_ reason: String?) -> [Setting] {
+            [Setting("held", reason != nil), Setting("reason", reason ?? "")]
+        }
+        func scope(_ hold: CaseHold?) -> String {
+            String(decoding: hold?.scope.application?.slug ?? [], as: UTF8.self)
+        }
+        let retention = ledger.retention
+        switch change {
+        case .createToken(let row): self.init(row.application, to: row.settings)
+        case .revokeToken(let id):
+            let row = ledger.directory.token(id)
+            self.init(
+                row?.application ?? "", from: [Setting("revoked", row?.revokedAt != nil)],
+                to: [Setting("revoked", true)])
+        case .addHold(let id, let reason):
+            self.init(owner, from: held(retention.hold(of: id.uniqueID)?.reason), to: held(reason))
+        case .removeHold(let id):
+            self.init(owner, from: held(retention.hold(of: id.uniqueID)?.reason), to: held(nil))
+        case .addCaseHold(let hold):
+            self.init(
+                scope(hold), from: held(retention.cases[hold.name]?.reason), to: held(hold.reason))
+        case .removeCaseHold(let name):
+            let hold = retention.cases[name]
+            self.init(scope(hold), from: held(hold?.reason), to: held(nil))
+        case .setRetention(let setting):
+            self.init("", from: ledger.retentionSetting?.setting.settings, to: setting?.settings)
+        case .erase: self.init(owner)
+        case .compact, .eraseRecords, .eraseBatch: self.init("")
+        case .look: self.init(nil)
+        case .directory(let change): self.init(of: change, in: ledger.directory)
+        }
+    }
+
+    /// Only an update is tried on a copy: making and deleting must stay cheap in large tables.
+    private init(of change: DirectoryChange, in directory: Directory) {
+        var changed: Directory {
+            var copy = directory
+            _ = copy.apply(.directory(change), at: .absent)
+            return copy
+        }
+        func updating(_ application: String?, _ read: (Directory) -> [Setting]?) -> ChangeEffect {
+            ChangeEffect(application, from: read(directory), to: read(changed))
+        }
+        switch change {
+        case .createUser(let row): self.init(from: nil, to: row)
+        case .updateUser(let user), .registerClient(let user):
+            self.init(from: directory.user(user.id), to: changed.user(user.id))
+        case .deleteUser(let id): self.init(from: directory.user(id), to: nil)
+        case .createSession(let row, _):
+            self.init(row.application, to: [Setting("user", "\(row.user)")])
+        case .deleteSession(let id):
+            let row = directory.session(id)
+            self.init(row?.application, from: row.map { [Setting("user", "\($0.user)")] })
+        case .createApplication(let slug, _, _, _), .renameApplication(let slug, _),
+            .deleteApplication(let slug):
+            self = updating(slug) { $0.settings(ofApplication: slug) }
+        case .updateApplication(let update):
+            self = updating(update.slug) { $0.settings(ofApplication: update.slug) }
+        case .createRole(let row): self.init(row.application, to: row.settings)
+        case .updateRole(let name, _, _, _), .deleteRole(let name):
+            self = updating(name.application) { $0.role(name)?.settings }
+        case .deployService(let name, _):
+            self = updating("") { [Setting("deployed", !$0.withdrawnServices.contains(name))] }
+        case .deployRoute(let name, _):
+            self = updating("") { [Setting("deployed", !$0.withdrawnRoutes.contains(name))] }
+        case .recordReads: self = updating("") { [Setting("record_reads", $0.recordsReads)] }
+        case .mail(.rules(let source)):
+            let (old, new) = (Self.lines(directory.mail.rules.source), Self.lines(source))
+            self.init(
+                "", from: [Setting("rules", old.filter { !new.contains($0) })],
+                to: [Setting("rules", new.filter { !old.contains($0) })])
+        case .createSubscription(let row):
+            self.init(row.concerned, to: row.settings)
+        case .deleteSubscription(let id):
+            self.init(
+                directory.subscription(id)?.concerned, from: directory.subscription(id)?.settings)
+        case .pauseSink(let id, _), .changeSink(let id, _):
+            self = updating("") { $0.subscription(id)?.settings }
+        case .monitor(let change): self.init(of: change, in: directory.monitors)
+        case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners: self.init("")
+        }
+    }
+
+    private init(of change: MonitorChange, in book: MonitorBook) {
+        func concerned(_ monitors: MonitorDefinition?...) -> String {
+            let slugs = Set(
+                monitors.compactMap { $0.map { $0.rule.reach == .own ? $0.rule.application : "" } })
+            return slugs.count == 1 ? slugs.first ?? "" : ""
+        }
+        switch change {
+        case .create(let new), .update(let new):
+            let old = book.monitor(named: new.name)?.definition
+            self.init(concerned(old, new), from: old?.settings, to: new.settings)
+        case .delete(let name):
+            let old = book.monitor(named: name)?.definition
+            self.init(concerned(old), from: old?.settings)
+        case .mute(let name, let until):
+            let row = book.monitor(named: name)
+            self.init(
+                concerned(row?.definition), from: [Setting("muted_until", time: row?.mutedUntil)],
+                to: [Setting("muted_until", time: until)])
+        case .test(let name): self.init(concerned(book.monitor(named: name)?.definition))
+        case .dismiss(let dismissal):
+            let old = book.dismissal(of: dismissal.script, dismissal.problem)
+            self.init(
+                nil, from: [Setting("dismissed", old != nil)], to: [Setting("dismissed", true)])
+        case .undismiss(let script, let problem):
+            let old = book.dismissal(of: script, problem)
+            self.init(
+                nil, from: [Setting("dismissed", old != nil)], to: [Setting("dismissed", false)])
+        }
+    }
+
+    /// A user concerns the applications in which roles are given or taken.
+    private init(from old: UserRow?, to new: UserRow?) {
+        let (before, after) = (old?.roles ?? [], new?.roles ?? [])
+        let slugs = Set(Set(before).symmetricDifference(after).map(\.application)).sorted()
+        self.init(slugs.count > 1 ? "" : slugs.first, from: old?.settings, to: new?.settings)
+        guard slugs.count > 1 else { return }
+        parts = slugs.map { slug in
+            let roles = [before, after].map {
+                [UserRow.setting(of: $0.filter { $0.application == slug })]
+            }
+            return (slug, SettingChanges(from: roles[0], to: roles[1]))
+        }
+    }
+
+    private static func lines(_ text: String) -> [String] {
+        text.split(whereSeparator: \.isNewline).map(String.init)
+    }
+}
+
+extension Directory {
+    fileprivate func settings(ofApplication slug: String) -> [Setting]? {
+        application(slug).map { $0.settings + [Setting("roles", roles(in: slug).map(\.slug))] }
+    }
+}
+
+extension SubscriptionRow {
+    fileprivate var concerned: String { sink == nil ? application : "" }
+}

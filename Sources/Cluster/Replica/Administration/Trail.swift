@@ -1,0 +1,71 @@
+import Bytes
+import Ledger
+import PeerWire
+import Records
+
+// Invariant: a change without a record of its own follows its record in the log, so it is never
+// committed without it.
+
+extension ReplicatedLog {
+    /// `record`, with the old and new values, under the application that the command concerns. If there are
+    /// several, each gets a record of its part first.
+    mutating func completed(_ record: [UInt8], of request: CommandRequest, _ turn: inout Turn)
+        -> [UInt8]
+    {
+        let command = request.command
+        let effect = ChangeEffect(
+            of: command.change, in: ledger, owner: owner(namedBy: command.change, &turn))
+        guard var filed = FiledRecord(record) else { return record }
+        filed.origin = RecordOrigin(at: 0, in: request.record.span)
+        for part in effect.parts {
+            propose(filed.part(under: part.application, part.changes), by: command.author, &turn)
+        }
+        let author = ledger.directory.authority(of: command.author, application: "")
+        let actsEverywhere = author?.kind == .session && author?.administersCluster == true
+        let isDismissal = command.change.permission(of: command.author)?.resource == "scripts"
+        filed.application =
+            effect.application ?? (actsEverywhere && !isDismissal ? "" : filed.application)
+        filed.changes = effect.changes
+        return filed.stored ?? record
+    }
+
+    /// Records a change of the cluster that is proposed next.
+    mutating func record(
+        _ action: String, subject: String, _ changes: SettingChanges, of command: ClusterCommand,
+        _ turn: inout Turn
+    ) {
+        let user = ledger.directory.session(command.author)?.user
+        var filed = FiledRecord(
+            action, subject: subject, writtenBy: Writer.text(command.author, user: user))
+        (filed.changes, filed.origin) = (changes, command.origin)
+        propose(filed, by: command.author, &turn)
+    }
+
+    /// An entry that only has a record.
+    mutating func propose(_ record: FiledRecord, by author: TokenID, _ turn: inout Turn) {
+        guard ledger.rules.version >= .v3, var body = record.stored else { return }
+        RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
+        DirectoryCommand(
+            request: Identifier(high: 0, low: 0), author: author, change: .look(at: [])
+        )
+        .append(to: &body)
+        propose(.directory, records: 1, body: body, &turn)
+    }
+
+    /// The application of the event that a change is about; empty if none is known.
+    private mutating func owner(namedBy change: DirectoryCommand.Change, _ turn: inout Turn)
+        -> String
+    {
+        let id: [UInt8]
+        switch change {
+        case .addHold(let named, _), .removeHold(let named): id = named.uniqueID
+        case .erase(let uniqueID, _): id = uniqueID
+        default: return ""
+        }
+        let key = ledger.index.key(id.span, 0..<id.count)
+        guard let newest = try? ledger.index.newest(of: key, withOverlay: true),
+            let owner = try? owner(of: newest, &turn)
+        else { return "" }
+        return ledger.application(of: owner)?.slug ?? ""
+    }
+}

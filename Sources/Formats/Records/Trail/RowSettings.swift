@@ -1,0 +1,113 @@
+import Bytes
+
+// What records say of each kind of thing. The names are those of the routes' parameters.
+
+extension TokenRow {
+    package var settings: [Setting] {
+        [
+            Setting("name", name), Setting("kind", "\(kind)"), Setting("permissions", permissions),
+            Setting("reach", reach.slug), Setting("expires_at", time: expiresAt),
+        ]
+    }
+}
+
+extension RoleRow {
+    package var settings: [Setting] {
+        [Setting("name", name), Setting("permissions", permissions), Setting("reach", reach.slug)]
+    }
+}
+
+extension ApplicationRow {
+    package var settings: [Setting] {
+        [
+            Setting("name", name), Setting("time_zone", times.timeZone),
+            Setting("date_order", times.dateOrder.slug),
+        ]
+    }
+}
+
+extension UserRow {
+    package var settings: [Setting] {
+        [
+            Setting("email", hiding: email.utf8), Setting("first_name", hiding: firstName.utf8),
+            Setting("last_name", hiding: lastName.utf8), Setting("phone", hiding: phone.utf8),
+            Setting("company_name", hiding: companyName.utf8),
+            Setting("password", hiding: password?.digest ?? []), Setting("records", records.slugs),
+            Self.setting(of: roles), Setting("remember_me", remembersMe),
+            Setting("cluster_administrator", standing.contains(.administersCluster)),
+        ]
+    }
+
+    package static func setting(of roles: [RoleAssignment]) -> Setting {
+        Setting("roles", roles.map { "\($0.application)/\($0.role)" }.sorted())
+    }
+}
+
+extension SubscriptionRow {
+    package var settings: [Setting] {
+        let conditions = [
+            Setting("filters", filters), Setting("search.term", term), Setting("q", query),
+            Setting("next_sequence", number: position.value),
+        ]
+        guard let sink else { return conditions + [Setting("reach", reach.slug)] }
+        return conditions + [
+            Setting("kind", sink.kind.slug),
+            Setting("address", hiding: sink.address.utf8, as: Sink.recorded(address: sink.address)),
+            Setting("batch", sink.options.contains(.batches)),
+            Setting("without_notes", sink.options.contains(.withoutNotes)),
+            Setting("administration", sink.options.contains(.administration)),
+            Setting("newline_framing", sink.options.contains(.newlineFraming)),
+            Setting("paused", sink.pause != nil),
+            Setting("skipped", number: sink.history.skippedCount),
+            Setting("resending", number: sink.history.resendingCount),
+        ]
+    }
+}
+
+extension Sink {
+    /// Without its query, which may have a key.
+    package static func recorded(address: String) -> String {
+        let path = address.utf8.prefix { $0 != UInt8(ascii: "?") }
+        return path.count == address.utf8.count
+            ? address : String(decoding: path, as: UTF8.self) + "?[redacted]"
+    }
+}
+
+extension MonitorDefinition {
+    package var settings: [Setting] {
+        let times: [Setting] =
+            switch rule.schedule {
+            case .none: []
+            case .cron(let text, let zone): [Setting("cron", text), Setting("time_zone", zone)]
+            case .interval(let seconds): [Setting("interval_seconds", number: seconds)]
+            case .observed: [Setting("observed_schedule", true)]
+            }
+        return times + [
+            Setting("application", rule.reach == .own ? rule.application : ""),
+            Setting("query", rule.query), Setting("failed_query", rule.failedQuery),
+            Setting("per", "\(rule.grouping)"), Setting("grace_seconds", number: rule.graceSeconds),
+            Setting("max_duration_seconds", number: rule.maxDurationSeconds),
+            Setting("failures", number: rule.failures), Setting("misses", number: rule.misses),
+            Setting("hung", rule.checks.contains(.hung)),
+            Setting("slower", rule.checks.contains(.slower)), Setting("targets", delivery.targets),
+            Setting("from", delivery.sender), Setting("include_notes", delivery.includesNotes),
+            Setting("reminder_seconds", number: delivery.reminderSeconds),
+        ]
+    }
+}
+
+extension RetentionSetting {
+    package var settings: [Setting] {
+        let periods = order.applications.map {
+            "\($0.slug)=\($0.microseconds / CompactionOrder.dayMicroseconds)"
+        }
+        return [
+            Setting("policy", order.policyText), Setting("application_days", periods),
+            Setting("interval_seconds", number: intervalMicroseconds / 1_000_000),
+        ]
+    }
+}
+
+extension Membership.Row {
+    package var settings: [Setting] { [Setting("address", address), Setting("role", "\(role)")] }
+}
