@@ -56,7 +56,7 @@ extension ReplicatedLog {
     private mutating func owner(namedBy change: DirectoryCommand.Change, _ turn: inout Turn)
         -> String
     {
-        let id: [UInt8]
+        var id: [UInt8] = []
         switch change {
         case .addHold(let named, _), .removeHold(let named): id = named.uniqueID
         case .erase(let uniqueID, _): id = uniqueID
