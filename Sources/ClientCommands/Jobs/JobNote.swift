@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Linux
+import Records
 
 /// The one note of a run's last event. A success avoids the word "error", which alert rules look for.
 enum JobNote {
@@ -21,7 +22,8 @@ enum JobNote {
         object.member("exit_code", Int64(ending.exitCode), to: &note)
         if let signal = ending.signalName { object.member("signal", signal, to: &note) }
         if let message { object.member("message", message, to: &note) }
-        let kept: (text: String, isTruncated: Bool) = text(output: output, error: error)
+        let kept: (text: String, isTruncated: Bool) = text(
+            output: redact(output), error: redact(error))
         if !kept.text.isEmpty { object.member("output", kept.text, to: &note) }
         if kept.isTruncated { object.member("output_truncated", true, to: &note) }
         if isDiscarded { object.member("output_discarded", true, to: &note) }
@@ -66,6 +68,13 @@ enum JobNote {
         case .killed: "killed by \(ending.signalName ?? "a signal")"
         case .notStarted(let error): "could not be started: \(error.text)"
         }
+    }
+
+    /// The tail without the secrets of tokens. A job inherits `DAYBOOK_TOKEN`, and may print it.
+    private static func redact(_ tail: StreamTail) -> StreamTail {
+        let dropped = tail.totalBytes - min(tail.totalBytes, UInt64(tail.bytes.count))
+        let bytes = TokenRedaction.redact(tail.bytes, isCut: dropped > 0)
+        return StreamTail(bytes: bytes, totalBytes: dropped + UInt64(bytes.count))
     }
 
     /// The end of standard output, then that of standard error. Each has at least half of the room, so

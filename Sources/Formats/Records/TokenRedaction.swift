@@ -6,9 +6,11 @@ package enum TokenRedaction {
     private static let tokenLengths: ClosedRange<Int> = 68...70
 
     /// `text` with `[redacted]` for the secret of each token in it. The token's id stays.
-    package static func redact(_ text: [UInt8]) -> [UInt8] {
+    /// `isCut`: its beginning is lost, so its first word may be the rest of a token.
+    package static func redact(_ text: [UInt8], isCut: Bool = false) -> [UInt8] {
         var output: [UInt8] = []
-        var offset: Int = 0
+        var offset: Int = isCut ? lengthOfRest(in: text) : 0
+        if offset > 0 { output += "[redacted]".utf8 }
         while offset < text.count {
             if let end = endOfToken(at: offset, in: text) {
                 output += text[offset..<(end - secretLength)]
@@ -20,6 +22,14 @@ package enum TokenRedaction {
             }
         }
         return output
+    }
+
+    /// The length of the first word, if it can be the end of a token and give much of its secret away.
+    private static func lengthOfRest(in text: [UInt8]) -> Int {
+        let length = text.prefix { byte in
+            (0x61...0x7A).contains(byte | 0x20) || "0123456789-_".utf8.contains(byte)
+        }.count
+        return (16..<tokenLengths.upperBound).contains(length) ? length : 0
     }
 
     private static func endOfToken(at start: Int, in text: [UInt8]) -> Int? {
