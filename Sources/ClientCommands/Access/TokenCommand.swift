@@ -82,17 +82,22 @@ package enum TokenCommand {
                 ("ID", "id"), ("KIND", "kind"), ("APPLICATION", "application"), ("NAME", "name"),
                 ("CREATED", "created_at"), ("MADE BY", "made_by"), ("REVOKED", "revoked_at"),
                 ("REACH", "reach"), ("PERMISSIONS", "permissions"), ("EXPIRES", "expires_at"),
+                ("LAST USED", "last_used_on"), ("MAKER DELETED", "maker_deleted"),
             ])
     }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("id", arguments.positional[0], to: &body)
-        object.close(to: &body)
-        _ = try DirectoryCall.call("tokens", "revoke", body, arguments)
+        try revoke(arguments.positional[0], arguments)
         StandardStream.output.write("revoked \(arguments.positional[0])\n")
         return .done
+    }
+
+    static func revoke(_ id: String, _ arguments: Arguments) throws {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("id", id, to: &body)
+        object.close(to: &body)
+        _ = try DirectoryCall.call("tokens", "revoke", body, arguments)
     }
 
     /// The body that asks for a token.

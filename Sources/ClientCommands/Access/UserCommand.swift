@@ -30,21 +30,27 @@ package enum UserCommand {
         Command(
             words: ["user", "update"], operands: "ID|EMAIL", operandCount: 1,
             summary: "update a user",
-            details: "Only the given fields change. A new password ends the user's sessions.",
-            flags: Flag.connection + [.value("email", "ADDRESS", "new e-mail address")] + userFlags,
+            details: """
+                Only the given fields change. A new password ends the user's sessions. --record none
+                suspends the user, and lists the tokens that the user made.
+                """,
+            flags: Flag.connection + [
+                .value("email", "ADDRESS", "new e-mail address"), RemainingTokens.flag,
+            ] + userFlags,
             examples: [
                 "daybook user update ada@example.com --password-file new-password",
                 "daybook user update 0123456789abcdef --record employee --role none",
                 "daybook user update 0123456789abcdef --cluster-administrator=false",
-            ], isDestructive: { _ in true }, run: { try change("update", by: "id", $0) }),
+            ], isDestructive: { _ in true }, run: update),
         Command(
             words: ["user", "delete"], operands: "ID|EMAIL", operandCount: 1,
             summary: "delete a user and end their sessions",
             details: """
                 The e-mail address, names, phone number, company and password are removed from the
-                files of all nodes soon after.
+                files of all nodes soon after. Tokens that the user made are listed, and go on
+                working without --revoke-tokens.
                 """,
-            flags: Flag.connection + [.waitForNodes],
+            flags: Flag.connection + [.waitForNodes, RemainingTokens.flag],
             examples: [
                 "daybook user delete ada@example.com",
                 "daybook user delete 0123456789abcdef --wait --token-file admin-token",
@@ -72,19 +78,30 @@ package enum UserCommand {
         var object = JSONObjectWriter(to: &body)
         object.member("id", arguments.positional[0], to: &body)
         object.close(to: &body)
-        _ = try DirectoryCall.call("users", "delete", body, arguments)
-        var end = ""
-        var warnings: String = ""
-        if arguments.isSet("wait") {
-            let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
-            end =
-                state.forgetsUsers
-                ? ", and no file of a node that answers says who it was"
-                : "; address and names stay in the files until `daybook upgrade finish`"
-            warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
+        let answer = try DirectoryCall.call("users", "delete", body, arguments)
+        guard arguments.isSet("wait") else {
+            StandardStream.output.write("deleted \(arguments.positional[0])\n")
+            try RemainingTokens.settle(answer, arguments)
+            return .done
         }
+        // Before the wait, which may be long or fail.
+        let settled = Result { try RemainingTokens.settle(answer, arguments) }
+        let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
+        let end =
+            state.forgetsUsers
+            ? ", and no file of a node that answers says who it was"
+            : "; address and names stay in the files until `daybook upgrade finish`"
+        let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
+        try settled.get()
         return .done
+    }
+
+    private static func update(_ arguments: Arguments) throws -> ExitCode {
+        guard !arguments.isSet("revoke-tokens") || arguments.all("record") == ["none"] else {
+            throw UsageError("--revoke-tokens needs --record none, which suspends the user")
+        }
+        return try change("update", by: "id", arguments)
     }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
@@ -93,7 +110,7 @@ package enum UserCommand {
             [
                 ("ID", "id"), ("EMAIL", "email"), ("FIRST", "first_name"), ("LAST", "last_name"),
                 ("RECORDS", "records"), ("ROLES", "roles"), ("CREATED", "created_at"),
-                ("CLUSTER ADMINISTRATOR", "cluster_administrator"),
+                ("CLUSTER ADMINISTRATOR", "cluster_administrator"), ("LAST USED", "last_used_on"),
             ])
     }
 
@@ -110,6 +127,7 @@ package enum UserCommand {
             let email = answer.optionalText("email", data).map { ": \($0)" } ?? ""
             StandardStream.output.write("user \(answer.text("id", data))\(email)\n")
         }
+        try RemainingTokens.settle(answer, arguments)
         return .done
     }
 

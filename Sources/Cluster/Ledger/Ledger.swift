@@ -318,6 +318,10 @@ package struct Ledger {
             return setRetention(setting, request: command.request, at: header)
         case .look(let uniqueID):
             guard uniqueID.isEmpty else { throw .malformed(header.index, offset: start) }
+            // A gateway repeats refusals until it has an answer, and they must count once.
+            if command.isOfRefusals {
+                answers.remember(command.request, .changed, at: header.index)
+            }
             return
         case .createToken, .revokeToken, .directory: break
         }

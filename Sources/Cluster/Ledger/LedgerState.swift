@@ -82,6 +82,7 @@ extension Ledger {
         if format >= .fourthRules { directory.monitors.appendSection(to: &bytes) }
         if format >= .fourthRules { directory.tokenTable.appendExpiries(to: &bytes) }
         if format >= .fifthRules { retention.erasures.appendOwners(to: &bytes) }
+        if format >= .fifthRules { directory.appendLastUses(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -131,6 +132,7 @@ extension Ledger {
             try directory.tokenTable.readExpiries(&cursor, bytes)
         }
         if format >= .fifthRules { try retention.erasures.readOwners(&cursor, bytes) }
+        if format >= .fifthRules { try directory.readLastUses(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

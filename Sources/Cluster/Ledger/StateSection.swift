@@ -14,4 +14,5 @@ enum StateSection: UInt8 {
     case erasureOwners = 75
     case monitorsWithoutRoom = 70
     case dismissalApplications = 71
+    case lastUses = 80
 }

@@ -45,7 +45,7 @@ package struct UserChange: Equatable, Sendable {
     }
 }
 
-/// That a session was used, for the record.
+/// That a session was used, for the record. From `LogRules.v5` on, the id may be a token's or a user's.
 package struct SessionUse: Equatable, Sendable {
     package let session: TokenID
     package let usedAt: Timestamp

@@ -166,6 +166,8 @@ package struct UserRow: Equatable, Identifiable, Sendable {
     package var createdAt = Timestamp.absent
     package var updatedAt = Timestamp.absent
     package var standing: Standing = []
+    /// The start of the last day with a recorded use. From `LogRules.v5` on.
+    package var lastUsedOn: Timestamp?
 
     /// What a user is besides records and roles.
     package struct Standing: OptionSet, Sendable {

@@ -82,6 +82,8 @@ package struct TokenRow: Equatable, Identifiable, Sendable, PermissionHolder {
     package var reach = Reach.all
     /// Who made it, as records say it (`Writer`); empty where that is not known.
     package var maker = ""
+    /// The start of the last day with a recorded use. From `LogRules.v5` on.
+    package var lastUsedOn: Timestamp?
 
     package init(
         id: TokenID, kind: TokenKind, application: String, name: String, permissions: [String],

@@ -6,7 +6,7 @@ package struct ExchangeID: Hashable, Sendable {
     package enum Owner: Hashable, Sendable {
         /// The connection in this slot.
         case request(slot: UInt32)
-        case tail, sink, monitors, notice, witness
+        case tail, sink, monitors, notice, witness, refusals
     }
 
     /// Tells the exchanges of one owner apart.

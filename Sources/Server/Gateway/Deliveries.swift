@@ -53,6 +53,7 @@ extension GatewayServer {
                 case .command(let command) = connection.exchange
             else { return }
             if let version = core.state.directory?.version { loops.answered(by: version) }
+            if case .done(.session(let id)) = outcome { core.noteUse(of: id, at: Self.wall) }
             if features.mail.holds(outcome, command, for: connection, core.state, now: now) {
                 return
             }

@@ -41,7 +41,8 @@ extension GatewayServer {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         let limit = core.state.router.bodyLimit(head.method, path: head.path, in: bytes.span)
         if limit == GatewayLimits.bulkBodyBytes {
-            var refusal = core.refusalBeforeBody(head, in: bytes.span, at: moment(now))
+            var refusal = core.refusalBeforeBody(
+                head, in: bytes.span, from: connection.source, at: moment(now))
             if refusal == nil, bulkBytes >= configuration.memory.bulkBytes, !makeBulkRoom(now: now)
             {
                 refusal = Refusal(

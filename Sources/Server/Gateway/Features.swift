@@ -14,6 +14,7 @@ final class Features {
     let witnesses: WitnessPost
     let heartbeat: HeartbeatWorker
     let warnings: OperatorWarnings = .init()
+    let refusals: RefusalRecorder = .init()
     /// In the order of a turn.
     let all: [any BackgroundWork]
 
@@ -46,6 +47,8 @@ final class Features {
         let statuses = witnesses.statuses
         if place == 0 { loops.cosignatures.withLock { $0.witnesses = statuses } }
         heartbeat = HeartbeatWorker(place == 0 ? configuration.heartbeat : nil, gateway: gateway)
-        all = [tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings]
+        all = [
+            tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings, refusals,
+        ]
     }
 }

@@ -41,6 +41,8 @@ final class GatewayLoops: Sendable {
     private let erasedThrough: Atomic<UInt64> = Atomic(0)
     /// Failed logins, whichever loop they came to.
     let logins: Locked<LoginThrottle> = Locked(LoginThrottle(seed: RandomBytes.makeSeed()))
+    /// Refused attempts of all loops, until one of them records them.
+    let refusals: Locked<RefusalSchedule> = Locked(RefusalSchedule())
     /// What each loop but the first ended with.
     private let ended: Mailbox<String?>
 

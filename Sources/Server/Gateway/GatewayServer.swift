@@ -235,14 +235,18 @@ package final class GatewayServer {
 
     private func reportUses(now: Instant) {
         // Through one access to `core`, so that its state is not copied in every turn.
-        func take(_ core: inout GatewayCore, at time: Moment) -> ([SessionUse], [LeaseRequest]) {
+        func take(_ core: inout GatewayCore, at time: Moment) -> (
+            [SessionUse], [SessionUse], [LeaseRequest]
+        ) {
             (
                 core.sessionUses.take(now: time.now, core.state),
+                core.dailyUses.take(now: time.now, core.state),
                 core.features.subscriptionUses.take(at: time, core.state)
             )
         }
-        let (sessions, subscriptions) = take(&core, at: moment(now))
+        let (sessions, days, subscriptions) = take(&core, at: moment(now))
         cluster.report(sessions)
+        cluster.report(days)
         cluster.report(subscriptions)
     }
 

@@ -14,9 +14,10 @@ extension GatewayServer {
 
     func hash(_ work: PasswordWork, _ connection: ClientConnection, now: Instant) {
         guard hashCount < Self.hashLimit else {
-            return refuse(
-                Refusal(.rateLimitExceeded, "Too many passwords are judged at the moment."),
-                on: .compatible, connection, now: now)
+            let refusal = Refusal(
+                .rateLimitExceeded, "Too many passwords are judged at the moment.")
+            work.fail(refusal, at: Self.wall, &core.features.rateLimits)
+            return refuse(refusal, on: .compatible, connection, now: now)
         }
         hashCount += 1
         begin(.thread, connection)

@@ -31,6 +31,9 @@ extension GatewayServer {
         }
         advanceStream(.tick, connection, now: now)
         guard reauthorize(connection, now: now) else { return }
+        if connection.stream != nil, let id = connection.credentialID {
+            core.noteUse(of: id, at: Self.wall)
+        }
         if connection.probeEnd(now: now) { queue(connection) }
         tickProofWait(connection, now: now)
         if connection.isOverdue(now: now) || canGoOn(connection) { waitForTurn(connection) }

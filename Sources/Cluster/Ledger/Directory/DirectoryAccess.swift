@@ -14,6 +14,7 @@ extension Directory {
         try mail.readAlertSection(&cursor, bytes)
         try monitors.readSection(&cursor, bytes)
         try tokenTable.readExpiries(&cursor, bytes)
+        try readLastUses(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -26,6 +27,7 @@ extension Directory {
         mail.appendAlertSection(to: &bytes)
         monitors.appendSection(to: &bytes)
         tokenTable.appendExpiries(to: &bytes)
+        appendLastUses(to: &bytes)
         return bytes
     }
 

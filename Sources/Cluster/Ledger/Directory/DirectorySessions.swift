@@ -38,6 +38,7 @@ extension Directory {
 
     /// A use counts from its own time, never from a later one: a session must not expire late.
     mutating func note(_ use: SessionUse, at time: Timestamp) {
+        guard session(use.session) != nil else { return noteDay(of: use, at: time) }
         unindexExpiry(of: use.session)
         sessionTable.update(use.session) { row in
             row.usedAt = max(row.usedAt, min(use.usedAt, time))

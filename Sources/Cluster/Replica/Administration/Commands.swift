@@ -92,6 +92,10 @@ extension ReplicatedLog {
             return .done(known.answer)
         }
         guard request.isWithinLimits else { return .refused }
+        if request.command.isOfRefusals {
+            return ledger.rules.version >= .v5 && RefusalAction.isOf(request.record)
+                ? nil : .refused
+        }
         do throws(DirectoryObjection) {
             try ledger.directory.judge(
                 request.command.change, author: request.command.author,

@@ -4,7 +4,7 @@ package import Records
 import SegmentLog
 
 // Uses of sessions: bookkeeping that gateways report and the leader writes down, at most once a
-// minute for a session. Gateways report again what the directory does not show.
+// minute for a session, and once a day for a token or user. Gateways report again what the directory does not show.
 
 extension Replica {
     /// Sessions whose use waits to be recorded. More are reported again.
@@ -19,7 +19,9 @@ extension Replica {
     }
 
     private func isWorthRecording(_ use: SessionUse) -> Bool {
-        guard let session = log.ledger.directory.session(use.session) else { return false }
+        guard let session = log.ledger.directory.session(use.session) else {
+            return log.ledger.rules.version >= .v5 && log.ledger.directory.isOnNewDay(use)
+        }
         return use.usedAt >= session.usedAt.advanced(byMicroseconds: SessionRules.useInterval)
     }
 
@@ -27,9 +29,15 @@ extension Replica {
     /// comes back to life by a late report.
     mutating func proposeSessionUses(_ turn: inout Turn) {
         guard log.serves, !sessionUses.isEmpty else { return }
+        let time = log.nextTimestamp(turn)
         let uses = sessionUses.map { SessionUse(session: $0.key, usedAt: $0.value) }
             .filter { use in
-                isWorthRecording(use)
+                guard log.ledger.directory.session(use.session) != nil else {
+                    // A day that has begun only at the gateway cannot be recorded yet.
+                    return isWorthRecording(
+                        SessionUse(session: use.session, usedAt: min(use.usedAt, time)))
+                }
+                return isWorthRecording(use)
                     && log.ledger.directory.standing(of: use.session, at: use.usedAt) == .usable
             }
             .sorted { $0.session < $1.session }

@@ -84,6 +84,12 @@ package struct CivilTime: Equatable, Sendable {
 extension Timestamp {
     /// The years 1 to 9999, in seconds since 1970.
     package static let calendarSeconds: Range<Int> = -62_135_596_800..<253_402_300_800
+
+    /// Midnight in UTC. Times before 1970 count as its first day.
+    package var startOfDay: Timestamp {
+        let day = max(microseconds, 0) / CivilTime.microsecondsPerDay
+        return Timestamp(microseconds: day * CivilTime.microsecondsPerDay)
+    }
 }
 
 extension Int64 {
@@ -123,6 +129,11 @@ package enum RFC3339 {
         put(time.microsecond % 100, at: 24, in: &text)
         text[26] = UInt8(ascii: "Z")
         return text
+    }
+
+    /// `YYYY-MM-DD`.
+    package static func date(_ timestamp: Timestamp) -> String {
+        String(text(timestamp).prefix(10))
     }
 
     package static func text(_ timestamp: Timestamp) -> String {

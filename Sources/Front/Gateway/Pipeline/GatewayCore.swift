@@ -13,6 +13,7 @@ package struct GatewayCore {
     package var state: GatewayState
     package var features: FeatureState
     package var sessionUses: WaitingSessionUses = .init()
+    package var dailyUses: DailyUses = .init()
     package var readAudit: ReadAudit = .init()
     package var console: Console = .init(files: [], settings: [:])
     /// The id of the last request's token; nil without a valid one.
@@ -78,7 +79,7 @@ package struct GatewayCore {
     /// Checks a bulk request before its body is read, so that nobody without a token fills the memory.
     /// nil: read on. The bodies of other routes are small.
     package mutating func refusalBeforeBody(
-        _ head: HTTPHead, in bytes: Span<UInt8>, at time: Moment
+        _ head: HTTPHead, in bytes: Span<UInt8>, from source: RequestSource, at time: Moment
     ) -> Refusal? {
         guard case .route(let route) = state.router.match(head.method, path: head.path, in: bytes),
             route.body == .events, state.knowsDirectory,
@@ -93,6 +94,7 @@ package struct GatewayCore {
             try Authorization.authorize(credential, for: route)
             return nil
         } catch {
+            count(error, route, head, bytes, from: source, at: time)
             return error
         }
     }
@@ -186,7 +188,13 @@ package struct GatewayCore {
         } else if route.needsToken || !isNative {
             try requireLeader(route, head, raw, at: time.now)
             if route.needsToken {
-                credential = try authenticate(route, head, raw, counting: incoming.source, at: time)
+                do throws(Refusal) {
+                    credential = try authenticate(
+                        route, head, raw, counting: incoming.source, at: time)
+                } catch {
+                    count(error, route, head, raw, from: incoming.source, at: time)
+                    throw error
+                }
                 credential =
                     isNative
                     ? credential.acting(on: route, incoming, raw, state)
@@ -241,12 +249,30 @@ package struct GatewayCore {
         if let source, !source.isExempt {
             try features.rateLimits.judge(token: credential.id, at: time.now)
         }
-        guard let session = credential.session else { return credential }
-        if state.directory?.standing(of: session.id, at: time.wall) == .expired {
-            throw Refusal(.sessionExpired)
+        if let session = credential.session {
+            if state.directory?.standing(of: session.id, at: time.wall) == .expired {
+                throw Refusal(.sessionExpired)
+            }
+            try Authorization.requireRecord(credential, for: route, state)
         }
-        try Authorization.requireRecord(credential, for: route, state)
+        dailyUses.note(
+            credential.id, user: credential.authority.user, at: time.wall, rules: state.logRules)
         return credential
+    }
+
+    /// Counts the refusal for the log, if it says that the request's token or session is no good.
+    private mutating func count(
+        _ refusal: Refusal, _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>,
+        from source: RequestSource, at time: Moment
+    ) {
+        let isSuspended = refusal == .keptOut
+        guard refusal.status == .invalidToken || refusal.status == .sessionExpired || isSuspended,
+            state.knowsDirectory,
+            let token = try? Authenticator.token(head, bytes, for: route, parameters)
+        else { return }
+        var attempt = RefusedAttempt(token: token, from: source.address, state)
+        if isSuspended { attempt.reason = .suspended }
+        features.rateLimits.refusedAttempts.count(attempt, at: time.wall)
     }
 
     /// Refuses while the directory may be too old to check a token against.

@@ -15,6 +15,7 @@ struct Request {
     let credential: Credential
     /// Whom an attempt to log in is counted against.
     let source: RequestSource
+    let clientAddress: ClientAddress
     /// Of a native route.
     let query: NativeQuery
     /// Those of the body, with the errors found so far. A compatible route's include the query.
@@ -36,6 +37,7 @@ struct Request {
         randomBytes = incoming.randomBytes
         self.credential = credential
         self.source = source
+        clientAddress = incoming.source.address
         self.query = query
         self.hash = hash
         parameters = ParameterReader(route: route)

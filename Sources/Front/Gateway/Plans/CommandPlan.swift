@@ -18,6 +18,8 @@ package struct CommandPlan: Sendable {
         case erasedRecords(@Sendable (UInt64, LogIndex) -> [UInt8])
         /// A monitor, with its due times after this time.
         case monitor(String, at: Timestamp)
+        /// The tokens that a user made, as far as they work at this time.
+        case tokens(madeBy: UserID, at: Timestamp)
     }
 
     package let command: DirectoryCommand

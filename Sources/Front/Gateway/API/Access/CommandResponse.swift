@@ -20,7 +20,10 @@ package enum CommandResponse {
             Envelope.appendSuccess(
                 status, message: status.message, views: command.views, requestID: requestID,
                 to: &body
-            ) { appendData(reply, command, state, to: &$0) }
+            ) { output in
+                appendData(reply, command, state, to: &output)
+                MadeTokens.addMember(for: command, state, to: &output)
+            }
             return Response(status: status.code, contentType: Envelope.contentType, body: body)
         } catch {
             return state.refuse(error, on: .compatible, requestID: requestID)

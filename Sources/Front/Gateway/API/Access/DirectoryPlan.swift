@@ -27,6 +27,7 @@ enum DirectoryPlan {
     ) -> CommandPlan {
         let action: String = request.route.label
         let views: Views = request.views(state)
+        let reveal = MadeTokens.reveal(of: change, at: request.time.wall) ?? reveal
         return request.command(
             change, auditedAs: action, subject: subject, details: details, bytes, reveal: reveal,
             views: views)

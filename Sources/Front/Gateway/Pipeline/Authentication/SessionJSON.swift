@@ -59,7 +59,8 @@ enum UserJSON {
             .optional("records", .array(.words(["client", "employee", "liaison"]))),
             .optional("roles", .array(.text())), .optional("remember_me", .flag),
             .optional("cluster_administrator", .flag), .optional("created_at", .time),
-            .optional("updated_at", .time),
+            .optional("updated_at", .time), .optional("last_used_on", .nullable(.text())),
+            MadeTokens.member,
         ]))
 
     static func append(_ user: UserRow, to output: inout [UInt8]) {
@@ -79,6 +80,16 @@ enum UserJSON {
             "cluster_administrator", user.standing.contains(.administersCluster), to: &output)
         object.member("created_at", RFC3339.text(user.createdAt), to: &output)
         object.member("updated_at", RFC3339.text(user.updatedAt), to: &output)
+        object.member(lastUsedOn: user.lastUsedOn, to: &output)
         object.close(to: &output)
+    }
+}
+
+extension JSONObjectWriter {
+    /// null if no use is on record, which includes all uses before `LogRules.v5`.
+    mutating func member(lastUsedOn day: Timestamp?, to output: inout [UInt8]) {
+        name("last_used_on", to: &output)
+        guard let day else { return JSONWriter.appendNull(to: &output) }
+        JSONWriter.append(RFC3339.date(day), to: &output)
     }
 }

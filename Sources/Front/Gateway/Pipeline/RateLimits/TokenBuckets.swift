@@ -51,6 +51,7 @@ package struct RateLimits: Sendable {
     private var addresses: TokenBuckets?
     private var tokens: TokenBuckets?
     package private(set) var refused = RateRefusals()
+    package var refusedAttempts: RefusalCounts = .init()
     private var logins: LoginThrottle
     /// Replaces `logins` where loops share theirs.
     package var sharedLogins: LoginThrottle.Access?

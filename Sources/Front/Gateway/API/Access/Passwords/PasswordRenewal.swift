@@ -34,7 +34,9 @@ package struct PasswordRenewal: Sendable {
         if WaitingSessionUses.isDue(request.credential, at: request.time, state) {
             return .awaitUse(request.credential.id)
         }
-        let attempt: LoginAttempt = try LoginAttempt.count(user.email, of: request, &limits)
+        let attempt: LoginAttempt = try LoginAttempt.count(
+            user.email, user: user.id, application: request.credential.application, of: request,
+            &limits)
         var command: CommandPlan = DirectoryPlan.command(
             .directory(.updateUser(UserChange(id: user.id))), subject: user.id.description,
             &request, bytes, state)

@@ -68,7 +68,17 @@ package struct PasswordWork: Sendable {
                 return try RequestPlan.command(command.with(hash)).validated()
             }
         } catch {
+            fail(error, at: time.wall, &limits)
             return .respond(state.refuse(error, on: .compatible, requestID: requestID))
+        }
+    }
+
+    /// Counts the refusal for the log, if the work is to prove a password.
+    package func fail(_ refusal: Refusal, at time: Timestamp, _ limits: inout RateLimits) {
+        switch purpose {
+        case .login(let login): login.attempt.fail(refusal, at: time, &limits)
+        case .renewal(let renewal): renewal.attempt.fail(refusal, at: time, &limits)
+        case .change: break
         }
     }
 }

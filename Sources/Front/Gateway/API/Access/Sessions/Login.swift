@@ -36,13 +36,14 @@ package struct Login: Sendable {
         request.parameters.readViews()
         let remembersMe: Bool? = request.parameters.flag(.rememberMe)
         try request.parameters.validate()
-        let attempt: LoginAttempt = try LoginAttempt.count(email, of: request, &limits)
+        let user = state.directory?.user(email: email)
+        let attempt: LoginAttempt = try LoginAttempt.count(
+            email, user: user?.id, application: application, of: request, &limits)
         let entropy: Entropy = request.entropy()
         let login = Login(
             email: email, application: application, remembersMe: remembersMe, redirect: redirect,
             view: view, views: request.parameters.views, entropy: entropy, attempt: attempt)
-        let stored: PasswordHash? = state.directory?.user(email: email)?.password
-        return .hash(.verifying(password, against: stored, for: .login(login), state))
+        return .hash(.verifying(password, against: user?.password, for: .login(login), state))
     }
 
     /// The command that creates the session, if one of `hashes` is the user's and the user may enter.

@@ -1,4 +1,5 @@
 import JSON
+package import Ledger
 package import Records
 
 /// A token in a response or an administrative event: never its secret, nor the digest of that.
@@ -11,6 +12,8 @@ package enum TokenJSON {
             .required("permissions", .array(.text())), .required("reach", .reach),
             .optional("made_by", .text()), .optional("created_at", .time),
             .optional("revoked_at", .time), .optional("expires_at", .time),
+            .optional("last_used_on", .nullable(.text())),
+            .optional("maker_deleted", .constant(true)),
         ]))
 
     /// The response about a new token that expires. A repeated request has made another `text`, which
@@ -25,7 +28,10 @@ package enum TokenJSON {
         object.close(to: &output)
     }
 
-    package static func append(_ row: TokenRow, to output: inout [UInt8]) {
+    /// With `directory`, also what has happened since the token was made.
+    package static func append(
+        _ row: TokenRow, in directory: Directory? = nil, to output: inout [UInt8]
+    ) {
         var object = JSONObjectWriter(to: &output)
         object.member("id", row.id.description, to: &output)
         object.member("kind", row.kind.slug, to: &output)
@@ -42,6 +48,12 @@ package enum TokenJSON {
         }
         if let expiresAt = row.expiresAt {
             object.member("expires_at", RFC3339.text(expiresAt), to: &output)
+        }
+        if let directory {
+            object.member(lastUsedOn: row.lastUsedOn, to: &output)
+            if let maker = MadeTokens.user(whoMade: row), directory.user(maker) == nil {
+                object.member("maker_deleted", true, to: &output)
+            }
         }
         object.close(to: &output)
     }

@@ -30,7 +30,8 @@ enum TokenRoutes {
         visible: { reader, state in
             DirectoryScope(of: reader, "tokens", state).tokens(in: state.directory ?? Directory())
         },
-        append: { token, _, output in TokenJSON.append(token, to: &output) }
+        append: { token, state, output in TokenJSON.append(token, in: state.directory, to: &output)
+        }
     ).route("tokens", summary: "List tokens", row: TokenJSON.schema)
 
     static let revoke: Route = .init(

@@ -104,7 +104,8 @@ enum UserRoutes {
 
     static let delete: Route = .init(
         compatible: "users", "delete", summary: "Delete a user", parameters: [.required(.id, .id)],
-        options: .destructive, data: CommandResponse.changedSchema
+        options: .destructive,
+        data: .object([.required("changed", .constant(true)), MadeTokens.member])
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         request.parameters.readViews()

@@ -1,0 +1,74 @@
+import JSON
+import Ledger
+import Records
+
+/// The tokens that a user made. They go on working when the user is deleted or suspended.
+enum MadeTokens {
+    static let member: Schema.Member = .optional(
+        "active_tokens",
+        .array(
+            .object([
+                .required("id", .id), .required("name", .text()), .required("kind", .text()),
+                .required("application", .text()),
+            ])))
+
+    /// nil if a token made it, or its maker is not known.
+    static func user(whoMade token: TokenRow) -> UserID? {
+        let maker = Array(token.maker.utf8)
+        return Writer.user(maker.span, 0..<maker.count)
+    }
+
+    /// What the response to `change` shows, if it deletes or suspends a user.
+    static func reveal(of change: DirectoryCommand.Change, at time: Timestamp) -> CommandPlan
+        .Reveal?
+    {
+        switch change {
+        case .directory(.deleteUser(let id)): .tokens(madeBy: id, at: time)
+        case .directory(.updateUser(let change)) where change.records?.isEmpty ?? false:
+            .tokens(madeBy: change.id, at: time)
+        default: nil
+        }
+    }
+
+    /// Adds `active_tokens` to the object with which `output` ends, if the command's author may list
+    /// tokens anywhere.
+    static func addMember(for command: CommandPlan, _ state: GatewayState, to output: inout [UInt8])
+    {
+        guard case .tokens(let user, let time) = command.reveal, let directory = state.directory,
+            let reader = directory.authority(of: command.command.author, application: "")
+        else { return }
+        let scope = DirectoryScope(of: reader, "tokens", state)
+        switch scope {
+        case .cluster: guard reader.permits("tokens", "index") else { return }
+        case .applications(let slugs): guard !slugs.isEmpty else { return }
+        }
+        output.removeLast()
+        JSONWriter.appendRaw(",\"active_tokens\":", to: &output)
+        var array = JSONArrayWriter(to: &output)
+        for row in tokens(of: user, in: directory)
+        where scope.sees(row.application) && directory.standing(of: row.id, at: time) == .usable {
+            array.element(to: &output)
+            var object = JSONObjectWriter(to: &output)
+            object.member("id", row.id.description, to: &output)
+            object.member("name", row.name, to: &output)
+            object.member("kind", row.kind.slug, to: &output)
+            object.member("application", row.application, to: &output)
+            object.close(to: &output)
+        }
+        array.close(to: &output)
+        output.append(UInt8(ascii: "}"))
+    }
+
+    /// Those that the user made, then those that these made, and so on. Revoked ones are included.
+    private static func tokens(of user: UserID, in directory: Directory) -> [TokenRow] {
+        var found = directory.tokens.filter { Self.user(whoMade: $0) == user }
+        guard !found.isEmpty else { return [] }
+        let byMaker = Dictionary(grouping: directory.tokens, by: \.maker)
+        var place = 0
+        while place < found.count {
+            found += byMaker[found[place].id.description] ?? []
+            place += 1
+        }
+        return found
+    }
+}

@@ -1,0 +1,66 @@
+import HTTPWire
+import JSON
+import Records
+
+/// Refused attempts that are not on record yet, in a table of a fixed size.
+package struct RefusalCounts: Sendable {
+    /// Attempts that are told apart. The rest are summed up as `others`, in one row for each action.
+    static let limit: Int = 8
+
+    private struct Row: Sendable {
+        var attempt: RefusedAttempt
+        var count: UInt64
+        var firstAt: Timestamp
+        var lastAt: Timestamp
+    }
+
+    private var rows: [Row] = []
+
+    package init() {}
+
+    package var isEmpty: Bool { rows.isEmpty }
+
+    mutating func count(_ attempt: RefusedAttempt, at time: Timestamp) {
+        add(Row(attempt: attempt, count: 1, firstAt: time, lastAt: time))
+    }
+
+    mutating func add(_ other: RefusalCounts) {
+        for row in other.rows { add(row) }
+    }
+
+    private mutating func add(_ row: Row) {
+        var row = row
+        if rows.count >= Self.limit, !rows.contains(where: { $0.attempt == row.attempt }) {
+            row.attempt = RefusedAttempt(action: row.attempt.action, reason: .others)
+        }
+        guard let place = rows.firstIndex(where: { $0.attempt == row.attempt }) else {
+            return rows.append(row)
+        }
+        rows[place].count += row.count
+        rows[place].firstAt = min(rows[place].firstAt, row.firstAt)
+        rows[place].lastAt = max(rows[place].lastAt, row.lastAt)
+    }
+
+    /// A stored administrative record for each row.
+    var records: [[UInt8]] { rows.compactMap(Self.record) }
+
+    private static func record(of row: Row) -> [UInt8]? {
+        let attempt = row.attempt
+        var details: [UInt8] = []
+        var object = JSONObjectWriter(to: &details)
+        object.member("reason", attempt.reason.rawValue, to: &details)
+        object.member("count", row.count, to: &details)
+        object.member("first_at", RFC3339.text(row.firstAt), to: &details)
+        object.member("last_at", RFC3339.text(row.lastAt), to: &details)
+        object.close(to: &details)
+        guard
+            var record = RecordEncoder.administration(
+                action: attempt.action.rawValue, subject: attempt.subject, details: details,
+                application: attempt.application, writtenBy: RefusalAction.writer)
+        else { return nil }
+        if let address = attempt.address {
+            RecordOrigin(address: address, user: attempt.user).put(in: &record)
+        }
+        return record
+    }
+}

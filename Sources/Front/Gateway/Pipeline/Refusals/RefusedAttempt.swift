@@ -1,0 +1,73 @@
+import Crypto
+import HTTPWire
+import Ledger
+import Records
+
+/// What the log says of a refused login, session or token: only what the directory knows, never
+/// what was tried.
+struct RefusedAttempt: Hashable, Sendable {
+    enum Reason: String, Sendable {
+        case unknownUser = "unknown-user"
+        case noPassword = "no-password"
+        case wrongPassword = "wrong-password"
+        case noRole = "no-role"
+        case wrongSecret = "wrong-secret"
+        case suspended, throttled, unknown, revoked, expired, others
+    }
+
+    let action: RefusalAction
+    var reason: Reason
+    /// The id of the user or token; empty if there is none.
+    var subject: String = ""
+    var application: String = ""
+    var address: ClientAddress?
+    /// Whose personal data the address is.
+    var user: UserID?
+}
+
+extension RefusedAttempt {
+    init(_ reason: Reason, of user: UserID?, application: String, from address: ClientAddress) {
+        self.init(
+            action: .session, reason: reason, subject: user?.description ?? "",
+            application: application, address: address, user: user)
+    }
+
+    /// Finds out why the token or session with this text is not accepted.
+    init(token text: [UInt8], from address: ClientAddress, _ state: GatewayState) {
+        let token = TokenText(parsing: text.span)
+        func matches(_ kind: TokenKind, _ digest: [UInt8]) -> Bool {
+            guard let token, token.kind == kind else { return false }
+            return ConstantTime.equal(state.hash.hash(token.secret), digest)
+        }
+        if let id = token?.id, let row = state.directory?.token(id) {
+            let ended: Reason = row.revokedAt == nil ? .expired : .revoked
+            self.init(
+                action: .token, reason: matches(row.kind, row.secretDigest) ? ended : .wrongSecret,
+                subject: id.description, application: row.application, address: address,
+                user: MadeTokens.user(whoMade: row))
+        } else if let id = token?.id, let row = state.directory?.session(id) {
+            self.init(
+                matches(.session, row.secretDigest) ? .expired : .wrongSecret, of: row.user,
+                application: row.application, from: address)
+        } else {
+            self.init(
+                action: token?.kind == .session ? .session : .token, reason: .unknown,
+                address: address)
+        }
+    }
+}
+
+extension RefusedAttempt.Reason {
+    /// Why a password did not let its sender in.
+    init(_ refusal: Refusal) {
+        self =
+            switch refusal.status {
+            case .emailNotFound: .unknownUser
+            case .userHasNoPassword: .noPassword
+            case .userRequiresRole: .noRole
+            case .permissionDenied: .suspended
+            case .rateLimitExceeded: .throttled
+            default: .wrongPassword
+            }
+    }
+}

@@ -1,0 +1,59 @@
+import ClusterClient
+import Crypto
+import Gateway
+import Linux
+import PeerWire
+import Records
+
+/// Brings the records of refused logins and credentials into the log.
+final class RefusalRecorder: BackgroundWork {
+    /// By exchange. Each is sent until the leader has answered, and its request id prevents a copy.
+    private var unconfirmed: [UInt64: (command: DirectoryCommand, record: [UInt8])] = [:]
+    private var lastExchange: UInt64 = 0
+    private var isClosing: Bool = false
+
+    var owner: ExchangeID.Owner? { .refusals }
+    private(set) var isDelivering: Bool = false
+
+    func sweep(_ loop: GatewayServer, now: Instant) { record(loop, isLast: false, now: now) }
+
+    func close() { isClosing = true }
+
+    func advance(_ loop: GatewayServer, now: Instant) {
+        guard loop.isStopping else { return }
+        if isClosing { record(loop, isLast: true, now: now) }
+        isClosing = false
+        isDelivering = !unconfirmed.isEmpty && loop.cluster.leader != nil
+    }
+
+    func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
+        guard case .command(let exchange, let outcome) = result else { return }
+        switch outcome {
+        case .none, .unknown: return send(exchange.value, loop, now: now)
+        case .done: break
+        default: loop.log.write(.warning, "the leader did not record refused attempts", [])
+        }
+        unconfirmed[exchange.value] = nil
+    }
+
+    private func record(_ loop: GatewayServer, isLast: Bool, now: Instant) {
+        // Without a leader the counts add up, instead of the records.
+        let mayRecord = isLast || unconfirmed.isEmpty && loop.cluster.leader != nil
+        let records: [[UInt8]] = loop.loops.refusals.withLock { schedule in
+            schedule.add(&loop.core.features.rateLimits.refusedAttempts)
+            return mayRecord ? schedule.takeRecords(now: now, isLast: isLast) : []
+        }
+        for record in records where loop.core.state.logRules >= .v5 {
+            let request = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
+            lastExchange += 1
+            unconfirmed[lastExchange] = (.refusals(request: request), record)
+            send(lastExchange, loop, now: now)
+        }
+    }
+
+    private func send(_ exchange: UInt64, _ loop: GatewayServer, now: Instant) {
+        guard let (command, record) = unconfirmed[exchange] else { return }
+        loop.cluster.command(
+            command, record: record, exchange: ExchangeID(exchange, of: .refusals), now: now)
+    }
+}
