@@ -46,7 +46,7 @@ def details(server, action):
 class TestNamedApplication:
     def test_two_applications_have_a_failed_run(self, server):
         create_applications(server)
-        failed = {"stop_time": "2026-11-24T03:11:26Z", "notes": {"error": 301}}
+        failed = {"stop_time": "2026-11-24T03:11:26Z", "notes": [{"error": 301}]}
         server.append([event(slug, application=slug, **failed) for slug in ("shop", "payroll")])
 
     def test_who_names_an_application_beyond_the_reach_is_refused(self, server):

@@ -29,7 +29,7 @@ SHARED = {"request_id", "now", "as_of", "end", "log_end", "until", "next", "lag"
 
 def run(unique_id, script, minute, error):
     time = (START + timedelta(minutes=minute)).strftime("%Y-%m-%dT%H:%M:%SZ")
-    return event(unique_id, script_name=script, start_time=time, stop_time=time, notes={"error": error})
+    return event(unique_id, script_name=script, start_time=time, stop_time=time, notes=[{"error": error}])
 
 
 def script_key(slug, script):
