@@ -15,6 +15,12 @@ static const unsigned char api_js[] = {
 static const unsigned char bars_js[] = {
 #embed "files/bars.js"
 };
+static const unsigned char change_filter_js[] = {
+#embed "files/change-filter.js"
+};
+static const unsigned char change_groups_js[] = {
+#embed "files/change-groups.js"
+};
 static const unsigned char change_subjects_js[] = {
 #embed "files/change-subjects.js"
 };
@@ -242,6 +248,8 @@ static const struct daybook_console_file files[] = {
     FILE_OF(admin_css, "admin.css"),
     FILE_OF(api_js, "api.js"),
     FILE_OF(bars_js, "bars.js"),
+    FILE_OF(change_filter_js, "change-filter.js"),
+    FILE_OF(change_groups_js, "change-groups.js"),
     FILE_OF(change_subjects_js, "change-subjects.js"),
     FILE_OF(change_text_js, "change-text.js"),
     FILE_OF(changes_js, "changes.js"),

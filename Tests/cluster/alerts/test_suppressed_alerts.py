@@ -95,8 +95,8 @@ class TestImportedRuns:
     def test_a_condition_finds_them(self, server, writer):
         post(server, writer, [failed("ordinary")], "/v1/events")
         marked = [("imported", 1), ("live", 2), ("long", 1), ("open", 1)]
-        for command in ("search", "replay"):
-            found = server.run(command, "--filter", "alerts_suppressed", "--json").rows
+        for command in (["search", "--json"], ["replay"]):
+            found = server.run(*command, "--filter", "alerts_suppressed").rows
             assert sorted((row["unique_id"], row["revision"]) for row in found) == marked, command
         filters = {"filters": ["alerts_suppressed", "outcome:failed"], "by": ["script_name"]}
         assert server.call("POST", "/api/v1/audit_events_fmp/counts", filters)["data"]["count"] == 2

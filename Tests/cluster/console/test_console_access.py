@@ -83,7 +83,7 @@ def test_a_password_reset_is_on_record_and_nothing_else(page, browsing, server, 
     changes = [row["details"]["changed"] for row in rows if row["action"] == "users/update"]
     assert changes == ["password", "password", "first_name,last_name"], "the recorded changes"
     page.get_by_role("link", name="Changes").click()
-    expect(page.get_by_text("changed: password", exact=True)).to_have_count(2)
+    expect(page.get_by_text("password: changed", exact=True)).to_have_count(2)
     browsing.take(page, "password-reset")
 
 

@@ -117,7 +117,7 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
         expect(cells.nth(3)).to_have_text(subject)
         expect(cells.nth(4)).to_contain_text(details)
     expect(page.get_by_text("Read an event")).to_have_count(0)
-    expect(page.get_by_text("record reads: false")).to_be_visible()
+    expect(page.get_by_text("record reads: true → false")).to_be_visible()
     scene.take("changes")
     page.get_by_label("Also show logins and recorded reads").click()
     expect(page.get_by_text("Read an event")).to_have_count(299)

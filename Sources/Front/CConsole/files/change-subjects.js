@@ -12,6 +12,8 @@ import { may } from "./session.js";
 
 /** @type {Record<string, string>} */
 const KINDS = { users: "user", tokens: "token", sessions: "session", holds: "event", audit_events_fmp: "event", events: "event", scripts: "script" };
+/** Refused logins name the user, not a session. */
+const kindOf = (/** @type {string} */ action) => (action === "sessions/refuse" ? "user" : KINDS[action.split("/")[0]]);
 /** Pages of holds that are read, of 256 each. Further holds are shown by their hash. */
 const HOLD_PAGES = 20;
 /** Dismissals whose script is looked up for one page of records, with a request each. */
@@ -52,6 +54,11 @@ export class Subjects {
    * @type {Map<string, string>}
    */
   #holds = new Map();
+  /**
+   * The names under which users appear as writers.
+   * @type {string[]}
+   */
+  #people = [];
 
   /**
    * Reads the present names that the user may see. Without them, as in an outage, ids are shown.
@@ -60,6 +67,7 @@ export class Subjects {
   async load(signal) {
     const [users, tokens, holds] = await Promise.all([listAll("users", signal), listAll("tokens", signal), readHolds(signal)].map((rows) => rows.catch(() => [])));
     for (const { id, email } of users) this.#names.set(`user ${id}`, { text: email });
+    this.#people = users.map((user) => [user.first_name, user.last_name].filter(Boolean).join(" "));
     for (const { id, name } of tokens) if (name) this.#names.set(`token ${id}`, { text: name });
     for (const { since, unique_id: id } of holds) this.#holds.set(since, id);
   }
@@ -87,9 +95,19 @@ export class Subjects {
     if (run?.script_name) this.#names.set(`script ${await scriptMark(run)}`, { text: run.script_name, href: scriptAddress(run) });
   }
 
+  allNames() { return [...this.#holds.values(), ...this.#people, ...[...this.#names.values()].map(({ text }) => text)]; }
+
+  /**
+   * The names of its subject, and of the user whose session wrote it.
+   * @param {Row} record
+   */
+  namesIn({ action, subject, written_by: writer }) {
+    return [`${kindOf(action)} ${subject}`, `user ${writer.split("/")[1]}`].map((key) => this.#names.get(key)?.text);
+  }
+
   /** @param {Row} record @returns {Child} */
   show({ action, subject }) {
-    const kind = KINDS[action.split("/")[0]];
+    const kind = kindOf(action);
     if (!kind || !/^[0-9a-f]+$/.test(subject)) return subject;
     const { text, href } = this.#names.get(`${kind} ${subject}`) ?? {};
     if (text) return make(href ? "a" : "span", { href, title: subject }, text);

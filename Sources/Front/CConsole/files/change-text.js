@@ -1,5 +1,6 @@
 // Administrative records in words.
 
+import { gainText } from "./directory.js";
 import { plural } from "./dom.js";
 import { ruleText } from "./monitor-text.js";
 import { PROBLEMS } from "./problems.js";
@@ -21,11 +22,17 @@ const ACTIONS = {
   "scripts/retire": "Retired a job", "scripts/unretire": "Watches a retired job again", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
+  "sessions/refuse": "Refused logins", "tokens/refuse": "Refused credentials", "cluster/upgrade": "Finished an upgrade",
+  "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",
+  "cluster/transfer": "Transferred the leadership", "cluster/signing_key": "Began to sign with a new key",
 };
 /** @type {Record<string, string>} */
-const THINGS = { users: "a user", tokens: "a token", roles: "a role", applications: "an application", monitors: "a monitor", sinks: "a sink", subscriptions: "a subscription", members: "a member" };
+const THINGS = { users: "a user", tokens: "a token", roles: "a role", applications: "an application", monitors: "a monitor", sinks: "a sink", subscriptions: "a subscription" };
 /** @type {Record<string, string>} */
-const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed", promote: "Promoted" };
+const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed" };
+
+/** Every text that `actionText` can give. */
+export const ACTION_TEXTS = [...Object.values(ACTIONS), ...Object.values(VERBS).flatMap((verb) => Object.values(THINGS).map((thing) => `${verb} ${thing}`))];
 
 /** @param {Row} record */
 export function isRoutine({ action }) { return ROUTINE.test(action) && action !== "notifications/read"; }
@@ -39,20 +46,59 @@ export function actionText(action) {
   return ACTIONS[action] ?? (THINGS[resource] && VERBS[verb] ? `${VERBS[verb]} ${THINGS[resource]}` : "");
 }
 
-/** @param {Row} record */
+/** @param {string} name */
+const fieldText = (name) => name.replaceAll("_", " ");
+
+/** @param {unknown} value */
+const valueText = (value) => [value ?? []].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ");
+
+/**
+ * A line for each changed field, such as "reach: own → all", and for each gain of access. A personal or secret field has
+ * no values. What was created or deleted has one line, without the settings that are off.
+ * @param {Row} record @returns {string[]}
+ */
+export function changeTexts({ action, details }) {
+  /** @type {[string, Row][]} */
+  const changes = Object.entries(details?.changes ?? {});
+  const gains = (details?.gains ?? []).map(gainText);
+  const [side, absent, word] = action.endsWith("/create") ? ["new", "old", "set"] : ["old", "new", "removed"];
+  if (/\/(create|delete)$/.test(action) && changes.every(([, change]) => change.changed || change[absent] === null)) {
+    return [facts(Object.fromEntries(changes.map(([name, change]) => [name, change.changed ? word : change[side] || false]))), ...gains];
+  }
+  return [...changes.map(([name, change]) => `${fieldText(name)}: ${change.changed ? "changed" : `${valueText(change.old) || "none"} → ${valueText(change.new) || "none"}`}`), ...gains];
+}
+
+/**
+ * What `changeTexts` does not say.
+ * @param {Row} record
+ */
 export function detailsText({ action, details = {} }) {
+  const said = ["changes", "gains", ...details.changes ? ["changed", ...Object.keys(details.changes)] : []];
+  const rest = (/** @type {Row} */ all) => Object.fromEntries(Object.entries(all).filter(([name]) => !said.includes(name)));
   if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
+  if (action.endsWith("/refuse")) return refusals(details);
   if (action === "audit_events_fmp/remove") return removal(details);
   if (action === "monitors/mute" && details.until) return `Until ${whole(details.until)}.`;
   if (action.startsWith("monitors/") && details.per) {
     const { application, query, failed_query, targets, from, reminder_seconds, include_notes } = details;
-    return `${ruleText(details)} ${facts({ application, query, failed_query, targets, from, reminder_seconds, include_notes })}`;
+    return `${ruleText(details)} ${facts(rest({ application, query, failed_query, targets, from, reminder_seconds, include_notes }))}`;
   }
   if (action.startsWith("scripts/") && details.problem) {
     const label = PROBLEMS[/** @type {keyof typeof PROBLEMS} */ (details.problem)]?.label ?? details.problem;
     return `“${label}”${details.sequence === undefined ? "" : `, as of the run in entry ${details.sequence.toLocaleString("en")}`}.`;
   }
-  return facts(details, action === "cluster/settings" || action.endsWith("/update"));
+  return facts(rest(details), action === "cluster/settings" || action.endsWith("/update"));
+}
+
+/** @param {Row} details of refused logins or credentials, which are counted together */
+function refusals({ reason, count, first_at: first, last_at: last }) {
+  /** @type {Record<string, string>} */
+  const reasons = {
+    "unknown-user": "no such user", "no-password": "the user has no password", "wrong-password": "wrong password", "no-role": "the user has no role there",
+    "wrong-secret": "wrong secret", suspended: "the user is suspended", throttled: "too many failed attempts", unknown: "no such token or session",
+    others: "further ones, too many to list",
+  };
+  return `${plural(count, "attempt")}: ${reasons[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
 }
 
 /**
@@ -96,5 +142,5 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
  */
 function facts(details, showsFalse = false) {
   return Object.entries(details).filter(([, value]) => value !== undefined && (showsFalse || value !== false) && value !== "" && value?.length !== 0)
-    .map(([name, value]) => `${name.replaceAll("_", " ")}: ${[value].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ")}`).join(" · ");
+    .map(([name, value]) => `${fieldText(name)}: ${valueText(value)}`).join(" · ");
 }

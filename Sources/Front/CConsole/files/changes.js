@@ -1,66 +1,99 @@
 // The Changes page: the log's administrative records, the newest first.
 
 import { list, session } from "./api.js";
+import { conditions, filterForm, isFiltered, readFilter } from "./change-filter.js";
+import { erasureText, groupRecords } from "./change-groups.js";
 import { Subjects } from "./change-subjects.js";
-import { actionText, detailsText, isRoutine } from "./change-text.js";
-import { make } from "./dom.js";
+import { ACTION_TEXTS, actionText, changeTexts, detailsText, isRoutine } from "./change-text.js";
+import { listAll } from "./directory.js";
+import { make, plural } from "./dom.js";
 import { show, table } from "./lists.js";
 import { moment, whole } from "./time.js";
 
-/** @typedef {import("./api.js").Row} Row */
+/** @typedef {import("./api.js").Row} Row @typedef {import("./change-filter.js").Filter} Filter */
 
 /** Records of one request. Up to `REQUESTS` are made to find `WANTED` rows among logins and reads. */
 const [BATCH, REQUESTS, WANTED] = [300, 10, 50];
 
+/** @param {unknown[]} texts @param {string} sought */
+const hasText = (texts, sought) => texts.some((text) => String(text ?? "").toLowerCase().includes(sought.toLowerCase()));
+
 /**
- * @param {number | undefined} until the sequence before which to read @param {boolean} includesRoutine @param {AbortSignal} signal
+ * The server searches for the text, unless it is in a name or in the words for an action: records have neither.
+ * @param {Filter} filter @param {number | undefined} until the sequence before which to read @param {Subjects} subjects @param {AbortSignal} signal
  * @returns {Promise<{ records: Row[], oldest: Row | undefined }>} `oldest`: the last record that was read, if there may be more
  */
-async function readRecords(until, includesRoutine, signal) {
+async function readRecords(filter, until, subjects, signal) {
+  const searchesHere = filter.search !== "" && hasText([...subjects.allNames(), ...ACTION_TEXTS], filter.search);
+  const parameters = conditions(searchesHere ? { ...filter, search: "" } : filter);
+  const isFound = (/** @type {Row} */ record) => !searchesHere || hasText([record.action, actionText(record.action), record.subject, JSON.stringify(record.details),
+    record.written_by_name, record.client_address, ...subjects.namesIn(record)], filter.search);
   /** @type {Row[]} */
   const records = [];
   /** @type {Row | undefined} */
   let oldest;
-  for (let request = 0; request < REQUESTS && records.length < WANTED; request += 1) {
+  for (let request = 0; request < REQUESTS && groupRecords(records).length < WANTED; request += 1) {
     const end = oldest?.sequence ?? until;
-    const batch = await list(`/v1/events?resource=administration&newest=${BATCH}${end === undefined ? "" : `&until=${end}`}`, signal);
+    const batch = await list(`/v1/events?${parameters}&newest=${BATCH}${end === undefined ? "" : `&until=${end}`}`, signal);
     oldest = batch.length < BATCH ? undefined : batch[0];
-    records.push(...batch.reverse().filter((record) => record.action && (includesRoutine || !isRoutine(record))));
+    const wanted = batch.reverse().filter((record) => record.action && (filter.all || filter.kind === "logins" || !isRoutine(record)));
+    await subjects.learn(wanted, signal);
+    records.push(...wanted.filter(isFound));
     if (!oldest) break;
   }
   return { records, oldest };
 }
 
-/** @param {Row[]} records @param {Subjects} subjects @param {string} empty */
-function changeTable(records, subjects, empty) {
-  return table(["When", "Who", "What", "Subject", "Details"], records.map((record) => [
-    make("span", { title: whole(record.recorded_at) }, moment(record.recorded_at)), record.written_by_name ?? record.written_by,
-    make("span", null, actionText(record.action), make("small", null, record.action)), subjects.show(record), make("span", { class: "soft" }, detailsText(record)),
-  ]), empty);
+/**
+ * The records of an erasure. There may be thousands, so they are drawn when the list is opened.
+ * @param {Row[]} records @param {Subjects} subjects
+ */
+function recordList(records, subjects) {
+  const items = make("ul", { tabindex: "0" });
+  const draw = () => items.replaceChildren(...records.map((record) => make("li", null,
+    `${moment(record.recorded_at)}: ${actionText(record.action)}`, make("small", null, subjects.show(record)), make("small", null, detailsText(record)))));
+  return make("details", { ontoggle: draw }, make("summary", null, plural(records.length, "record")), items);
+}
+
+/** @param {Row[]} group @param {Subjects} subjects @param {Row | undefined} oldest */
+function changeRow(group, subjects, oldest) {
+  const [record] = group;
+  const erasure = group.length > 1 ? erasureText(group, oldest) : undefined;
+  const applications = [...new Set(group.map(({ application }) => application))].filter(Boolean).join(", ");
+  return [
+    make("span", { title: whole(record.recorded_at) }, moment(record.recorded_at)),
+    make("span", null, record.written_by_name ?? record.written_by, record.client_address && make("small", null, `from ${record.client_address}`)),
+    make("span", null, erasure?.what ?? actionText(record.action), make("small", null, record.action, applications && ` in ${applications}`)),
+    erasure && group.some(({ subject }) => subject && subject !== record.subject) ? "" : subjects.show(record),
+    erasure ? make("div", null, make("span", { class: "soft" }, erasure.details), recordList(group, subjects))
+      : make("div", null, changeTexts(record).map((text) => make("div", null, text)), make("span", { class: "soft" }, detailsText(record))),
+  ];
 }
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} signal */
 export async function showChanges(parameters, signal) {
-  const includesRoutine = parameters.has("all");
+  const filter = readFilter(parameters);
   const subjects = new Subjects();
   // Names need a majority of the nodes.
-  const names = session.asksOneNode ? null : subjects.load(signal);
+  const [applications] = session.asksOneNode ? [[]] : await Promise.all([listAll("applications", signal).catch(() => []), subjects.load(signal)]);
   const content = make("div", { class: "changes" });
   /** @type {Row[]} */
   const shown = [];
   const load = async (/** @type {number | undefined} */ until) => {
-    const { records, oldest } = await readRecords(until, includesRoutine, signal);
-    await Promise.resolve(names).then(() => subjects.learn(records, signal));
+    const { records, oldest } = await readRecords(filter, until, subjects, signal);
     shown.push(...records);
     const more = make("button", { onclick: () => {
       more.toggleAttribute("disabled", true);
       return load(oldest?.sequence).finally(() => more.removeAttribute("disabled"));
     } }, "Show earlier changes");
-    content.replaceChildren(changeTable(shown, subjects, oldest ? `There are none since ${whole(oldest.recorded_at)}.` : "There are none."), oldest ? make("div", { class: "actions" }, more) : "");
+    const empty = `${isFiltered(filter) ? "No change matches" : "There are none"}${oldest ? ` since ${whole(oldest.recorded_at)}` : ""}.`;
+    content.replaceChildren(table(["When", "Who", "What", "Subject", "Details"], groupRecords(shown).map((group) => changeRow(group, subjects, oldest)), empty),
+      oldest ? make("div", { class: "actions" }, more) : "");
   };
   await load(undefined);
   if (signal.aborted) return;
-  const toggle = make("input", { type: "checkbox", checked: includesRoutine, onchange: () => { location.hash = includesRoutine ? "#/changes" : "#/changes?all"; } });
+  const focused = document.querySelector(".change-filter :focus")?.id;
   show("Changes", "Who changed permissions, users, monitors or settings, who removed events, and who exported them.",
-    make("p", { class: "actions" }, make("label", null, toggle, " Also show logins and recorded reads")), content);
+    filterForm(filter, [...applications.map(({ slug }) => slug), ...shown.map(({ application }) => application)]), content);
+  if (focused) document.getElementById(focused)?.focus();
 }

@@ -1,6 +1,7 @@
 // Lists of users, tokens, roles and applications, and how far the caller's permissions reach.
 
 import { ask, call, settings } from "./api.js";
+import { plural } from "./dom.js";
 import { FIRST_APPLICATION, lastApplication } from "./login.js";
 import { may, who } from "./session.js";
 
@@ -61,4 +62,12 @@ export function permissionsText(names) {
   if (!names.length) return "may do nothing";
   if (names.includes("*")) return "may do everything that an administrator of the application may";
   return `may use ${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`;
+}
+
+/**
+ * One of the `gains` of a new application, or of a new or changed role.
+ * @param {Row} gain
+ */
+export function gainText({ role, users, permissions, reach }) {
+  return `By the role ${role}, ${plural(users, "user")} ${users === 1 ? "gains" : "gain"} for ${REACHES[reach]}: ${permissions.join(", ")}`;
 }

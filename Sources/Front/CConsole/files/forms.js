@@ -20,6 +20,16 @@ export function openDialog(title, parts, style = "large") {
   return { dialog, closed };
 }
 
+/**
+ * Shows a list until the user closes it.
+ * @param {string} title @param {string[]} lines
+ */
+export async function inform(title, lines) {
+  const { dialog, closed } = openDialog(title, [make("ul", { class: "remarks" }, lines.map((line) => make("li", null, line))),
+    make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))]);
+  await closed;
+}
+
 /** @param {unknown} error */
 export const errorText = (error) => (error instanceof Error ? error.message : String(error));
 

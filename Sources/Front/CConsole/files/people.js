@@ -1,9 +1,9 @@
 // The page of users, tokens and roles.
 
 import { Refusal, call } from "./api.js";
-import { REACHES, listAll, permissionsText, reachText, readApplications, readAuthority } from "./directory.js";
+import { REACHES, gainText, listAll, permissionsText, reachText, readApplications, readAuthority } from "./directory.js";
 import { make, plural, say } from "./dom.js";
-import { choices, field, formDialog, sectionHead, select } from "./forms.js";
+import { choices, field, formDialog, inform, sectionHead, select } from "./forms.js";
 import { show, table } from "./lists.js";
 import { may, who } from "./session.js";
 import { moment } from "./time.js";
@@ -11,6 +11,12 @@ import { isExpired, makeToken, revokeToken, tokenExpiry, tokenPurpose } from "./
 import { deleteUser, editUser } from "./users.js";
 
 /** @typedef {import("./api.js").Row} Row */
+
+/** Uses are kept by days of UTC. */
+const USE_DAYS = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", day: "numeric", month: "short", year: "numeric" });
+
+/** @param {Row} row a user or token */
+const lastUse = ({ last_used_on: date }) => (date ? USE_DAYS.format(new Date(date)) : make("span", { class: "soft" }, "not on record"));
 
 /** @param {AbortSignal} signal */
 export async function showPeople(signal) {
@@ -27,15 +33,16 @@ export async function showPeople(signal) {
   const none = (/** @type {boolean} */ sees) => (sees ? "There are none." : "You may not list them.");
   show("People", `${new Intl.ListFormat("en-GB").format(counts.filter(Boolean).map(String))}.`,
     sectionHead("Users", button("users/create", "Add a user", () => editUser(null, users, roles, authority))),
-    table(["E-mail address", "Name", "Records (roles in every application)", "Roles", ""], users.map((user) => [
+    table(["E-mail address", "Name", "Records (roles in every application)", "Roles", "Last used", ""], users.map((user) => [
       make("span", null, user.email, user.has_password === false && make("small", { class: "warn remark" }, "no password: cannot log in")),
       [user.first_name, user.last_name].filter(Boolean).join(" "), (user.records ?? []).join(", ") || make("span", { class: "warn" }, "none: may not log in"),
-      [user.cluster_administrator ? "administers the cluster" : "", ...user.roles ?? []].filter(Boolean).join(", "),
+      [user.cluster_administrator ? "administers the cluster" : "", ...user.roles ?? []].filter(Boolean).join(", "), lastUse(user),
       make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, users, roles, authority)),
         user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), none(seesUsers)),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
-    table(["Name", "Application", "Permissions", "Reaches", "Made", "Expires", ""], tokens.map((token) => [
-      token.name || token.id, token.application || "administration", tokenPurpose(token), REACHES[token.reach] ?? "", token.created_at ? moment(token.created_at) : "", tokenExpiry(token),
+    table(["Name", "Application", "Permissions", "Reaches", "Made", "Last used", "Expires", ""], tokens.map((token) => [
+      make("span", null, token.name || token.id, token.maker_deleted && make("small", { class: "warn remark" }, "made by a deleted user")),
+      token.application || "administration", tokenPurpose(token), REACHES[token.reach] ?? "", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
       token.id === who().id ? make("span", { class: "soft" }, "yours now") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens)),
     sectionHead("Roles", button("roles/create", "Add a role", () => editRole(null, applications))),
     table(["Role", "Application", "Permissions", "Reaches", ""], roles.map((role) => [
@@ -44,19 +51,24 @@ export async function showPeople(signal) {
 }
 
 /** @param {Row | null} role @param {import("./directory.js").Applications} applications */
-function editRole(role, applications) {
+async function editRole(role, applications) {
   const known = role ? `${role.application}/${role.slug}` : "";
   // Nobody can give more than they have.
   const grantable = (who().permissions ?? []).filter((/** @type {string} */ name) => name !== "administration/replay");
   const application = (/** @type {FormData} */ given) => role?.application ?? given.get("application");
-  return formDialog(role ? `Change ${known}` : "Add a role", role ? "Change" : "Add", [
+  /** @type {Row[]} */
+  let gains = [];
+  const isDone = await formDialog(role ? `Change ${known}` : "Add a role", role ? "Change" : "Add", [
     !role && select("application", "Of the application", applications.options, applications.usual), !role && field("slug", "Short name", "", { required: true, pattern: "[a-z0-9_\\-]+" }),
     field("name", "Name", role?.name), choices("permissions", "Permissions", [...new Set([...role?.permissions ?? [], ...grantable])], role?.permissions),
     select("reach", "Reaches", Object.entries(REACHES), role?.reach),
   ], (given) => `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. It reaches ${reachText(given.get("reach"), application(given))}.`,
   async (given) => {
-    await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
+    const saved = await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
       name: given.get("name") || undefined, permissions: given.getAll("permissions"), reach: given.get("reach") });
+    gains = saved.gains ?? [];
     say(role ? "Changed" : "Added");
   });
+  if (gains.length) await inform("Who gained access", gains.map(gainText));
+  return isDone;
 }

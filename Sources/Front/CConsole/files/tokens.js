@@ -2,10 +2,10 @@
 
 import { baseURL, call } from "./api.js";
 import { REACHES, permissionsText, reachText } from "./directory.js";
-import { make, say } from "./dom.js";
-import { choices, copyBlock, field, formDialog, openDialog, radios, select, showFields } from "./forms.js";
+import { make, plural, say } from "./dom.js";
+import { checkbox, choices, copyBlock, field, formDialog, inform, openDialog, radios, select, showFields } from "./forms.js";
 import { agreed } from "./lists.js";
-import { may } from "./session.js";
+import { may, who } from "./session.js";
 import { day, fromField, today, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -169,4 +169,27 @@ export async function revokeToken(token) {
   await call("tokens/revoke", { id: token.id });
   say("Revoked");
   return true;
+}
+
+/**
+ * Lists the tokens that outlast their maker, and offers to revoke them. Senders may depend on an application's token, so
+ * only those of administrators are ticked.
+ * @param {string} email @param {Row[]} [tokens] `active_tokens` of the response that deleted or suspended the user
+ */
+export async function offerRevocation(email, tokens = []) {
+  if (!tokens.length) return;
+  const title = `${plural(tokens.length, "token")} that ${email} made ${tokens.length === 1 ? "still works" : "still work"}`;
+  const label = (/** @type {Row} */ { id, name, application }) => `${name || id} (${application || "administers the cluster"}${id === who().id ? ", yours now" : ""})`;
+  if (!may("tokens/revoke")) return inform(title, tokens.map(label));
+  const revoked = new Set();
+  await formDialog(title, "Revoke", tokens.map((token) => checkbox("tokens", label(token), token.kind === "admin" && token.id !== who().id, { value: token.id })),
+    () => "Programs that use the ticked tokens are refused from now on. It cannot be undone. The others go on working.", async (given) => {
+      if (!given.has("tokens")) throw new Error("Tick at least one token, or cancel to keep them all.");
+      // Revoking the page's own token ends its requests, so that one goes last.
+      for (const id of given.getAll("tokens").sort((a, b) => Number(a === who().id) - Number(b === who().id))) {
+        if (!revoked.has(id)) await call("tokens/revoke", { id });
+        revoked.add(id);
+      }
+      say(`${plural(revoked.size, "token")} revoked`);
+    });
 }

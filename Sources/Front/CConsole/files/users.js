@@ -5,6 +5,7 @@ import { make, say } from "./dom.js";
 import { checkbox, choices, field, formDialog } from "./forms.js";
 import { agreed } from "./lists.js";
 import { who } from "./session.js";
+import { offerRevocation } from "./tokens.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -53,7 +54,7 @@ function changesOnlyRoles(users, roles) {
 /**
  * @param {Row | null} user @param {Row[]} users @param {Row[]} roles @param {import("./directory.js").Authority} authority
  */
-export function editUser(user, users, roles, authority) {
+export async function editUser(user, users, roles, authority) {
   const names = roles.map((role) => `${role.application}/${role.slug}`);
   const changesAll = !user || authority.administersCluster || !changesOnlyRoles(users, roles);
   /**
@@ -65,7 +66,9 @@ export function editUser(user, users, roles, authority) {
     ...changesAll && { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"), password: given.get("password") || undefined, records: given.getAll("records") },
     ...authority.administersCluster && { cluster_administrator: given.has("cluster_administrator") },
   });
-  return formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
+  /** @type {Row | undefined} */
+  let changed;
+  const isDone = await formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
     changesAll ? [
       field("email", "E-mail address", user?.email, { type: "email", required: true }),
       make("div", { class: "side-by-side" }, field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name)),
@@ -77,7 +80,11 @@ export function editUser(user, users, roles, authority) {
   ], (given) => {
     const members = read(given);
     return describe({ ...user, ...members, has_password: user?.has_password || members.password }, roles, authority.administersCluster) + (user && members.password ? " All open sessions end." : "");
-  }, (given) => (user ? update(user, read(given), names) : create(read(given))));
+  }, async (given) => {
+    if (user) changed = await update(user, read(given), names); else await create(read(given));
+  });
+  if (changed) await offerRevocation(changed.email ?? user?.email, changed.active_tokens);
+  return isDone;
 }
 
 /** @param {Row} members */
@@ -89,6 +96,7 @@ async function create(members) {
 /**
  * Sends only what differs, because the audit trail names every member that is sent.
  * @param {Row} user @param {Row} members @param {string[]} roles those that the form showed
+ * @returns {Promise<Row | undefined>} the changed user
  */
 async function update(user, members, roles) {
   /** @type {Row} */
@@ -97,16 +105,17 @@ async function update(user, members, roles) {
   const changes = Object.fromEntries(Object.entries(members).filter(([name, value]) => text(value) !== text(before[name])));
   // The gateway takes an empty text for one that was not sent.
   if (Object.values(changes).includes("")) throw new Error("A name can be changed, but not removed.");
-  if (!Object.keys(changes).length) return say("Nothing was changed");
-  await call("users/update", { id: user.id, ...changes });
-  return say("Changed");
+  const changed = Object.keys(changes).length ? await call("users/update", { id: user.id, ...changes }) : undefined;
+  say(changed ? "Changed" : "Nothing was changed");
+  return changed;
 }
 
 /** @param {Row} user */
 export async function deleteUser(user) {
   const question = `Delete ${user.email}? All open sessions end at once. Name, address and telephone leave the files soon after; events stay.`;
   if (!await agreed(question, "Delete")) return false;
-  await call("users/delete", { id: user.id });
+  const { active_tokens: tokens } = await call("users/delete", { id: user.id });
   say(`${user.email} was deleted`);
+  await offerRevocation(user.email, tokens);
   return true;
 }

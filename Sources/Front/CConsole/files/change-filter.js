@@ -1,0 +1,77 @@
+// What the Changes page looks for: in its address, in its form, and as conditions of a replay.
+
+import { make } from "./dom.js";
+import { fromField, toField } from "./time.js";
+
+/**
+ * `since` and `until` are recording times. With `all`, logins and recorded reads are shown too.
+ * @typedef {{ search: string, kind: string, application: string, since: string, until: string, all: boolean }} Filter
+ */
+
+/**
+ * The kinds of change, each with its label and the patterns of its actions.
+ * @type {Record<string, string[]>}
+ */
+const KINDS = {
+  access: ["Users, tokens and roles", "users/*", "tokens/create", "tokens/revoke", "roles/*"],
+  applications: ["Applications", "applications/*"],
+  logins: ["Logins and refusals", "sessions/*", "tokens/refuse"],
+  erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "compactions/*", "retention/*"],
+  holds: ["Holds", "holds/*", "case_holds/*"],
+  monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "notifications/*"],
+  sinks: ["Sinks and subscriptions", "sinks/*", "subscriptions/*"],
+  exports: ["Exports and backups", "events/export", "cluster/backup"],
+  cluster: ["Cluster and members", "cluster/*", "members/*", "nodes/*"],
+};
+
+/** @param {URLSearchParams} parameters @returns {Filter} */
+export function readFilter(parameters) {
+  const [search, kind, application] = ["search", "kind", "application"].map((name) => parameters.get(name) ?? "");
+  const [since, until] = ["since", "until"].map((name) => new Date(parameters.get(name) ?? "").toJSON() ?? "");
+  return { search, kind: Object.hasOwn(KINDS, kind) ? kind : "", application, since, until, all: parameters.has("all") };
+}
+
+/** @param {Filter} filter */
+export const isFiltered = ({ search, kind, application, since, until }) => Boolean(search || kind || application || since || until);
+
+/** @param {Record<string, unknown>} values */
+const given = (values) => new URLSearchParams(Object.entries(values).filter(([, value]) => value).map(([name, value]) => [name, String(value)]));
+
+/**
+ * The parameters of a replay. An administrative record has its action where an event has its unique ID.
+ * @param {Filter} filter
+ */
+export function conditions({ search, kind, application, since, until }) {
+  const q = kind && `id:(${KINDS[kind].slice(1).join(" OR ")})`;
+  return given({ resource: "administration", "search.term": search, q, application, recorded_since: since, recorded_until: until });
+}
+
+/** @param {Filter} filter @param {string[]} applications slugs */
+export function filterForm(filter, applications) {
+  const apply = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    const typed = new FormData(form);
+    const [since, until] = ["since", "until"].map((name) => typed.get(name) && fromField(String(typed.get(name))));
+    const text = given({ ...Object.fromEntries(typed), search: String(typed.get("search")).trim(), since, until }).toString();
+    const target = `#/changes${text && `?${text}`}`;
+    if (target === location.hash) dispatchEvent(new HashChangeEvent("hashchange")); else location.hash = target;
+  };
+  const onchange = () => form.requestSubmit();
+  /** @param {"kind" | "application"} name @param {string} label @param {string[][]} options */
+  const choice = (name, label, options) => make("select", { name, id: `changes-${name}`, "aria-label": label, class: filter[name] && "chosen", onchange },
+    options.map(([value, text]) => make("option", { value, selected: value === filter[name] }, text)));
+  /** @param {"since" | "until"} name @param {string} label */
+  const time = (name, label) => make("label", null, `${label} `,
+    make("input", { type: "datetime-local", name, id: `changes-${name}`, max: "9999-12-31T23:59", value: filter[name] && toField(filter[name]).slice(0, 16) }));
+  const slugs = [...new Set([...applications, filter.application])].filter(Boolean).sort();
+  const form = /** @type {HTMLFormElement} */ (make("form", { class: "query change-filter", role: "search", onsubmit: apply },
+    make("span", { class: "searchbox" }, make("input", { id: "search", name: "search", type: "search", value: filter.search, maxlength: 255, autocomplete: "off",
+      placeholder: "Name, client address or text", "aria-label": "Search changes" })),
+    choice("kind", "Kind of change", [["", "All kinds"], ...Object.entries(KINDS).map(([kind, [label]]) => [kind, label])]),
+    choice("application", "Application", [["", "All applications"], ...slugs.map((slug) => [slug, slug])]),
+    time("since", "From"), time("until", "Before"), make("button", { id: "changes-apply" }, "Search"),
+    make("div", { class: "shortcuts" },
+      make("label", null, make("input", { type: "checkbox", name: "all", id: "changes-all", checked: filter.all, onchange }), " Also show logins and recorded reads"),
+      isFiltered(filter) && make("a", { href: "#/changes" }, "Show all changes"))));
+  return form;
+}
