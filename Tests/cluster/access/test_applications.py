@@ -65,7 +65,7 @@ class TestNamedApplication:
         assert (
             b"payroll" in server.ask("GET", "/v1/export?format=csv&application=payroll", token=session).body
         )
-        assert "Nightly" in server.run("scripts", "--application", "payroll", token=session, code=1).stdout
+        assert "Nightly" in server.run("scripts", "--application", "payroll", token=session).stdout
         script = {name: row[name] for name in ("application", "file_name", "script_name", "sequence")}
         server.call("POST", "/v1/scripts/dismiss", script | {"problem": "failing"}, token=session)
 

@@ -9,11 +9,11 @@ import re
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 
-from support.two_applications import api, create_applications, create_token, create_user, log_in, new_session
+from support.two_applications import api, create_applications, create_token, create_user, new_session
 from support.wire import CREATE, event
 
-STEPS = 600
-STEPS_PER_COMPARISON = 30
+STEPS = 2000
+STEPS_PER_COMPARISON = 50
 SLUGS = ("shop", "payroll")
 SCRIPTS = ("Nightly", "Import")
 # Both applications use the same names.
@@ -23,8 +23,8 @@ HELD, ERASED = PAYROLL_IDS[:2]
 OPERATOR = ["*", "monitors/*", "holds/*"]
 PERMISSIONS = ["*", "audit_events_fmp/*", "audit_events_fmp/revise", "events/*", "users/update", "tokens/*"]
 START = datetime.now(UTC) - timedelta(hours=2)
-# They move with the clock, or with the log that all applications share.
-SHARED = {"request_id", "now", "as_of", "end", "log_end", "until", "next", "lag", "behind", "checked_through"}
+# They differ between any two responses.
+SHARED = {"request_id", "as_of"}
 
 
 def run(unique_id, script, minute, error):
@@ -36,10 +36,14 @@ def script_key(slug, script):
     return {"application": slug, "file_name": "PlanoX2.fmp12", "script_name": script}
 
 
-def without_shared(value):
-    if isinstance(value, dict):
-        return {name: without_shared(inner) for name, inner in value.items() if name not in SHARED}
-    return [without_shared(inner) for inner in value] if isinstance(value, list) else value
+def leaves(value, path):
+    """Each value that is not shared, with the names that lead to it."""
+    if not isinstance(value, dict | list) or not value:
+        yield path, value
+        return
+    for name, inner in value.items() if isinstance(value, dict) else enumerate(value):
+        if name not in SHARED:
+            yield from leaves(inner, f"{path} {name}")
 
 
 def operator(server, slug):
@@ -92,10 +96,11 @@ class Payroll:
             yield self.session, "POST", "/v1/erasures", {"unique_id": unique_id, "reason": "probe"}
 
     def view(self):
-        seen = {}
+        seen = set()
         for number, (token, method, target, body) in enumerate(self.requests()):
             response = self.server.ask(method, target, body, token=token)
-            seen[number, target] = response.status, without_shared(response.lines)
+            told = {"status": response.status, "body": response.lines}
+            seen |= {(path, json.dumps(value)) for path, value in leaves(told, f"{number} {target}")}
         return seen
 
 
@@ -104,8 +109,7 @@ class Shop:
         self.server, self.rng = server, rng
         self.operator = operator(server, "shop")
         self.administrator = new_session(server, "boss", "shop/administrator")
-        create_user(server, "seller")
-        self.seller = log_in(server, "seller", "shop")
+        self.seller = new_session(server, "seller", "shop/application")
         self.tokens = [create_token(server, "shop", permissions=["*"])]
         self.token_ids = [payroll.token_id]
         self.newest = server.append([event("shop-0"), event("shop-1")], self.tokens[0])[-1]["sequence"]
@@ -122,7 +126,7 @@ class Shop:
         shared_name = pick((*NAMES, "pay"))
         dismissal = script_key(slug, script) | {"problem": "failing"}
         roles = self.rng.sample([f"{slug}/application", f"shop/{name}"], pick((0, 1, 1, 2)))
-        # Only a user who has no role in payroll: one who has is shared.
+        # Payroll's clerk gets no role in shop, because a user with both is shared.
         user = {"id": pick(("seller", "seller", "clerk")) + "@example.com", "roles": roles}
         if user["id"].startswith("clerk"):
             user["roles"] = pick(([], ["payroll/application"], ["payroll/administrator"]))
@@ -136,7 +140,11 @@ class Shop:
             ("POST", "/api/v1/roles/create", role | rights),
             ("POST", "/api/v1/roles/update", role | rights),
             ("POST", "/api/v1/roles/delete", role),
-            ("POST", "/api/v1/tokens/create", {"application": slug, "kind": pick(("app", "admin"))} | rights),
+            (
+                "POST",
+                "/api/v1/tokens/create",
+                {"application": slug, "kind": pick(("app", "app", "admin"))} | rights,
+            ),
             ("POST", "/api/v1/tokens/revoke", {"id": pick(self.token_ids)}),
             ("POST", "/api/v1/users/update", user),
             ("POST", "/api/v1/applications/update", {"slug": slug, "time_zone": "Asia/Tokyo"}),
@@ -173,7 +181,7 @@ class Shop:
             self.token_ids.append(response.json["data"]["id"])
         if response.status == 200 and target == CREATE:
             self.newest = response.json["data"].get("sequence") or self.newest
-        kind = f"{method} " + re.sub(r"/(one|two|pay|(pay|shop)-\d+)\b|\?.*", "", target)
+        kind = f"{method} " + re.sub(r"/((pay|shop)-\d+|one|two|pay)\b|\?.*", "", target)
         return kind, f"{method} {target} {json.dumps(body)}", response.status
 
 
@@ -182,7 +190,12 @@ def test_nothing_that_shop_does_changes_what_payroll_reads_or_is_told(server, rn
     payroll = Payroll(server)
     shop = Shop(server, rng, payroll)
     expected = payroll.view()
-    assert {status for status, _ in expected.values()} == {200, 403, 404, 409}
+    assert {value for path, value in expected if re.fullmatch(r"\S+ \S+ status", path)} == {
+        "200",
+        "403",
+        "404",
+        "409",
+    }
     tried, succeeded = Counter(), Counter()
     for _ in range(STEPS // STEPS_PER_COMPARISON):
         done = []
@@ -192,7 +205,7 @@ def test_nothing_that_shop_does_changes_what_payroll_reads_or_is_told(server, rn
             if status == 200:
                 succeeded[kind] += 1
                 done.append(request)
-        for request, seen in payroll.view().items():
-            assert seen == expected[request], "\n".join([f"{request} changed after:", *done])
+        changes = sorted(payroll.view() ^ expected)
+        assert not changes, "\n".join([*map(str, changes), "after:", *done])
     # A run in which shop is always refused would show nothing.
-    assert len(succeeded) >= len(tried) - 5, set(tried) - set(succeeded)
+    assert len(succeeded) >= len(tried) - 3, set(tried) - set(succeeded)
