@@ -19,9 +19,6 @@ package struct ChangeEffect {
         func held(_ reason: String?) -> [Setting] {
             [Setting("held", reason != nil), Setting("reason", reason ?? "")]
         }
-        func scope(_ hold: CaseHold?) -> String {
-            String(decoding: hold?.scope.application?.slug ?? [], as: UTF8.self)
-        }
         let retention = ledger.retention
         switch change {
         case .createToken(let row): self.init(row.application, to: row.settings)
@@ -36,10 +33,11 @@ package struct ChangeEffect {
             self.init(owner, from: held(retention.hold(of: id.uniqueID)?.reason), to: held(nil))
         case .addCaseHold(let hold):
             self.init(
-                scope(hold), from: held(retention.cases[hold.name]?.reason), to: held(hold.reason))
+                hold.scope.owner ?? "", from: held(retention.cases[hold.name]?.reason),
+                to: held(hold.reason))
         case .removeCaseHold(let name):
             let hold = retention.cases[name]
-            self.init(scope(hold), from: held(hold?.reason), to: held(nil))
+            self.init(hold?.scope.owner ?? "", from: held(hold?.reason), to: held(nil))
         case .setRetention(let setting):
             self.init("", from: ledger.retentionSetting?.setting.settings, to: setting?.settings)
         case .erase: self.init(owner)
@@ -102,7 +100,7 @@ package struct ChangeEffect {
     private init(of change: MonitorChange, in book: MonitorBook) {
         func concerned(_ monitors: MonitorDefinition?...) -> String {
             let slugs = Set(
-                monitors.compactMap { $0.map { $0.rule.reach == .own ? $0.rule.application : "" } })
+                monitors.compactMap { $0.map { $0.rule.owner ?? "" } })
             return slugs.count == 1 ? slugs.first ?? "" : ""
         }
         switch change {
@@ -121,11 +119,13 @@ package struct ChangeEffect {
         case .dismiss(let dismissal):
             let old = book.dismissal(of: dismissal.script, dismissal.problem)
             self.init(
-                nil, from: [Setting("dismissed", old != nil)], to: [Setting("dismissed", true)])
+                dismissal.application, from: [Setting("dismissed", old != nil)],
+                to: [Setting("dismissed", true)])
         case .undismiss(let script, let problem):
             let old = book.dismissal(of: script, problem)
             self.init(
-                nil, from: [Setting("dismissed", old != nil)], to: [Setting("dismissed", false)])
+                old?.application, from: [Setting("dismissed", old != nil)],
+                to: [Setting("dismissed", false)])
         }
     }
 

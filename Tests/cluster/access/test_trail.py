@@ -36,11 +36,13 @@ class Walk:
         else:
             target = template.replace("{name}", name or "").replace("{unique_id}", name or "")
             response = self.cluster.ask(method, target, body, token)
-        assert response.status == 200, f"{operation}: {response.body!r}"
+        # A user without a record gets a session only to register.
+        is_done = response.status == 200 or response.json.get("status") == "client-required"
+        assert is_done, f"{operation}: {response.body!r}"
         (self.record,) = [row for row in trail(self.cluster)[len(before) :] if "client_address" in row]
         author = token or (body or {}).get("token") or self.cluster.admin_token
         if template.endswith("sessions/create"):
-            author = response.json["data"]["token"]
+            author = response.json["session"]["token"]
         assert self.record["written_by"][:16] == author.split("_")[2], operation
         assert (self.record["client_address"], self.record["application"]) == ("127.0.0.1", application)
         for field, values in expected.items():
@@ -62,8 +64,15 @@ def walk(cluster):
 class TestEveryChange:
     def test_applications_roles_and_tokens(self, walk):
         for slug in ("shop", "payroll", "unused"):
-            walk("POST /api/v1/applications/create", {"slug": slug, "name": "App"}, slug, time_zone=(None, "UTC"))
-        walk.update("/api/v1/applications/update", {"slug": "shop"}, "shop", "time_zone", ("UTC", "Europe/Vienna"))
+            walk(
+                "POST /api/v1/applications/create",
+                {"slug": slug, "name": "App"},
+                slug,
+                time_zone=(None, "UTC"),
+            )
+        walk.update(
+            "/api/v1/applications/update", {"slug": "shop"}, "shop", "time_zone", ("UTC", "Europe/Vienna")
+        )
         walk("POST /api/v1/applications/delete", {"slug": "unused"}, "unused", time_zone=("UTC", None))
         role, read = {"application": "shop", "slug": "reader"}, ["audit_events_fmp/read"]
         walk("POST /api/v1/roles/create", role | {"permissions": read}, "shop", permissions=(None, read))
@@ -77,7 +86,9 @@ class TestEveryChange:
         user = walk("POST /api/v1/users/create", {"email": EMAIL, "password": PASSWORD}, "", email=SECRET)
         user = {"id": user["data"]["id"]}
         login = {"email": EMAIL, "password": PASSWORD, "application": "shop"}
-        token = walk("POST /api/v1/sessions/create", login, "shop", user=(None, user["id"]))["data"]["token"]
+        token = walk("POST /api/v1/sessions/create", login, "shop", user=(None, user["id"]))["session"][
+            "token"
+        ]
         names = {"token": token, "first_name": "Adelheid", "last_name": "Lovelace", "phone": "5550100"}
         walk("POST /api/v1/users/client_register", names, "shop", records=(None, ["client"]), phone=SECRET)
         walk("POST /api/v1/sessions/delete", {}, "shop", token=token, user=(user["id"], None))
@@ -89,7 +100,9 @@ class TestEveryChange:
         walk("PUT /api/v1/users/update", user | {"records": []}, "", records=(["client"], None))
         walk("POST /api/v1/users/delete", user, "payroll", roles=(roles, None))
         text = json.dumps(trail(cluster))
-        assert [word for word in (EMAIL, "Adelheid", "5550100", "-password", token[-43:]) if word in text] == []
+        assert [
+            word for word in (EMAIL, "Adelheid", "5550100", "-password", token[-43:]) if word in text
+        ] == []
 
     def test_settings_of_the_cluster(self, walk):
         for path, body in (("services", {"service": "notifications"}), ("routes", {"route": "users/index"})):
@@ -114,26 +127,43 @@ class TestEveryChange:
         walk("POST /v1/sinks", sink, "", address=(None, f"{address}?[redacted]"))
         walk("POST /v1/sinks/{name}/pause", {}, "", "siem", paused=(False, True))
         walk("POST /v1/sinks/{name}/update", {"q": "host:fm1"}, "", "siem", q=(None, "host:fm1"))
-        end = cluster.call("GET", "/v1/sinks")["sinks"][0]["next_sequence"]
+        end = cluster.append([event("missed", **JOB)])[0]["sequence"]
         walk("POST /v1/sinks/{name}/resume", {"from": end + 1}, "", "siem", paused=(True, False))
         cluster.call("POST", "/v1/sinks/siem/pause", {})
-        walk("POST /v1/sinks/{name}/resend", {}, "", "siem", resending=(0, 1))
-        walk("DELETE /v1/sinks/{name}/skipped", None, "", "siem", skipped=(1, 0))
+        skipped = walk.record["details"]["changes"]["skipped"]["new"]
+        walk("POST /v1/sinks/{name}/resend", {}, "", "siem", resending=(0, skipped))
+        walk("DELETE /v1/sinks/{name}/skipped", None, "", "siem", skipped=(skipped, 0))
         walk("DELETE /v1/sinks/{name}", None, "", "siem", q=("host:fm1", None))
         assert "hidden" not in json.dumps(trail(cluster))
 
     def test_monitors_and_dismissals(self, walk, cluster):
-        monitor = {"name": "imports", "application": "shop", "query": "script:Import", "targets": ["json:ops"]}
+        monitor = {
+            "name": "imports",
+            "application": "shop",
+            "query": "script:Import",
+            "targets": ["json:ops"],
+        }
         walk("POST /v1/monitors", monitor, "shop", query=(None, "script:Import"))
         walk("POST /v1/monitors/{name}/update", {"failures": 5}, "shop", "imports", failures=(1, 5))
         until_time = "2099-01-01T00:00:00.000000Z"
-        walk("POST /v1/monitors/{name}/mute", {"until": until_time}, "shop", "imports", muted_until=(None, until_time))
+        walk(
+            "POST /v1/monitors/{name}/mute",
+            {"until": until_time},
+            "shop",
+            "imports",
+            muted_until=(None, until_time),
+        )
         walk("POST /v1/monitors/{name}/unmute", {}, "shop", "imports", muted_until=(until_time, None))
         walk("POST /v1/monitors/{name}/test", {}, "shop", "imports")
         walk("DELETE /v1/monitors/{name}", None, "shop", "imports", failures=(5, None))
         (receipt,) = cluster.append([event("run-1", **JOB, notes=[{"outcome": "failed"}])])
         problem = JOB | {"problem": "failing"}
-        walk("POST /v1/scripts/dismiss", problem | {"sequence": receipt["sequence"]}, "shop", dismissed=(False, True))
+        walk(
+            "POST /v1/scripts/dismiss",
+            problem | {"sequence": receipt["sequence"]},
+            "shop",
+            dismissed=(False, True),
+        )
         walk("POST /v1/scripts/undismiss", problem, "shop", dismissed=(True, False))
         walk("POST /v1/scripts/retire", JOB, "shop", dismissed=(False, True))
         walk("POST /v1/scripts/unretire", JOB, "shop", dismissed=(True, False))
@@ -160,7 +190,6 @@ class TestEveryChange:
         case = {"name": "audit", "reason": "tax", "application": "payroll"}
         walk("POST /v1/case-holds", case, "payroll", held=(False, True))
         walk("DELETE /v1/case-holds/{name}", None, "payroll", "audit", held=(True, False))
-        until(lambda: cluster.ask("POST", "/v1/compactions", {}).status == 200, 60, "a compaction begins")
         cluster.until_settled()
         walk("POST /v1/compactions", {"policy": "latest"}, "")
         assert walk.record["details"]["policy"] == "latest"
@@ -217,7 +246,8 @@ def test_a_deleted_users_address_leaves_the_files_and_the_records_stay(start_clu
     server.run("user", "delete", EMAIL, "--wait")
     kept = {row["sequence"]: row for row in trail(server)}
     for row in before:
-        assert kept[row["sequence"]] | {"client_address": addresses[EMAIL]} == row != kept[row["sequence"]]
+        personal = ("client_address", "written_by_name")
+        assert kept[row["sequence"]] == {name: value for name, value in row.items() if name not in personal}
     for email, address in addresses.items():
         stored = ipaddress.ip_address(address).packed[:7:-1]
         assert bool(holding(server.data(), stored)) == (email != EMAIL)

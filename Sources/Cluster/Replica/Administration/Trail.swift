@@ -22,9 +22,9 @@ extension ReplicatedLog {
         }
         let author = ledger.directory.authority(of: command.author, application: "")
         let actsEverywhere = author?.kind == .session && author?.administersCluster == true
-        let isDismissal = command.change.permission(of: command.author)?.resource == "scripts"
+
         filed.application =
-            effect.application ?? (actsEverywhere && !isDismissal ? "" : filed.application)
+            effect.application ?? (actsEverywhere ? "" : filed.application)
         filed.changes = effect.changes
         return filed.stored ?? record
     }
@@ -46,7 +46,8 @@ extension ReplicatedLog {
         guard ledger.rules.version >= .v3, var body = record.stored else { return }
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         DirectoryCommand(
-            request: Identifier(high: 0, low: 0), author: author, change: .look(at: [])
+            request: Identifier(high: 0, low: catalogue.lastIndex.next.value), author: author,
+            change: .look(at: [])
         )
         .append(to: &body)
         propose(.directory, records: 1, body: body, &turn)

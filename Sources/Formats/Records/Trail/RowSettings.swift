@@ -83,7 +83,7 @@ extension MonitorDefinition {
             case .observed: [Setting("observed_schedule", true)]
             }
         return times + [
-            Setting("application", rule.reach == .own ? rule.application : ""),
+            Setting("application", rule.owner ?? ""),
             Setting("query", rule.query), Setting("failed_query", rule.failedQuery),
             Setting("per", "\(rule.grouping)"), Setting("grace_seconds", number: rule.graceSeconds),
             Setting("max_duration_seconds", number: rule.maxDurationSeconds),
