@@ -108,7 +108,7 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
         (
             "Created a monitor",
             "nightly",
-            "Reports 2 failures in a row, of all runs as one job. query: script:Nightly",
+            re.compile("query: script:Nightly.*Reports 2 failures in a row, of all runs as one job"),
         ),
         ("Dismissed a problem", "Brüchig", "“Failed”"),
         ("Undid a dismissal", "Brüchig", "“Failed”"),

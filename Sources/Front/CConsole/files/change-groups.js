@@ -17,7 +17,8 @@ const isSoonAfter = (earlier, later) => Date.parse(later.recorded_at) - Date.par
 function continues(erasure, record) {
   if (!erasure.length || !isSoonAfter(erasure[erasure.length - 1], record)) return false;
   if (record.action === "audit_events_fmp/remove") return record.details?.cause === "erasure";
-  return record.action === ERASE && record.written_by === erasure[0].written_by && record.details?.reason === erasure[0].details?.reason;
+  const [first] = erasure;
+  return record.action === ERASE && record.written_by === first.written_by && record.client_address === first.client_address && record.details?.reason === first.details?.reason;
 }
 
 /**
