@@ -117,11 +117,23 @@ def read_incidents(world: World, reader: Credential) -> list[Row]:
     return rows
 
 
+def is_of_application(model: Model, incident: Row, slug: str) -> bool:
+    """Whether its monitor still exists, and watches only that application."""
+    monitor: Monitor | None = model.monitors.get(incident["monitor"])
+    if monitor is None or incident["id"] < monitor.first_incident:
+        return False
+    return monitor.row.get("application") == slug
+
+
 def changed_history(model: Model, reader: Credential, rows: list[Row]) -> Iterator[Discrepancy]:
     """An incident that was seen stays as it was, except that it closes and that its runs are removed."""
     by_id: dict[int, Row] = {row["id"]: row for row in rows}
     for number, known in model.incidents.items():
         row: Row = by_id.get(number, {})
+        if reader.name == "watcher" and not is_of_application(model, known, reader.application):
+            if row:
+                yield "an incident is shown beyond the reader's reach", row
+            continue
         if any(row.get(name) != known[name] for name in LASTING if name in known):
             yield "an incident is lost or has changed", (row, known)
         for name in known.keys() & RUNS:
@@ -196,7 +208,7 @@ def check_monitors(world: World) -> None:
 
 
 def check_reach(world: World) -> None:
-    """A reader with less reach gets the same incidents, with the runs of its application only."""
+    """A reader with less reach gets the incidents of its application's monitors, and no others."""
     check_monitors(world)
     watcher: Credential = log_in_watcher(world)
     await_agreement(world, lambda: changed_history(world.model, watcher, read_incidents(world, watcher)))

@@ -316,3 +316,45 @@ def test_wrong_heartbeat_flags_are_refused_without_the_url(mocks, scratch):
         assert done.returncode != 0
         assert message in done.stderr
         assert SECRET not in done.stderr
+
+
+class TestApplications:
+    def test_another_applications_run_is_no_recovery(self, server, mocks):
+        for per in ("script", "all"):
+            create_monitor(server, f"by-{per}", f"{per}@example.com", per=per)
+            server.append([run(f"by-{per}", "Import")])
+            mocks.mails(f"{per}@example.com", 1)
+            server.append([run(f"by-{per}", "Import", is_failed=False, application="planoorder")])
+        subject = mocks.mails("all@example.com", 2)[1].subject
+        assert subject == "Ended by a good run of the application planoorder: Import failed on fm-by-all"
+        assert len(incidents(server, "by-script")) == 1
+
+    def test_a_monitor_without_room_says_so_once_and_leaves_others_their_reserve(self, server, mocks):
+        def flood(file, numbers):
+            server.append([run(file, f"Send invoice {number}") for number in numbers])
+
+        def warnings():
+            return [row["incidents"] for row in hook.taken if row["incidents"][0]["news"] == "no-room"]
+
+        hook = mocks.hook("shop", "json")
+        create_monitor(server, "shop", "json:shop")
+        create_monitor(server, "pay", "pay@example.com")
+        for first in range(0, 20_000, 2_000):
+            flood("shop", range(first, first + 2_000))
+        subject = "The monitor shop cannot report all problems"
+        assert until(warnings, 300, "shop is told") == [
+            [{"news": "no-room", "monitor": "shop", "subject": subject}]
+        ]
+        server.append([run("pay", "Salaries")])
+        assert mocks.mails("pay@example.com", 1)[0].subject == "Salaries failed on fm-pay"
+        server.seal()
+        server.restart()
+        flood("shop", [20_000])
+        flood("pay", range(12))
+        until(
+            lambda: any("Too many incidents" in row.body for row in mocks.mails("pay@example.com")),
+            300,
+            "pay is told",
+        )
+        until(lambda: owed(server) == 0, 60, "nothing waits")
+        assert (len(incidents(server, "pay")), len(warnings())) == (10, 1)

@@ -176,10 +176,7 @@ class TestMonitors:
             "the narrow monitor has an incident",
         )
         assert [incident["run"]["unique_id"] for incident in own] == ["ours"]
-        seen = sorted(
-            incident.get("run", {}).get("unique_id", "") for incident in incidents(server, narrow, "wide")
-        )
-        assert seen == ["", "ours"]
+        assert server.call("GET", "/v1/incidents", token=narrow)["incidents"] == own
         for token, more, count in (
             (server.admin_token, {}, 2),
             (server.admin_token, {"application": "planoorder"}, 1),

@@ -1,9 +1,10 @@
 """Users, sessions and tokens for tests of the applications shop and payroll."""
 
+from datetime import UTC, datetime
 from typing import Any
 
 from support.cluster import Cluster
-from support.wire import sensitive
+from support.wire import event, sensitive
 
 PASSWORD = "a long enough password"
 
@@ -37,3 +38,10 @@ def new_session(server: Cluster, name: str, *roles: str) -> str:
     """Of a new user, in the application of the first role."""
     create_user(server, name, *roles)
     return log_in(server, name, roles[0].partition("/")[0])
+
+
+def ended_run(unique_id: str, application: str, script: str, outcome: str = "failed", **more: Any) -> Any:
+    """A run that has just stopped, for an administrator's post."""
+    now = datetime.now(UTC).isoformat()
+    members = {"script_name": script, "start_time": now, "stop_time": now, "notes": [{"outcome": outcome}]}
+    return event(unique_id, application=application, **members | more)
