@@ -166,6 +166,21 @@ import Testing
         #expect(store.ledger.directory.mail.notifications.map(\.state) == [.dropped])
     }
 
+    @Test func `the application with the most dismissals loses its oldest`() throws {
+        var book = MonitorBook()
+        for number in 0...MonitorLimits.dismissals {
+            var dismissal = Dismissal(script: UInt64(number), problem: .hung, through: .zero)
+            dismissal.application = number == 0 ? "payroll" : "shop"
+            _ = book.apply(.dismiss(dismissal), at: Timestamp(microseconds: 1))
+        }
+        #expect(book.dismissal(of: 0, .hung) != nil && book.dismissal(of: 1, .hung) == nil)
+        var bytes: [UInt8] = []
+        book.appendSection(to: &bytes)
+        var (read, cursor) = (MonitorBook(), ByteCursor(0..<bytes.count))
+        try read.readSection(&cursor, bytes.span)
+        #expect(read == book)
+    }
+
     @Test func `a token is usable until its expiry, and makes none that outlasts it`() throws {
         var store = try Store([:])
         let expiry = Timestamp(microseconds: 4_000_000_000_000_000)

@@ -15,9 +15,14 @@ pytestmark = pytest.mark.cluster(
 
 CLIENTS = 8
 ROLES_AT_FIRST = 2
+SLOW = ("tokens", "monitors", "subscriptions")
 # The route, the limit, and the members of one thing with a name.
 THINGS = {
-    "roles": ("/api/v1/roles/create", 1_000, lambda name, slug: {"slug": name, "application": slug}),
+    "roles": (
+        "/api/v1/roles/create",
+        1_000,
+        lambda name, slug: {"slug": name.replace("-", "_"), "application": slug},
+    ),
     "case holds": (
         "/v1/case-holds",
         100,
@@ -45,7 +50,10 @@ def accepted(server, path, bodies, token=None):
     return sum(status < 300 for status in statuses)
 
 
-@pytest.mark.parametrize("kind", THINGS)
+@pytest.mark.parametrize(
+    "kind",
+    [pytest.param(kind, marks=pytest.mark.long_only if kind in SLOW else ()) for kind in THINGS],
+)
 def test_another_application_has_a_hundredth_of_a_full_limit(server, kind):
     create_applications(server)
     path, limit, members = THINGS[kind]
@@ -60,6 +68,7 @@ def test_another_application_has_a_hundredth_of_a_full_limit(server, kind):
     assert counts["payroll"] == limit // 100 - (ROLES_AT_FIRST if kind == "roles" else 0)
 
 
+@pytest.mark.long_only
 def test_another_application_keeps_its_dismissals(server):
     create_applications(server)
     server.append([ended_run(slug, slug, "Import") for slug in ("payroll", "shop")])
