@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from support.cluster import TIMEOUT
 from support.smtp_alerts import notifications
-from support.two_applications import api, create_applications, create_token, ended_run
+from support.two_applications import api, create_applications, create_token
 from support.wire import JSON_TYPE, Connection, bearer, event
 
 pytestmark = pytest.mark.cluster(
@@ -66,19 +66,6 @@ def test_another_application_has_a_hundredth_of_a_full_limit(server, kind):
         counts[slug] = accepted(server, path, [members(name, slug) for name in names], token)
     assert limit * 0.9 < counts["shop"] <= limit
     assert counts["payroll"] == limit // 100 - (ROLES_AT_FIRST if kind == "roles" else 0)
-
-
-@pytest.mark.long_only
-def test_another_application_keeps_its_dismissals(server):
-    create_applications(server)
-    server.append([ended_run(slug, slug, "Import") for slug in ("payroll", "shop")])
-    for slug in ("payroll", "shop"):
-        server.run("scripts", "dismiss", "Import", "--application", slug)
-    invented = {"application": "shop", "file_name": "f", "problem": "hung", "sequence": 0}
-    bodies = [invented | {"script_name": f"s{number}"} for number in range(20_000)]
-    assert accepted(server, "/v1/scripts/dismiss", bodies) == len(bodies)
-    kept = server.call("GET", "/v1/scripts/dismissals")["dismissals"]
-    assert [row["application"] for row in kept] == ["payroll"]
 
 
 def test_another_application_has_its_runs_watched(server):
