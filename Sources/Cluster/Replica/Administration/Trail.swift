@@ -2,6 +2,7 @@ import Bytes
 import Ledger
 import PeerWire
 import Records
+import SegmentLog
 
 // Invariant: a change without a record of its own follows its record in the log, so it is never
 // committed without it.
