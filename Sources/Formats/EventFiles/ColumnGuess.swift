@@ -306,27 +306,30 @@ struct ColumnGuess {
         if header == nil, open.contains("file_name") {
             take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
         }
+        func ranked(as name: String) -> [(rank: Int, column: Int)] {
+            free.filter(isJobName).compactMap { column in
+                let rank =
+                    header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name)
+                return rank.map { ($0, column) }
+            }.sorted { $0 < $1 }
+        }
         for name in open {
-            let ranked = free.filter {
-                isJobName($0)
-            }.compactMap {
-                column in
-                (header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name))
-                    .map {
-                        (rank: $0, column: column)
-                    }
+            let best = ranked(as: name).first {
+                name != "script_name" || $0.rank < ColumnHints.weakRank || groupsRuns($0.column)
             }
-            take(name, ranked.min { $0.rank < $1.rank }?.column)
+            take(name, best?.column)
         }
         if open.contains("script_name") {
             // Whatever it is called, a log begins with what has run.
             let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
-                isJobName(column) && !isIdentifier(column)
+                isJobName(column) && groupsRuns(column)
                     && rows.allSatisfy {
                         (1...64).contains($0[column].count) && !$0[column].contains("@")
                     }
             }
-            take("script_name", first)
+            take(
+                "script_name",
+                first ?? ranked(as: "script_name").first { !isNumbered($0.column) }?.column)
         }
         return sources
     }
@@ -377,6 +380,11 @@ struct ColumnGuess {
     private func unnamedRank(of column: Int, as parameter: String) -> Int? {
         let isShort = rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
         return (parameter == "script_name" || isShort) && !isIdentifier(column) ? 0 : nil
+    }
+
+    /// Whether its values tell jobs apart: neither the same in all rows, nor numbered.
+    private func groupsRuns(_ column: Int) -> Bool {
+        rows.count <= 2 || !isNumbered(column) && rows.contains { $0[column] != rows[0][column] }
     }
 
     private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }

@@ -40,7 +40,7 @@ package struct ColumnHints {
     ]
     private static let lengths: [String] = [
         "dura", "durée", "dauer", "elapsed", "laufzeit", "runtime", "walltime", "took", "timetaken",
-        "exectime", "executiontime", "processingtime", "totaltime", "tempo", "tiempo",
+        "exectime", "executiontime", "processingtime", "totaltime", "tempo", "tiempo", "latency",
     ]
     private static let otherLengths: [String] = [
         "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
@@ -69,6 +69,9 @@ package struct ColumnHints {
         "rate", "ratio", "pct", "percent", "threshold", "max", "limit", "mean", "abs", "absolute",
         "std", "squared", "margin", "log", "file", "path",
     ]
+
+    /// From this rank on, the name alone is too little to go by.
+    static let weakRank: Int = 8
 
     let key: String
     private let words: [String]
@@ -104,7 +107,11 @@ package struct ColumnHints {
                 || hints[0] != "name" && (isNamed || parameter == "script_name")
                     && hasWord(beginning: hints)
         }
-        guard let level else { return nil }
+        // `tool_name` is better than a stage, unless it names a host, a file or a person.
+        let isOtherName =
+            parameter == "script_name" && isNamed && !isNoJob
+            && rank(as: "host_name") == nil && rank(as: "file_name") == nil
+        guard let level else { return isOtherName ? Self.weakRank - 1 : nil }
         let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
         guard
             !isAttribute
@@ -115,7 +122,9 @@ package struct ColumnHints {
     }
 
     /// Whether it leaves no doubt that the column is the script's name.
-    var namesJob: Bool { rank(as: "script_name").map { $0 <= 6 && $0.isMultiple(of: 2) } == true }
+    var namesJob: Bool {
+        rank(as: "script_name").map { $0 < Self.weakRank && $0.isMultiple(of: 2) } == true
+    }
     var isStart: Bool { has(Self.starts) }
     var isStop: Bool { has(Self.stops) }
     /// The time of the record, or of something else than the run.
@@ -136,7 +145,8 @@ package struct ColumnHints {
     /// Whether it is about a person, or is text of another kind than a name.
     var isNoJob: Bool {
         hasWord(beginning: [
-            "user", "account", "owner", "author", "mail", "email", "desc", "detail", "note",
+            "user", "account", "first", "last", "full", "customer", "owner", "author", "mail",
+            "email", "desc", "detail", "note",
             "comment", "hash", "uuid", "id", "guid", "branch", "mode", "application", "token",
             "key",
             "pass",

@@ -103,6 +103,7 @@ struct EventCompletion {
         var warnings = (unseen ?? []).map {
             "the events have no member \($0.abbreviated)"
                 + (omitted.contains(ColumnKey($0)) ? " to leave out" : "")
+                + ($0.contains(".") ? " (nested members are not read: move it up with jq)" : "")
         }
         if let text = durationWithoutUnit {
             warnings.append(

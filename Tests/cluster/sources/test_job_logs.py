@@ -109,6 +109,19 @@ def test_a_time_is_the_end_if_runs_would_overlap_otherwise(append):
     assert "2026-11-24T08:00:00" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
+@pytest.mark.parametrize(
+    ("header", "row", "name"),
+    [
+        ("entity,event", "{kind},upsert", "script_name=entity"),
+        ("stage,tool_name", "{kind},{kind}", "script_name=tool_name"),
+        ("domain,archive", "WORKGROUP,backup-{number}.7z", "script_name=unknown"),
+    ],
+)
+def test_a_doubtful_column_is_the_name_only_if_it_tells_jobs_apart(append, header, row, name):
+    rows = [f"2026-11-24 08:0{n}," + row.format(kind=("orders", "stock")[n % 2], number=n) for n in range(4)]
+    assert name in " ".join(suggested(append, "\n".join([f"timestamp,{header}", *rows, ""])))
+
+
 def test_a_run_in_progress_has_no_stop(append):
     runs = [("completed", "success"), ("in_progress", None), ("completed", "cancelled")]
     times = {"created_at": "2026-11-24T08:00:00Z", "updated_at": "2026-11-24T08:01:00Z"}

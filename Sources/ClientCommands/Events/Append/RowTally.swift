@@ -89,7 +89,7 @@ struct RowTally {
         _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        var all = members(of: notes, bytes).filter { !$0.text.isEmpty }
+        var all = members(of: notes, bytes).filter { !"[{".contains($0.text.first ?? "[") }
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
@@ -116,7 +116,7 @@ struct RowTally {
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
-            } else if hasColumns, text.utf8.count <= 200, !"[{".contains(text.prefix(1)),
+            } else if hasColumns, text.utf8.count <= 200,
                 OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
             {
                 failures.append((name, text))

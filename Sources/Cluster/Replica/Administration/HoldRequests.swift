@@ -5,7 +5,7 @@ import Records
 // What a leader does with requests about the holds of single events.
 
 /// An event's owner cannot be read now. The gateway asks again.
-private struct UnreadOwner: Error {}
+struct UnreadOwner: Error {}
 
 extension ReplicatedLog {
     /// Why the hold is not proposed.
@@ -71,7 +71,7 @@ extension ReplicatedLog {
     }
 
     /// nil if there is no such event, or it belongs to no application.
-    private mutating func application(
+    mutating func application(
         ofEvent id: [UInt8], _ turn: inout Turn
     ) throws(UnreadOwner) -> String? {
         do {

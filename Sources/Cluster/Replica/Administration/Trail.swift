@@ -58,16 +58,11 @@ extension ReplicatedLog {
     private mutating func owner(namedBy change: DirectoryCommand.Change, _ turn: inout Turn)
         -> String
     {
-        var id: [UInt8] = []
         switch change {
-        case .addHold(let named, _), .removeHold(let named): id = named.uniqueID
-        case .erase(let uniqueID, _): id = uniqueID
-        default: return ""
+        case .addHold(let id, _), .removeHold(let id):
+            (try? application(ofEvent: id.uniqueID, &turn)) ?? ""
+        case .erase(let id, _): (try? application(ofEvent: id, &turn)) ?? ""
+        default: ""
         }
-        let key = ledger.index.key(id.span, 0..<id.count)
-        guard let newest = try? ledger.index.newest(of: key, withOverlay: true),
-            let owner = try? owner(of: newest, &turn)
-        else { return "" }
-        return ledger.application(of: owner)?.slug ?? ""
     }
 }

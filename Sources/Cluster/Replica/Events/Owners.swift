@@ -89,12 +89,7 @@ extension ReplicatedLog {
 
     /// `Erasure.owner` for the event with this unique_id.
     mutating func ownerToKeep(of id: [UInt8], _ turn: inout Turn) -> String? {
-        let key = ledger.index.key(id.span, 0..<id.count)
-        guard ledger.rules.version >= .v5,
-            let newest = try? ledger.index.newest(of: key, withOverlay: true),
-            let owner = try? owner(of: newest, &turn)
-        else { return nil }
-        return ledger.application(of: owner)?.slug
+        ledger.rules.version >= .v5 ? try? application(ofEvent: id, &turn) : nil
     }
 
     /// Whose event it is that `newest` is the newest revision of; nil as of `claim`.
