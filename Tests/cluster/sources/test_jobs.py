@@ -50,6 +50,17 @@ def test_a_run_is_a_start_and_a_stop_without_arguments(site):
     assert site.revisions("quiet")[1]["host_name"] == "h"
 
 
+def test_a_token_in_the_output_is_redacted_even_if_its_beginning_is_cut_off(site):
+    token = site.token_file.read_text()
+    env = {"DAYBOOK_TOKEN": token, "DAYBOOK_TOKEN_FILE": ""}
+    assert site.run("whole", ["printenv", "DAYBOOK_TOKEN"], env=env).stdout.decode() == token + "\n"
+    assert site.note("whole")["output"] == token[:-43] + "[redacted]\n"
+    site.run("long", python("print('. ' * 50_000, end='')"))
+    kept = len(site.note("long")["output"])
+    site.run("cut", python(f"print({token!r}, '.' * {kept - 51}, end='')"))
+    assert site.note("cut")["output"].startswith("[redacted] ...")
+
+
 def test_an_accepted_exit_code_is_a_success_and_still_passed_on(site):
     for code, outcome in ((24, "ok"), (23, "failed")):
         done = site.run(f"rsync {code}", ["sh", "-c", f"exit {code}"], "--ok-exit-code", "24")
