@@ -18,7 +18,12 @@ CONTENT = (
     "updated_in",
 )
 # Administrative events that expire, of those that the test causes.
-EXPIRING_ACTIONS: tuple[str, ...] = ("compactions/create", "events/export", "sessions/create", "tokens/refuse")
+EXPIRING_ACTIONS: tuple[str, ...] = (
+    "compactions/create",
+    "events/export",
+    "sessions/create",
+    "tokens/refuse",
+)
 # Such a record expires only when a newer one has replaced it.
 REMOVAL_ACTION: str = "audit_events_fmp/remove"
 

@@ -78,7 +78,7 @@ class TestTokensOfAUser:
 
     def test_only_those_who_may_list_tokens_are_told(self, server):
         token = make_token(server, None, "users", permissions=["users/*"])["token"]
-        server.run("user", "create", "bob@example.com")
+        server.run("user", "create", "bob@example.com", "--record", "none")
         deleted = server.call("POST", "/api/v1/users/delete", {"id": "bob@example.com"}, token=token)
         assert deleted["data"] == {"changed": True}
 
