@@ -41,7 +41,7 @@ final class RefusalRecorder: BackgroundWork {
         let mayRecord = isLast || unconfirmed.isEmpty && loop.cluster.leader != nil
         let records: [[UInt8]] = loop.loops.refusals.withLock { schedule in
             schedule.add(&loop.core.features.rateLimits.refusedAttempts)
-            return mayRecord ? schedule.takeRecords(now: now, isLast: isLast) : []
+            return mayRecord ? schedule.takeRecords(now: now, isLast: isLast, loop.core.state) : []
         }
         for record in records where loop.core.state.logRules >= .v5 {
             let request = Identifier(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())

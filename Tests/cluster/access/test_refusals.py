@@ -48,6 +48,16 @@ def test_a_failed_login_names_the_user_and_nothing_that_was_tried(server):
     assert holding(server.directory, b"typed@example.com", b"wrong-guess-1", PASSWORD.encode()) == []
 
 
+def test_a_deleted_user_s_address_leaves_the_records_and_the_counts_that_wait(server):
+    add_user(server)
+    for _ in range(2):
+        assert sensitive(server.port, "sessions/create", login(ADA, "wrong")).status == 400
+        until(lambda: refusals(server), 60, "the first login is on record")
+    server.run("user", "delete", ADA, "--wait")
+    server.restart()
+    assert [row.get("client_address") for row in refusals(server)] == [None, None]
+
+
 @pytest.mark.cluster(fake_clock=True)
 def test_each_kind_of_refused_credential_has_its_reason(server):
     ada, bob = add_user(server), add_user(server, "bob@example.com")

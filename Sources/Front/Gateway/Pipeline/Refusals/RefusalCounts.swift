@@ -1,5 +1,6 @@
 import HTTPWire
 import JSON
+import Ledger
 import Records
 
 /// Refused attempts that are not on record yet, in a table of a fixed size.
@@ -42,9 +43,11 @@ package struct RefusalCounts: Sendable {
     }
 
     /// A stored administrative record for each row.
-    var records: [[UInt8]] { rows.compactMap(Self.record) }
+    func records(_ state: GatewayState) -> [[UInt8]] {
+        rows.compactMap { Self.record(of: $0, state) }
+    }
 
-    private static func record(of row: Row) -> [UInt8]? {
+    private static func record(of row: Row, _ state: GatewayState) -> [UInt8]? {
         let attempt = row.attempt
         var details: [UInt8] = []
         var object = JSONObjectWriter(to: &details)
@@ -58,7 +61,9 @@ package struct RefusalCounts: Sendable {
                 action: attempt.action.rawValue, subject: attempt.subject, details: details,
                 application: attempt.application, writtenBy: RefusalAction.writer)
         else { return nil }
-        if let address = attempt.address {
+        // The erasure of a user who was deleted meanwhile may be over already.
+        let isDeleted = attempt.user.map { state.directory?.user($0) == nil } ?? false
+        if let address = attempt.address, !isDeleted {
             RecordOrigin(address: address, user: attempt.user).put(in: &record)
         }
         return record

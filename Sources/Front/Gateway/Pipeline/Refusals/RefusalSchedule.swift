@@ -20,7 +20,9 @@ package struct RefusalSchedule: Sendable {
     }
 
     /// The records that are due. `isLast`: the gateway stops, so all are.
-    package mutating func takeRecords(now: Instant, isLast: Bool = false) -> [[UInt8]] {
+    package mutating func takeRecords(now: Instant, isLast: Bool, _ state: GatewayState)
+        -> [[UInt8]]
+    {
         let elapsed = now.nanoseconds(since: recordedAt)
         if counts.isEmpty, elapsed >= Self.longestPauseNanoseconds { pauseNanoseconds = 0 }
         guard !counts.isEmpty, isLast || elapsed >= pauseNanoseconds else { return [] }
@@ -28,6 +30,6 @@ package struct RefusalSchedule: Sendable {
         pauseNanoseconds = min(
             max(4 * pauseNanoseconds, Self.firstPauseNanoseconds), Self.longestPauseNanoseconds)
         defer { counts = RefusalCounts() }
-        return counts.records
+        return counts.records(state)
     }
 }

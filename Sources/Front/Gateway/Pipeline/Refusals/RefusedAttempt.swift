@@ -44,7 +44,7 @@ extension RefusedAttempt {
             self.init(
                 action: .token, reason: matches(row.kind, row.secretDigest) ? ended : .wrongSecret,
                 subject: id.description, application: row.application, address: address,
-                user: MadeTokens.user(whoMade: row))
+                user: MadeTokens.user(whoMade: row).flatMap { state.directory?.user($0)?.id })
         } else if let id = token?.id, let row = state.directory?.session(id) {
             self.init(
                 matches(.session, row.secretDigest) ? .expired : .wrongSecret, of: row.user,
