@@ -10,7 +10,7 @@ from violations import expect
 
 EXACT = ("unique_id", "script_name", "host_name", "file_name", "updated_in", "application")
 NEGATED = tuple(f"not_{name}" for name in EXACT[1:])
-FLAGS = ("running", "finished")
+FLAGS = ("running", "finished", "alerts_suppressed")
 TIMES = ("since", "until_time", "recorded_since", "recorded_until")
 DURATIONS = ("longer_than", "shorter_than")
 CONDITIONS = (*EXACT, *NEGATED, *FLAGS, *TIMES, *DURATIONS, "outcome")
@@ -31,6 +31,8 @@ def holds(name, value, entry, zone="UTC"):
         return entry.row.get(name) == value
     if name in NEGATED:
         return entry.row.get(name.removeprefix("not_")) != value
+    if name == "alerts_suppressed":
+        return name in entry.row
     if name in FLAGS:
         return (entry.duration is None) == (name == "running")
     if name in TIMES:
