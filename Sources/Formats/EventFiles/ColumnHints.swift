@@ -141,6 +141,7 @@ package struct ColumnHints {
     package var isSuccess: Bool {
         ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)
             || words.count == 2 && ["ok", "success"].contains(words[1])
+                && !["not", "no", "non"].contains(words[0])
     }
     /// Whether it is about a person, or is text of another kind than a name.
     var isNoJob: Bool {

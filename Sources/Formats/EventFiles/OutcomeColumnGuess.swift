@@ -21,7 +21,8 @@ struct OutcomeColumnGuess {
         guard statuses.isEmpty else { return statuses.map { ("outcome", $0) } }
         let flags = others.filter { hints[$0].isSuccess && isFlag($0) }
         if let first = flags.first {
-            return [("notes.success", first)] + flags.dropFirst().map { ("outcome", $0) }
+            return [("notes.success", first)]
+                + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }
         }
         let error = others.first { column in
             hints[column].isError

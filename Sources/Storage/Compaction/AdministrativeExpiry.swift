@@ -33,8 +33,10 @@ enum AdministrativeExpiry {
         }
         guard entry.kind == .directory, entry.recordCount > 0 else { return true }
         var cursor = ByteCursor(offset..<end)
-        switch (try? DirectoryCommand(&cursor, bytes))?.change {
-        case .look, .compact, .directory(.createSession), .directory(.deleteSession): return true
+        let command = try? DirectoryCommand(&cursor, bytes)
+        switch command?.change {
+        case .look: return command?.request.high != FiledRecord.lastingRequest
+        case .compact, .directory(.createSession), .directory(.deleteSession): return true
         default: return false
         }
     }

@@ -137,6 +137,20 @@ class TestReach:
             server.call(method, f"/v1/monitors/shop{action}", body, token=oncall)
 
 
+def test_a_session_manages_the_monitors_and_holds_of_each_of_its_applications(server):
+    create_applications(server)
+    for slug in ("shop", "payroll"):
+        api(server, "roles/create", slug="oncall", application=slug, permissions=PERMISSIONS, reach="own")
+    both = new_session(server, "both", "shop/oncall", "payroll/oncall")
+    definition = {"name": "pay", "application": "payroll"}
+    assert server.ask("POST", "/v1/monitors", definition | {"query": "application:shop"}, both).status == 400
+    server.call("POST", "/v1/monitors", definition, token=both)
+    server.call("POST", "/v1/case-holds", definition | {"reason": "audit"}, token=both)
+    for path in ("monitors", "case-holds"):
+        assert listed(server, both, path, "name") == ["pay"]
+        server.call("DELETE", f"/v1/{path}/pay", token=both)
+
+
 def test_the_longest_names_can_be_dismissed_and_held(server):
     name = "é" * 512
     server.append([ended_run("long", "planox2", name, file_name=name)])

@@ -78,11 +78,11 @@ class TestFiling:
             ""
         ]
 
-    def test_erasures_and_holds_by_an_admin_token_belong_to_no_application(self, server, readers):
+    def test_erasures_and_holds_by_an_admin_token_belong_to_the_events_application(self, server, readers):
         server.append([event(name, application="planox2") for name in ("token-gone", "token-held")])
         server.call("POST", "/v1/erasures", {"unique_id": "token-gone", "reason": "by token"})
         server.call("POST", "/v1/holds", {"unique_id": "token-held", "reason": "by token"})
-        for token, expected in ((server.admin_token, ["", ""]), (readers["planox2"], [])):
+        for token, expected in ((readers["planox2"], ["planox2"] * 2), (readers["planoorder"], [])):
             rows = [row for row in administration(server, token) if "by token" in row["details"].values()]
             assert [row["application"] for row in rows] == expected
 

@@ -4,6 +4,7 @@ import ipaddress
 import json
 
 import pytest
+from support.expiry import expire, expiring, record_singly
 from support.harness import until
 from support.members import members
 from support.stored_files import holding
@@ -251,6 +252,18 @@ def test_a_deleted_users_address_leaves_the_files_and_the_records_stay(start_clu
     for email, address in addresses.items():
         stored = ipaddress.ip_address(address).packed[:7:-1]
         assert bool(holding(server.data(), stored)) == (email != EMAIL)
+
+
+@pytest.mark.cluster(**expiring())
+def test_the_records_of_members_do_not_expire(cluster):
+    cluster.run("member", "add", "2", "--address", cluster.address(2))
+    cluster.run("member", "delete", "2")
+    record_singly(cluster, "old")
+    cluster.advance(40)
+    record_singly(cluster, "new")
+    expire(cluster, 30)
+    assert [row["unique_id"] for row in cluster.replay() if "unique_id" in row] == ["new"]
+    assert {"members/create", "members/delete"} <= {row.get("action") for row in trail(cluster)}
 
 
 def test_a_new_signing_key_is_recorded_once(server):

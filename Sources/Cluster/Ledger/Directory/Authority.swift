@@ -35,12 +35,6 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
         return isWide ? .all : .own
     }
 
-    /// Whether it may do `action` on what belongs to the application `owner`; nil: to all or to none.
-    package func reaches(_ resource: String, _ action: String, of owner: String?) -> Bool {
-        guard let reach = reach(resource, action) else { return false }
-        return reach == .all || owner == application
-    }
-
     /// Whether it may do what touches all applications. An application's administrator may not.
     package func permitsForCluster(_ resource: String, _ action: String) -> Bool {
         let named = isOfCluster ? permissions : permissions.filter { $0 != "*" }
@@ -145,6 +139,32 @@ extension Directory {
             permissions: roles.flatMap(\.permissions),
             reaching: roles.filter { $0.reach == .all }.flatMap(\.permissions),
             isOfCluster: !knowsOwners)
+    }
+
+    /// Whether `author` may do `action` on what belongs to the application `owner`; nil: to all or to none. A
+    /// session may wherever its user has the permission.
+    package func reaches(
+        _ author: Authority, _ permission: (resource: String, action: String), of owner: String?
+    ) -> Bool {
+        let (resource, action) = permission
+        guard knowsOwners, author.reach(resource, action) != .all else { return true }
+        guard let owner, !owner.isEmpty else { return false }
+        let there = author.kind == .session ? authority(of: author.id, application: owner) : author
+        return there?.application == owner && there?.permits(resource, action) == true
+    }
+
+    /// The user who made the token, or the token that made it, and so on; nil if that user is deleted.
+    package func user(behind id: TokenID) -> UserID? {
+        var maker = Array((token(id)?.maker ?? "").utf8)
+        // A maker is older than what it makes, so the limit only guards against a damaged table.
+        for _ in 0..<64 {
+            if let user = Writer.user(maker.span, 0..<maker.count) { return self.user(user)?.id }
+            guard let next = Writer.credential(maker.span, 0..<maker.count).flatMap(token) else {
+                break
+            }
+            maker = Array(next.maker.utf8)
+        }
+        return nil
     }
 
     /// Whether the credential, as it acts for `application`, may do `action` on an event that belongs to the

@@ -168,7 +168,8 @@ extension Directory {
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)
-        case .monitor(let change): try monitors.validate(change, by: author)
+        case .monitor(let change):
+            try monitors.validate(change) { reaches(author, change.permission, of: $0) }
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission

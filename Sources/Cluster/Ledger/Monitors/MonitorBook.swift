@@ -73,8 +73,8 @@ package struct MonitorBook: Equatable, Sendable {
 
     // MARK: Commands
 
-    func validate(_ change: MonitorChange, by author: Authority) throws(DirectoryObjection) {
-        let (resource, action) = change.permission
+    /// `reaches`: whether its author may do this with a monitor of that application.
+    func validate(_ change: MonitorChange, reaches: (String?) -> Bool) throws(DirectoryObjection) {
         let rule: MonitorRule?
         switch change {
         case .create(let definition):
@@ -92,7 +92,7 @@ package struct MonitorBook: Equatable, Sendable {
         case .dismiss, .undismiss: return
         }
         guard let rule else { throw .unknownMonitor }
-        guard author.reaches(resource, action, of: rule.owner) else { throw .beyondAuthor }
+        guard reaches(rule.owner) else { throw .beyondAuthor }
     }
 
     /// Returns the messages that it causes. A change of an unknown monitor does nothing.

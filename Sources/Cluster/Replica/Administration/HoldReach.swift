@@ -7,20 +7,20 @@ import Records
 struct HoldReach {
     private let authority: Authority?
     private let action: String
-    private let knowsOwners: Bool
+    private let directory: Directory
 
     /// An empty `application` is the author's own.
     init(of author: TokenID, as application: String = "", to action: String, _ directory: Directory)
     {
         authority = directory.authority(of: author, application: application)
         self.action = action
-        knowsOwners = directory.knowsOwners
+        self.directory = directory
     }
 
     var coversAll: Bool { covers(nil) }
 
     func covers(_ owner: String?) -> Bool {
-        !knowsOwners || authority?.reaches("holds", action, of: owner) ?? false
+        authority.map { directory.reaches($0, ("holds", action), of: owner) } ?? false
     }
 }
 

@@ -25,7 +25,7 @@ extension ReplicatedLog {
         let actsEverywhere = author?.kind == .session && author?.administersCluster == true
 
         filed.application =
-            effect.application ?? (actsEverywhere ? "" : filed.application)
+            effect.application ?? (actsEverywhere ? "" : nil)
         filed.changes = effect.changes
         return filed.stored ?? record
     }
@@ -47,7 +47,9 @@ extension ReplicatedLog {
         guard ledger.rules.version >= .v3, var body = record.stored else { return }
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         DirectoryCommand(
-            request: Identifier(high: 0, low: catalogue.lastIndex.next.value), author: author,
+            request: Identifier(
+                high: ledger.rules.version >= .v5 ? FiledRecord.lastingRequest : 0,
+                low: catalogue.lastIndex.next.value), author: author,
             change: .look(at: [])
         )
         .append(to: &body)

@@ -2,13 +2,18 @@ import Bytes
 
 /// An administrative record as the leader completes it.
 package struct FiledRecord: Sendable {
+    /// The high half of the request of a `look` that records a change. From `LogRules.v5` on, it does not expire.
+    package static let lastingRequest: UInt64 = 0x6C61_7374_696E_6721
+
     private let action: String
     private let subject: String
     private let writtenBy: String
     /// A JSON object.
     private var details: [UInt8] = Array("{}".utf8)
-    /// Whose readers see it; empty for those who reach all.
-    package var application: String = ""
+    /// The application that its author acted for.
+    private var acting: String = ""
+    /// The application that it concerns, empty for the cluster; nil leaves it under `acting`.
+    package var application: String?
     package var changes: SettingChanges?
     package var origin: RecordOrigin?
 
@@ -25,7 +30,7 @@ package struct FiledRecord: Sendable {
         func text(_ range: Range<Int>) -> String { String(decoding: record[range], as: UTF8.self) }
         self.init(
             text(view.uniqueID), subject: text(view.scriptName), writtenBy: text(view.writtenBy))
-        (details, application) = (Array(record[notes]), text(view.application))
+        (details, acting) = (Array(record[notes]), text(view.application))
     }
 
     /// The same action, with nothing but these changes.
@@ -39,11 +44,12 @@ package struct FiledRecord: Sendable {
     package var stored: [UInt8]? {
         guard var record = encoded(hasValues: true) ?? encoded(hasValues: false) else { return nil }
         origin?.put(in: &record)
-        RecordFiling.markFiled(&record)
+        if application != nil { RecordFiling.markFiled(&record) }
         return record
     }
 
     private func encoded(hasValues: Bool) -> [UInt8]? {
+        let application = application ?? acting
         var members = [Array(details.dropFirst().dropLast())]
         if let member = RecordFiling.member(naming: application, for: action, lackingIn: details) {
             members.insert(member, at: 0)

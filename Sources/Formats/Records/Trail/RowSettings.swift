@@ -45,10 +45,10 @@ extension UserRow {
 
 extension SubscriptionRow {
     package var settings: [Setting] {
-        let conditions = [
-            Setting("filters", filters), Setting("search.term", term), Setting("q", query),
-            Setting("next_sequence", number: position.value),
-        ]
+        let conditions =
+            [
+                Setting("filters", filters), Setting("search.term", term), Setting("q", query),
+            ] + (position == .greatest ? [] : [Setting("next_sequence", number: position.value)])
         guard let sink else { return conditions + [Setting("reach", reach.slug)] }
         return conditions + [
             Setting("kind", sink.kind.slug),

@@ -33,9 +33,8 @@ extension GatewayState {
     /// nil before rules 5: older nodes would not remove a deleted user's address.
     package func origin(of author: TokenID, from source: RequestSource) -> RecordOrigin? {
         guard logRules >= .v5 else { return nil }
-        let maker = Array((directory?.token(author)?.maker ?? "").utf8)
-        let user = directory?.session(author)?.user ?? Writer.user(maker.span, 0..<maker.count)
-        return RecordOrigin(address: source.address, user: user.flatMap { directory?.user($0)?.id })
+        let user = directory?.session(author)?.user ?? directory?.user(behind: author)
+        return RecordOrigin(address: source.address, user: user)
     }
 
     package func origin(of plan: CommandPlan, from source: RequestSource) -> RecordOrigin? {

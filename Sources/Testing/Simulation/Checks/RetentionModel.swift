@@ -141,6 +141,7 @@ package struct RetentionModel {
 
     mutating func apply(_ command: DirectoryCommand, at header: EntryHeader) {
         switch command.change {
+        case .look where command.request.high == FiledRecord.lastingRequest: break
         case .look, .compact, .directory(.createSession), .directory(.deleteSession):
             expiry.allow(header.firstSequence..<header.nextSequence)
         case .addHold(let id, _), .removeHold(let id): named.insert(id.uniqueID)
@@ -204,7 +205,7 @@ package struct RetentionModel {
             guard let version = LogRules(rawValue: version), version > rules else { return }
             if version >= .v3, rules < .v3 { deleteUsers(at: header.index) }
             rules = version
-        case .seal, .membership, .erase, .checkpoint, .anchor: break
+        case .seal, .membership, .erase, .checkpoint, .anchor, .signingKey: break
         }
     }
 

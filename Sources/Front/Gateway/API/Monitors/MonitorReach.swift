@@ -13,18 +13,21 @@ struct MonitorReach {
     let reach: Reach
     /// The caller's own.
     let application: String
+    private let authority: Authority
+    private let needed: [Route.Permission]
+    private let directory: Directory?
 
     /// Refuses a caller who needs `audit_events_fmp/index` too, and lacks it.
     init(
         of credential: Credential, to permission: Route.Permission, _ state: GatewayState
     ) throws(Refusal) {
-        var reach = credential.authority.reach(permission.resource, permission.action) ?? .own
-        if Self.readingRuns.contains(where: { $0 == permission }),
-            try EventAccess(credential, to: .index, state).reach.auditEvents == .own
-        {
-            reach = .own
-        }
-        self.reach = reach
+        let readsRuns = Self.readingRuns.contains { $0 == permission }
+        if readsRuns { _ = try EventAccess(credential, to: .index, state) }
+        (authority, directory) = (credential.authority, state.directory)
+        needed = [permission] + (readsRuns ? [("audit_events_fmp", "index")] : [])
+        reach =
+            needed.allSatisfy { credential.authority.reach($0.resource, $0.action) == .all }
+            ? .all : .own
         application = credential.application
     }
 
@@ -39,7 +42,7 @@ struct MonitorReach {
 
     /// `owner` is nil for all applications, and empty for none.
     func covers(_ owner: String?) -> Bool {
-        reach == .all || owner == application && !application.isEmpty
+        needed.allSatisfy { directory?.reaches(authority, $0, of: owner) ?? false }
     }
 
     /// Refuses if the rule sees runs beyond the reach.

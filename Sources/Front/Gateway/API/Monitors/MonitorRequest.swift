@@ -4,6 +4,7 @@ import ExportFormat
 import JSON
 import Ledger
 import Monitoring
+import Queries
 import Records
 import Times
 
@@ -80,7 +81,18 @@ enum MonitorRequest {
         into rule: inout MonitorRule, _ members: inout MonitorMembers, _ state: GatewayState
     ) {
         let times: TimeReading = state.times(of: rule.application)
-        rule.query = query(.monitorQuery, stored: rule.query, times, &members)
+        let stored = rule.query
+        rule.query = query(.monitorQuery, stored: stored, times, &members)
+        // Any moment will do: a stored query has no relative times.
+        if let owner = rule.owner, rule.query != stored,
+            let parsed = try? EventQuery(
+                parsing: rule.query, now: Timestamp(microseconds: 0), times: times),
+            parsed.expression.asksForApplication(otherThan: Array(owner.utf8))
+        {
+            members.reader.fault(
+                .monitorQuery, .notAllowed,
+                "it names another application, but the monitor sees only \(owner)")
+        }
         rule.failedQuery = query(.failedQuery, stored: rule.failedQuery, times, &members)
     }
 

@@ -55,6 +55,7 @@ enum ScriptRoutes {
         summary: "List the dismissals and retirements in force, newest first",
         permission: ("audit_events_fmp", "index"),
         query: [
+            .query("application", .text, "only those of this application"),
             .query("limit", .number(rowLimit), "rows: 100 by default"),
             .sequence("offset", "rows to skip"),
         ], response: .json(DismissalList.schema)
@@ -65,7 +66,10 @@ enum ScriptRoutes {
             offset: Int(request.query.sequence("offset", &faults)?.value ?? 0),
             limit: number("limit", upTo: rowLimit, request.query, &faults) ?? 100)
         let today = ScriptDays(count: 1, through: request.time.wall, zoneName: "UTC", zone: .utc)
-        return .readLog(try search(view, today, EventFilter(), faults, request, state))
+        var filter = EventFilter()
+        filter.values =
+            request.query.text("application").map { [AttributeValue(.application, $0)] } ?? []
+        return .readLog(try search(view, today, filter, faults, request, state))
     }
 
     private static func listSearch(

@@ -78,7 +78,7 @@ extension Refusal {
 
 extension QueryExpression {
     /// Whether a term that is not negated wants an application which is not `own`.
-    fileprivate func asksForApplication(otherThan own: [UInt8], isNegated: Bool = false) -> Bool {
+    func asksForApplication(otherThan own: [UInt8], isNegated: Bool = false) -> Bool {
         switch self {
         case .all(let operands), .any(let operands):
             operands.contains { $0.asksForApplication(otherThan: own, isNegated: isNegated) }

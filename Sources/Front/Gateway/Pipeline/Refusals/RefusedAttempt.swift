@@ -44,15 +44,17 @@ extension RefusedAttempt {
             self.init(
                 action: .token, reason: matches(row.kind, row.secretDigest) ? ended : .wrongSecret,
                 subject: id.description, application: row.application, address: address,
-                user: MadeTokens.user(whoMade: row).flatMap { state.directory?.user($0)?.id })
+                user: state.directory?.user(behind: id))
         } else if let id = token?.id, let row = state.directory?.session(id) {
             self.init(
                 matches(.session, row.secretDigest) ? .expired : .wrongSecret, of: row.user,
                 application: row.application, from: address)
         } else {
+            // An ended session may be that of a deleted user, whose address must not return.
+            let isSession = token?.kind == .session
             self.init(
-                action: token?.kind == .session ? .session : .token, reason: .unknown,
-                address: address)
+                action: isSession ? .session : .token, reason: .unknown,
+                address: isSession ? nil : address)
         }
     }
 }
