@@ -98,9 +98,9 @@ import Testing
         payload.append(to: &body)
         // An empty SEAL is a SEAL.
         let first = payload.kind == .seal ? 1 : 0
-        // A CHECKPOINT of 16 bytes is an anchor.
-        for count in first..<max(body.count, first) where payload.kind != .checkpoint || count != 16
-        {
+        // A CHECKPOINT of 16 bytes is an anchor, and one of 4 a key.
+        for count in first..<max(body.count, first)
+        where payload.kind != .checkpoint || ![4, 16].contains(count) {
             #expect(throws: ByteDefect.self, "\(count) bytes") {
                 var cursor = ByteCursor(0..<count)
                 _ = try ControlPayload(payload.kind, &cursor, body.span)

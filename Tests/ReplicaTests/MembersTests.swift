@@ -243,7 +243,7 @@ struct MembersTests {
         }
         let refused = try #require(try refusal(&node))
         #expect(refused.0 == .unreachable)
-        #expect(refused.1.contains("lacks 3 entries"), "\(refused.1)")
+        #expect(refused.1.contains("lacks 4 entries"), "\(refused.1)")
         // It says which disk it has, and catches up.
         #expect(node.replica.objection(to: hello(2, disk)) == nil)
         node.turn()

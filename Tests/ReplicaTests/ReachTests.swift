@@ -110,7 +110,7 @@ struct ReachTests {
 
     @Test func `administrative events are shown to whom they are in reach of`() throws {
         var node = try node(rounds: 1)
-        node.command(1, .directory(.deployService("users", false)))
+        node.command(1, .look(at: []))
         node.turn()
         try node.write()
         let administration = { (filter: inout EventFilter) in filter.resources = .administration }

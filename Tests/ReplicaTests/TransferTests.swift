@@ -45,6 +45,7 @@ struct TransferTests {
         var node = try leader()
         node.transfer(7, to: 2)
         node.turn()
+        try node.write()
         for _ in 0..<5 {
             node.pass(100)
             node.turn()

@@ -235,6 +235,7 @@ package struct LogAudit {
         case .checkpoint:
             let payload = try ControlPayload(.checkpoint, &cursor, bytes)
             if case .anchor = payload { break }
+            if case .signingKey = payload { break }
             guard case .checkpoint(let size, let root) = payload, size <= UInt64(rows.count)
             else { throw Violation("entry \(header.index) is no checkpoint") }
             checkpoint = TreeRoot(size: size, hash: root)
