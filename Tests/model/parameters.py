@@ -163,7 +163,11 @@ PARAMETERS = {
     },
     "/v1/scripts/detail": {name: condition(name) for name in ("application", "file_name", "script_name")}
     | {"time_zone": one_of(*ZONES), "days": at_least(1, (1, 14, 70))},
-    "/v1/scripts/dismissals": {"limit": number((1, 2, 100), 1, 1000), "offset": at_least(0, (0, 1, 5))},
+    "/v1/scripts/dismissals": {
+        "application": condition("application"),
+        "limit": number((1, 2, 100), 1, 1000),
+        "offset": at_least(0, (0, 1, 5)),
+    },
     "/v1/monitors/{name}": {"name": any_of("unknown", "é/1", "x" * 256)},
     "/v1/incidents": {
         "state": one_of("open", "closed", "all"),

@@ -65,7 +65,11 @@ package enum ApplicationCommand {
     }
 
     private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
-        try DirectoryCall.change("applications", action, body(arguments), arguments)
+        let code = try DirectoryCall.change("applications", action, body(arguments), arguments)
+        if action == "create", !arguments.isSet("json"), arguments.value("roles") == nil {
+            Warnings.print(WideningLines.ofRecords)
+        }
+        return code
     }
 
     static func body(_ arguments: Arguments) -> [UInt8] {

@@ -47,8 +47,8 @@ package enum UserCommand {
             summary: "delete a user and end their sessions",
             details: """
                 The e-mail address, names, phone number, company and password are removed from the
-                files of all nodes soon after. Tokens that the user made are listed, and go on
-                working without --revoke-tokens.
+                files of all nodes soon after, and so are the client addresses in the user's records.
+                Tokens that the user made are listed, and go on working without --revoke-tokens.
                 """,
             flags: Flag.connection + [.waitForNodes, RemainingTokens.flag],
             examples: [
@@ -89,7 +89,7 @@ package enum UserCommand {
         let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
         let end =
             state.forgetsUsers
-            ? ", and no file of a node that answers says who it was"
+            ? ", and no file of a node that answers has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
             : "; address and names stay in the files until `daybook upgrade finish`"
         let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
@@ -126,6 +126,9 @@ package enum UserCommand {
         } else {
             let email = answer.optionalText("email", data).map { ": \($0)" } ?? ""
             StandardStream.output.write("user \(answer.text("id", data))\(email)\n")
+        }
+        if !arguments.isSet("json"), arguments.all("record").contains(where: { $0 != "none" }) {
+            Warnings.print(WideningLines.ofRecords)
         }
         try RemainingTokens.settle(answer, arguments)
         return .done

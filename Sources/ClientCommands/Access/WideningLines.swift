@@ -2,6 +2,10 @@ import JSON
 
 /// Says who gains what by a new application, or by a new or changed role.
 enum WideningLines {
+    static let ofRecords: String =
+        "note: a user's record (client, employee or liaison) gives the role of that name in every application that has "
+        + "one. To keep such users out, delete the role there, or create the application with --roles administrator,application"
+
     /// `data` is the application or role in the response.
     static func lines(_ answer: JSONAnswer, _ data: Int) -> [String] {
         var lines = answer.elements("gains", data).map { gain in

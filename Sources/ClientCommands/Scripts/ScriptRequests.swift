@@ -13,7 +13,9 @@ struct ScriptRequests {
     /// The row of the only script that the operand, `--file` and `--application` name.
     func find(_ arguments: Arguments) throws -> (overview: JSONAnswer, row: Int) {
         let name: String = arguments.positional[0]
-        let response: JSONAnswer = try overview([("search", name), ("days", "1")])
+        let response: JSONAnswer = try overview([
+            ("search", name), ("days", "1"), ("application", arguments.value("application")),
+        ])
         let wanted: [(StaticString, String?)] = [
             ("script_name", name), ("file_name", arguments.value("file")),
             ("application", arguments.value("application")),

@@ -284,6 +284,12 @@ struct ColumnGuess {
                 "No column seems to say how a run ended, so none counts as failed. In --columns, outcome= takes a status, and notes.error= an exit code or error."
             )
         }
+        for (target, column) in outcomes.uses(among: free)
+        where target == "notes.error" && !hints[column].isExitCodeOrError {
+            doubts.append(
+                "\(shown(column)) fails a run wherever it is not zero. If it only counts items, leave out notes.error."
+            )
+        }
         return doubts
     }
 

@@ -137,6 +137,7 @@ package struct ColumnHints {
             || !Self.errorWords.isDisjoint(with: words)
                 && words.count <= 3 && Self.errorMeasures.isDisjoint(with: words)
     }
+    var isExitCodeOrError: Bool { Self.errorKeys.contains(key) }
     /// Whether false is a failure.
     package var isSuccess: Bool {
         ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)
@@ -152,7 +153,7 @@ package struct ColumnHints {
             "key",
             "pass",
         ])
-            || isError || isMessage || decidesOutcome
+            || words.last == "by" || isError || isMessage || decidesOutcome
             || words.last.map(Self.attributes.contains) == true
     }
     var isMessage: Bool { ["message", "msg", "meldung", "mensaje", "mensagem"].contains(key) }

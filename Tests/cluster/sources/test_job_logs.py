@@ -144,6 +144,7 @@ def test_a_run_in_progress_has_no_stop(append):
             "No column seems to name the job",
         ),
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the end, name it as stop_time too"),
+        ("at,job,sms_failed\n2026-11-24 08:00,A,2\n", "sms_failed (“2”) fails a run"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
         ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
     ],

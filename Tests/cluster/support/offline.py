@@ -25,8 +25,8 @@ def read_log(directory):
 
 
 def as_stored(rows):
-    """Replayed rows without what is in no file: names of writers, and outcomes."""
-    derived = ("written_by_name", "outcome", "outcome_note", "outcome_rule")
+    """Replayed rows without what the leaf does not cover: names of writers, addresses and outcomes."""
+    derived = ("written_by_name", "client_address", "outcome", "outcome_note", "outcome_rule")
     return [{name: value for name, value in row.items() if name not in derived} for row in rows]
 
 

@@ -154,11 +154,14 @@ extension Directory {
     }
 
     /// The user who made the token, or the token that made it, and so on; nil if that user is deleted.
-    package func user(behind id: TokenID) -> UserID? {
+    package func user(behind id: TokenID) -> UserID? { maker(behind: id).flatMap { user($0)?.id } }
+
+    /// The same, also if that user is deleted.
+    package func maker(behind id: TokenID) -> UserID? {
         var maker = Array((token(id)?.maker ?? "").utf8)
         // A maker is older than what it makes, so the limit only guards against a damaged table.
         for _ in 0..<64 {
-            if let user = Writer.user(maker.span, 0..<maker.count) { return self.user(user)?.id }
+            if let user = Writer.user(maker.span, 0..<maker.count) { return user }
             guard let next = Writer.credential(maker.span, 0..<maker.count).flatMap(token) else {
                 break
             }

@@ -13,7 +13,7 @@ enum MadeTokens {
             ])))
 
     /// nil if a token made it, or its maker is not known.
-    static func user(whoMade token: TokenRow) -> UserID? {
+    private static func user(whoMade token: TokenRow) -> UserID? {
         let maker = Array(token.maker.utf8)
         return Writer.user(maker.span, 0..<maker.count)
     }

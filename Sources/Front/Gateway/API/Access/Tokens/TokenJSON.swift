@@ -51,7 +51,7 @@ package enum TokenJSON {
         }
         if let directory {
             object.member(lastUsedOn: row.lastUsedOn, to: &output)
-            if let maker = MadeTokens.user(whoMade: row), directory.user(maker) == nil {
+            if let maker = directory.maker(behind: row.id), directory.user(maker) == nil {
                 object.member("maker_deleted", true, to: &output)
             }
         }
