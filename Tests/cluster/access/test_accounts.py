@@ -89,4 +89,8 @@ class TestTokensOfAUser:
         server.run("user", "delete", ADA, "--revoke-tokens")
         tokens = rows(server, "token")
         assert {name for name in tokens if "revoked_at" in tokens[name]} == {"own", "replaced", "successor"}
-        assert {name for name in tokens if tokens[name].get("maker_deleted")} == {"own", "replaced"}
+        assert {name for name in tokens if tokens[name].get("maker_deleted")} == {
+            "own",
+            "replaced",
+            "successor",
+        }

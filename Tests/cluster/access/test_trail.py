@@ -27,7 +27,7 @@ class Walk:
         self.cluster = cluster
         self.seen = set()
 
-    def __call__(self, operation, body, application, name=None, token=None, **expected):
+    def __call__(self, operation, body, application, name=None, token=None, query="", **expected):
         """Returns the response. `expected` has (old, new) by field, or SECRET."""
         method, template = operation.split()
         self.seen.add(operation)
@@ -36,7 +36,7 @@ class Walk:
             response = sensitive(self.cluster.port, template.removeprefix("/api/v1/"), body)
         else:
             target = template.replace("{name}", name or "").replace("{unique_id}", name or "")
-            response = self.cluster.ask(method, target, body, token)
+            response = self.cluster.ask(method, target + query, body, token)
         # A user without a record gets a session only to register.
         is_done = response.status == 200 or response.json.get("status") == "client-required"
         assert is_done, f"{operation}: {response.body!r}"
@@ -129,7 +129,7 @@ class TestEveryChange:
         walk("POST /v1/sinks/{name}/pause", {}, "", "siem", paused=(False, True))
         walk("POST /v1/sinks/{name}/update", {"q": "host:fm1"}, "", "siem", q=(None, "host:fm1"))
         end = cluster.append([event("missed", **JOB)])[0]["sequence"]
-        walk("POST /v1/sinks/{name}/resume", {"from": end + 1}, "", "siem", paused=(True, False))
+        walk("POST /v1/sinks/{name}/resume", {}, "", "siem", query=f"?from={end + 1}", paused=(True, False))
         cluster.call("POST", "/v1/sinks/siem/pause", {})
         skipped = walk.record["details"]["changes"]["skipped"]["new"]
         walk("POST /v1/sinks/{name}/resend", {}, "", "siem", resending=(0, skipped))
@@ -144,7 +144,7 @@ class TestEveryChange:
             "query": "script:Import",
             "targets": ["json:ops"],
         }
-        walk("POST /v1/monitors", monitor, "shop", query=(None, "script:Import"))
+        walk("POST /v1/monitors", monitor, "shop", failures=(None, 1))
         walk("POST /v1/monitors/{name}/update", {"failures": 5}, "shop", "imports", failures=(1, 5))
         until_time = "2099-01-01T00:00:00.000000Z"
         walk(
@@ -205,8 +205,8 @@ class TestEveryChange:
     def test_a_text_that_only_an_earlier_value_had_can_be_erased(self, walk, cluster):
         cluster.call("POST", "/api/v1/alerts/update", {"rules": "# none"})
         walk.seen.add("POST /v1/erasures/records")
-        cluster.call("POST", "/v1/erasures/records", {"search.term": "never", "reason": "asked"})
-        assert "never" not in json.dumps(trail(cluster))
+        cluster.run("erase", "--search", "never", "--at-most", "1", "--reason", "asked")
+        assert [row for row in trail(cluster) if "never" in json.dumps(row)] == []
         erasure = [row for row in trail(cluster) if "records" in row["details"]][-1]
         assert erasure["client_address"] == "127.0.0.1"
 
