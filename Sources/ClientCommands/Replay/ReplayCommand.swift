@@ -144,6 +144,8 @@ struct ReplayQuery: Sendable {
             guard !conditions.contains(where: { $0.name == filter.name }) else {
                 throw UsageError("--filter \(filter.name) can be given only once")
             }
+            // A gateway of 0.3.0 would pass over it, and select everything.
+            if filter.name == "alerts_suppressed" { conditions.append(("strict", "true")) }
             conditions.append((filter.name, filter.value))
         }
         if let term = arguments.value("search") { conditions.append(("search.term", term)) }

@@ -150,7 +150,7 @@ struct EventCompletion {
                     || json.count > 2 && json.first == 0x22
                         && ForeignTime.isBlank(Self.text(of: json)))
         }
-        if others.isUnfinished { duration = nil }
+        if others.isUnfinished || others.outcome == .running { duration = nil }
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
         var identity: [UInt8] = []
         for constant in constants where !has(constant.name) {

@@ -20,11 +20,16 @@ package enum StatusWords {
         "ko", "false",
     ]
 
-    /// `failed` or `running`, if the status of a job says so.
+    /// `failed` or `running`, if the status of a job says so. With `outcome=` this decides the bytes of an
+    /// event, so other words would make a repeated import add revisions.
     package static func outcome(ofJob text: String) -> EventOutcome? {
-        let words = text.prefix(32).lowercased().split { !$0.isLetter }.prefix(2)
+        let words = text.prefix(32).lowercased().split { !$0.isLetter && !$0.isNumber }.prefix(2)
+        // `0 rejected` counts items, and `not cancelled` is no failure.
+        let isQualified =
+            words.first.map { $0.first?.isNumber == true || ["no", "not"].contains($0) } ?? false
         let isStopped =
-            words == ["no"] || !isGood(text) && words.contains { stopped.contains(String($0)) }
+            words == ["no"]
+            || !isQualified && !isGood(text) && words.contains { stopped.contains(String($0)) }
         if isStopped || OutcomeDecision.reportsFailure(status: text) { return .failed }
         return isUnfinished(text) ? .running : nil
     }

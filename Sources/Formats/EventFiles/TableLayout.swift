@@ -127,7 +127,8 @@ struct TableLayout {
             members += unused.filter { ColumnKey(names[$0]).text != EventParameter.token }.map(
                 member)
         }
-        members = Self.distinct(members)
+        // A column that is called `status` keeps that name.
+        members = Self.distinct(members.filter { !$0.isOutcome } + members.filter(\.isOutcome))
         if options.derivesID {
             let columns: [Named] = names.indices.filter { !omitted.contains($0) }.map {
                 Named(column: $0, name: ColumnKey(names[$0]).text)

@@ -82,7 +82,7 @@ struct TimeColumnGuess {
                 "\(name) is taken as the start of a run. If it is the end, name it as stop_time too.\(choice)"
             ]
             : [
-                "\(name) is taken as both start and end: no column seems to have a duration.\(choice)"
+                "\(name) is taken as the start, and no column as the end or duration.\(choice)"
             ]
     }
 

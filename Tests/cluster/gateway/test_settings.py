@@ -65,7 +65,9 @@ class TestChanges:
 
     def test_the_administrative_event_has_the_old_and_the_new_value(self, cluster, first_name):
         rows = cluster.replay("resource=administration")
-        assert [row["details"] for row in rows if row["action"] == "applications/update"] == [
+        details = [row["details"] for row in rows if row["action"] == "applications/update"]
+        assert details[0]["changes"] == {"time_zone": {"old": "UTC", "new": "Europe/Vienna"}}
+        assert [{name: row[name] for name in row.keys() - {"changes"}} for row in details] == [
             {"time_zone": {"from": "UTC", "to": "Europe/Vienna"}},
             {"date_order": {"from": "mdy", "to": "dmy"}},
             {"name": {"from": first_name, "to": "Plano"}},

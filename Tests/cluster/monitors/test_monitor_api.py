@@ -209,7 +209,7 @@ class TestMonitors:
         contains(run(server, *DISMISS_RETIRED), "dismissed: failing")
         assert problems(server, "Retired") == [["failing"], []]
         dismissals = records_with(server, '"action": "scripts/dismiss"')
-        assert [sorted(row["details"]) for row in dismissals] == [["job", "problem", "sequence"]]
+        assert [sorted(row["details"]) for row in dismissals] == [["changes", "job", "problem", "sequence"]]
         assert records_with(server, "Retired") == []
 
     def test_undo_and_a_later_failure_show_a_problem_again(self, server):

@@ -122,6 +122,15 @@ def test_a_doubtful_column_is_the_name_only_if_it_tells_jobs_apart(append, heade
     assert name in " ".join(suggested(append, "\n".join([f"timestamp,{header}", *rows, ""])))
 
 
+def test_a_counted_or_negated_word_fails_no_run(append):
+    log = "start,job,phase,status\n" + "".join(
+        f"2026-11-24 08:0{minute},A,{cells}\n"
+        for minute, cells in enumerate(("0 rejected,OK", "not cancelled,OK", "rejected,OK", "done,FAILED"))
+    )
+    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=start,outcome=phase"]
+    assert "2 ok, 2 failed" in append(log, *flags, "--dry-run").stdout
+
+
 def test_a_run_in_progress_has_no_stop(append):
     runs = [("completed", "success"), ("in_progress", None), ("completed", "cancelled")]
     times = {"created_at": "2026-11-24T08:00:00Z", "updated_at": "2026-11-24T08:01:00Z"}

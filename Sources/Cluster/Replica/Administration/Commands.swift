@@ -150,7 +150,7 @@ extension ReplicatedLog {
         case .removeCaseHold(let name):
             return refusal(ofReleasingCase: name, by: holdReach(of: request))
         case .erase(let id, _):
-            return refusal(ofErasing: id, request, &coverage, &turn)
+            return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
     }
@@ -158,7 +158,7 @@ extension ReplicatedLog {
     /// Why the erasure of `id` is not proposed, or its result if it was erased before. The result does
     /// not count while `coverage` is unfinished.
     mutating func refusal(
-        ofErasing id: [UInt8], _ request: CommandRequest,
+        ofErasing id: [UInt8], _ request: CommandRequest, checksOwner: Bool,
         _ coverage: inout CoverageCheck, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
         if let erased = ledger.erased(id) {
@@ -170,7 +170,7 @@ extension ReplicatedLog {
         }
         let key = ledger.index.key(id.span, 0..<id.count)
         do {
-            if let newest = try ledger.index.newest(of: key, withOverlay: true) {
+            if checksOwner, let newest = try ledger.index.newest(of: key, withOverlay: true) {
                 guard let mayErase = try mayErase(request, newest, &turn) else {
                     return CommandReply.Outcome.none
                 }

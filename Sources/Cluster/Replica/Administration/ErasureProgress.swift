@@ -98,7 +98,7 @@ struct ErasureProgress {
                 request: ErasureBatch.request, author: request.command.author,
                 change: .erase(uniqueID: id, reason: batch.reason)))
         let refusal: CommandReply.Outcome? = log.refusal(
-            ofErasing: id, single, &coverage, &turn)
+            ofErasing: id, single, checksOwner: !reachesAll, &coverage, &turn)
         // The index is opened anew, and then this unique_id is validated again.
         guard turn.failure == nil, !coverage.isUnfinished else { return true }
         guard let refusal else {

@@ -64,10 +64,7 @@ extension ReplicatedLog {
     mutating func mayErase(_ request: CommandRequest, _ newest: IndexedRevision, _ turn: inout Turn)
         throws(IndexDamage) -> Bool?
     {
-        guard ledger.rules.version >= .v3,
-            !ledger.directory.reaches(
-                request.command.author, "erase", as: request.application, eventOf: nil)
-        else { return true }
+        guard ledger.rules.version >= .v3 else { return true }
         guard let owner = try owner(of: newest, &turn) else { return nil }
         return ledger.directory.reaches(
             request.command.author, "erase", as: request.application,

@@ -182,11 +182,12 @@ export async function offerRevocation(email, tokens = []) {
   const label = (/** @type {Row} */ { id, name, application }) => `${name || id} (${application || "administers the cluster"}${id === who().id ? ", yours now" : ""})`;
   if (!may("tokens/revoke")) return inform(title, tokens.map(label));
   const revoked = new Set();
-  await formDialog(title, "Revoke", tokens.map((token) => checkbox("tokens", label(token), token.kind === "admin" && token.id !== who().id, { value: token.id })),
+  // A token cannot revoke itself.
+  const choice = (/** @type {Row} */ token) => checkbox("tokens", label(token), token.kind === "admin" && token.id !== who().id, { value: token.id, disabled: token.id === who().id });
+  await formDialog(title, "Revoke", tokens.map(choice),
     () => "Programs that use the ticked tokens are refused from now on. It cannot be undone. The others go on working.", async (given) => {
       if (!given.has("tokens")) throw new Error("Tick at least one token, or cancel to keep them all.");
-      // Revoking the page's own token ends its requests, so that one goes last.
-      for (const id of given.getAll("tokens").sort((a, b) => Number(a === who().id) - Number(b === who().id))) {
+      for (const id of given.getAll("tokens")) {
         if (!revoked.has(id)) await call("tokens/revoke", { id });
         revoked.add(id);
       }

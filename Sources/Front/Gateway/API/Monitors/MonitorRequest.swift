@@ -47,6 +47,7 @@ enum MonitorRequest {
         if old == nil { (rule.application, rule.reach) = (caller.application, caller.reach) }
         try readApplication(into: &rule, isUpdate: old != nil, caller, &members, state)
         readQueries(into: &rule, &members, state)
+        validateApplications(of: rule, replacing: old?.rule, &members, state)
         readSchedule(into: &rule, &members, bytes, now: request.time.wall, state)
         readChecks(into: &rule, &members, bytes)
         var delivery: MonitorDelivery = old?.delivery ?? MonitorDelivery()
@@ -81,19 +82,31 @@ enum MonitorRequest {
         into rule: inout MonitorRule, _ members: inout MonitorMembers, _ state: GatewayState
     ) {
         let times: TimeReading = state.times(of: rule.application)
-        let stored = rule.query
-        rule.query = query(.monitorQuery, stored: stored, times, &members)
-        // Any moment will do: a stored query has no relative times.
-        if let owner = rule.owner, rule.query != stored,
+        rule.query = query(.monitorQuery, stored: rule.query, times, &members)
+        rule.failedQuery = query(.failedQuery, stored: rule.failedQuery, times, &members)
+    }
+
+    /// A query that asks for an application beyond the monitor's would never match.
+    private static func validateApplications(
+        of rule: MonitorRule, replacing old: MonitorRule?, _ members: inout MonitorMembers,
+        _ state: GatewayState
+    ) {
+        guard let owner = rule.owner else { return }
+        let queries = [
+            (ParameterName.monitorQuery, rule.query, old?.query),
+            (.failedQuery, rule.failedQuery, old?.failedQuery),
+        ]
+        for (name, text, stored) in queries where text != stored || owner != old?.owner {
+            // Any moment will do: a stored query has no relative times.
             let parsed = try? EventQuery(
-                parsing: rule.query, now: Timestamp(microseconds: 0), times: times),
-            parsed.expression.asksForApplication(otherThan: Array(owner.utf8))
-        {
+                parsing: text, now: Timestamp(microseconds: 0), times: state.times(of: owner))
+            guard parsed?.expression.asksForApplication(otherThan: Array(owner.utf8)) == true else {
+                continue
+            }
             members.reader.fault(
-                .monitorQuery, .notAllowed,
+                name, .notAllowed,
                 "it names another application, but the monitor sees only \(owner)")
         }
-        rule.failedQuery = query(.failedQuery, stored: rule.failedQuery, times, &members)
     }
 
     private static func query(

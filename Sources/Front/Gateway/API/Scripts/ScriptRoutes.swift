@@ -67,8 +67,8 @@ enum ScriptRoutes {
             limit: number("limit", upTo: rowLimit, request.query, &faults) ?? 100)
         let today = ScriptDays(count: 1, through: request.time.wall, zoneName: "UTC", zone: .utc)
         var filter = EventFilter()
-        filter.values =
-            request.query.text("application").map { [AttributeValue(.application, $0)] } ?? []
+        let application = text("application", Limits.applicationBytes, request.query, &faults)
+        if !application.isEmpty { filter.values = [AttributeValue(.application, application)] }
         return .readLog(try search(view, today, filter, faults, request, state))
     }
 

@@ -39,7 +39,7 @@ struct NativeQuery {
     }
 
     /// What was asked, as a JSON object without one of the parameters. Those that the route ignores
-    /// are left out. `queryTime` is added if the request has none.
+    /// are left out, and so are the secrets of tokens. `queryTime` is added if the request has none.
     func json(without left: String, queryTime: Timestamp? = nil) -> [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
@@ -54,7 +54,7 @@ struct NativeQuery {
             object.member("query_time", RFC3339.text(queryTime), to: &json)
         }
         object.close(to: &json)
-        return json
+        return TokenRedaction.redact(json)
     }
 
     func flag(
