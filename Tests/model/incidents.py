@@ -130,7 +130,9 @@ def changed_history(model: Model, reader: Credential, rows: list[Row]) -> Iterat
     by_id: dict[int, Row] = {row["id"]: row for row in rows}
     for number, known in model.incidents.items():
         row: Row = by_id.get(number, {})
-        if reader.name == "watcher" and not is_of_application(model, known, reader.application):
+        if reader.name == "watcher" and not is_of_application(
+            model, known | {"id": number}, reader.application
+        ):
             if row:
                 yield "an incident is shown beyond the reader's reach", row
             continue
