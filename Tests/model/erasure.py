@@ -16,7 +16,14 @@ from texts import fold
 from violations import Violation, brief, expect, expect_status
 from world import quote
 
-QUOTING_ACTIONS = ("events/export", "subscriptions/create", "sinks/create", "sinks/update")
+QUOTING_ACTIONS = (
+    "events/export",
+    "subscriptions/create",
+    "sinks/create",
+    "sinks/update",
+    "subscriptions/delete",
+    "sinks/delete",
+)
 
 
 def requests(model):
@@ -30,7 +37,9 @@ def quotes(details, term):
     """Whether a request's search term, its query, or a value that it compared with events, has the term."""
     compared = [text.partition(":")[::2] for text in details.get("filters", [])] + list(details.items())
     names = {"search.term", "q", *EXACT, *NEGATED} - {"application", "not_application"}
-    return any(name in names and fold(term) in fold(value) for name, value in compared)
+    old = {name: change["old"] for name, change in details.get("changes", {}).items() if change.get("old")}
+    is_quoted = any(name in names and fold(term) in fold(value) for name, value in compared)
+    return is_quoted or (bool(old) and quotes(old, term))
 
 
 def leftovers(world, directories):
