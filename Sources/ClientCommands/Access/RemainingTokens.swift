@@ -32,7 +32,7 @@ enum RemainingTokens {
         guard !revokes else { return try revoke(ids, arguments) }
         let commands = ids.map { "  daybook token revoke \($0)\n" }.joined()
         say(
-            "They still work, because --revoke-tokens was not given. To revoke them:\n" + commands,
+            "They still work. To revoke them:\n" + commands,
             arguments)
     }
 

@@ -47,6 +47,14 @@ package enum ScriptsCommand {
             ["problem", "search", "application"].map { ($0, arguments.value($0)) }
             + (try period(arguments))
         let response: JSONAnswer = try ScriptRequests(arguments).overview(query)
+        if let slug = arguments.value("application"),
+            response.elements("scripts", response.document.root).isEmpty,
+            arguments.value("problem") == nil, arguments.value("search") == nil
+        {
+            Warnings.print(
+                "warning: found no run of \(slug). If that is misspelled, see `daybook application list`"
+            )
+        }
         return print(response, arguments) { $0.overview }
     }
 

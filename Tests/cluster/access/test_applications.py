@@ -204,3 +204,7 @@ def test_an_erased_event_stays_its_applications(server):
     server.restart()
     assert refusals() == before
     assert server.call("POST", CREATE, event("1001"), token=shop)["data"]["erased"]
+
+
+def test_a_misspelled_application_does_not_look_healthy(server):
+    assert "found no run of planx2" in server.run("scripts", "--application", "planx2").stderr
