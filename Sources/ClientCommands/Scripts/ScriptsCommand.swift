@@ -47,9 +47,13 @@ package enum ScriptsCommand {
             ["problem", "search", "application"].map { ($0, arguments.value($0)) }
             + (try period(arguments))
         let response: JSONAnswer = try ScriptRequests(arguments).overview(query)
-        if let slug = arguments.value("application"),
-            response.elements("scripts", response.document.root).isEmpty,
-            arguments.value("problem") == nil, arguments.value("search") == nil
+        func isEmpty(_ overview: JSONAnswer) -> Bool {
+            overview.elements("scripts", overview.document.root).isEmpty
+        }
+        if let slug = arguments.value("application"), isEmpty(response),
+            isEmpty(
+                try ScriptRequests(arguments).get(
+                    "/v1/scripts", [("application", slug), ("limit", "1")]))
         {
             Warnings.print(
                 "warning: found no run of \(slug). If that is misspelled, see `daybook application list`"

@@ -268,10 +268,15 @@ struct EventCompletion {
             let json = Array(event[document[values[0]].range])
             let text = values.map { Self.text(of: Array(event[document[$0].range])) }.joined(
                 separator: " ")
-            if let name = target.member, json.first == 0x22 {
+            // The event's own member of that name keeps it.
+            let member = target.member.map { name in
+                target.isOutcome && ColumnKey(name) != key && nodes[ColumnKey(name)] != nil
+                    ? name + " (2)" : name
+            }
+            if let name = member, json.first == 0x22 {
                 others.add(
                     NotesObject.Member(name, isOutcome: target.isOutcome), text: Array(text.utf8))
-            } else if let name = target.member {
+            } else if let name = member {
                 others.add(NotesObject.Member(name, isOutcome: target.isOutcome), json: json)
             } else if RunDuration.isTarget(target.parameter) {
                 read(duration: text, as: target.parameter)

@@ -23,10 +23,10 @@ package enum StatusWords {
     /// `failed` or `running`, if the status of a job says so. With `outcome=` this decides the bytes of an
     /// event, so other words would make a repeated import add revisions.
     package static func outcome(ofJob text: String) -> EventOutcome? {
-        let words = text.prefix(32).lowercased().split { !$0.isLetter && !$0.isNumber }.prefix(2)
-        // `0 rejected` counts items, and `not cancelled` is no failure.
+        let words = text.prefix(32).lowercased().split { !$0.isLetter }.prefix(2)
+        // `0 rejected` and `not cancelled` are no failures.
         let isQualified =
-            words.first.map { $0.first?.isNumber == true || ["no", "not"].contains($0) } ?? false
+            text.hasPrefix("0 ") || text.contains(" 0 ") || ["no", "not"].contains(words.first)
         let isStopped =
             words == ["no"]
             || !isQualified && !isGood(text) && words.contains { stopped.contains(String($0)) }

@@ -125,7 +125,7 @@ def test_a_doubtful_column_is_the_name_only_if_it_tells_jobs_apart(append, heade
 def test_a_counted_or_negated_word_fails_no_run(append):
     log = "start,job,phase,status\n" + "".join(
         f"2026-11-24 08:0{minute},A,{cells}\n"
-        for minute, cells in enumerate(("0 rejected,OK", "not cancelled,OK", "rejected,OK", "done,FAILED"))
+        for minute, cells in enumerate(("0 rejected,OK", "not cancelled,OK", "403 denied,OK", "done,FAILED"))
     )
     flags = [*suggested(append, log), "--columns", "script_name=job,start_time=start,outcome=phase"]
     assert "2 ok, 2 failed" in append(log, *flags, "--dry-run").stdout
