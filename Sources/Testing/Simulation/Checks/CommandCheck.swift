@@ -35,6 +35,8 @@ struct CommandCheck {
         for command in log.commands
         where mayBeThere[command.request] == nil && command.author != Self.schedule
             && command.request != ErasureBatch.request
+            // A leader makes these for the records of members and transfers.
+            && command.change != .look(at: [])
         {
             throw Violation("request \(command.request) was answered as not done and is done")
         }
