@@ -17,10 +17,10 @@ pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"}
 PAGES = {
     "scripts": "Import orders",
     "events": "No stop yet",
-    "cluster": "Events are taken",
+    "cluster": "Technical details",
     "changes": "Who changed",
-    "notifications": "There are none",
-    "sinks": "There are none",
+    "notifications": "nothing to report",
+    "sinks": "No events are forwarded",
     "people": "Tokens",
     "export": "The file has times in UTC",
 }
@@ -310,13 +310,13 @@ class TestOutage:
         page.goto(f"{console.url}#/events")
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
         cluster.kill(second)
-        expect(page.locator("#outage")).to_contain_text("takes no events now")
+        expect(page.locator("#outage")).to_contain_text("cannot record events now")
         console.take(page, "no-majority-while-open")
         page.get_by_role("link", name="No stop yet").click()
-        heading = page.get_by_role("heading", name="The cluster takes no events now")
+        heading = page.get_by_role("heading", name="Daybook cannot record events now")
         expect(heading).to_be_visible()
         console.take(page, "no-majority")
-        page.get_by_role("button", name="Show what one node has").click()
+        page.get_by_role("button", name="Show the events of one server").click()
         expect(page.locator("#outage")).to_contain_text("may be missing")
         expect(page.locator("tbody")).to_contain_text("no stop")
         expect(page.locator("tbody")).not_to_contain_text("3 min")
@@ -332,7 +332,7 @@ class TestOutage:
         telephone = {"viewport": {"width": 390, "height": 800}, "color_scheme": "dark"}
         with console.page(console.cluster.token, **telephone) as page:
             page.goto(console.url)
-            button = page.get_by_role("button", name="Show what one node has")
+            button = page.get_by_role("button", name="Show the events of one server")
             expect(button).to_be_visible()
             console.take(page, "no-majority-telephone")
             button.click()
@@ -356,6 +356,7 @@ def test_the_cluster_page_shows_the_space_and_previews_policies_only_on_request(
         requests = []
         page.on("request", lambda request: requests.append(request.url))
         page.goto(f"{console.url}#/cluster")
+        page.get_by_text("Technical details").click()
         section = page.locator("#space")
         expect(section.locator("tbody tr")).to_have_count(3)
         expect(section.locator("tbody tr").first).to_contain_text("unknown")

@@ -98,7 +98,7 @@ def test_a_live_page_stops_at_a_restored_log_and_shows_it_after_a_reload(browsin
         go_live(page)
         restore(server, scratch / "backup")
         server.append([event("new", script_name="After the restore", application="planox2")])
-        expect(page.get_by_role("heading", name="The log has changed")).to_be_visible()
+        expect(page.get_by_role("heading", name="This page is out of date")).to_be_visible()
         browsing.take(page, "other-log")
         accessible(page, "another log", within="dialog")
         page.get_by_role("button", name="Reload").click()

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from playwright.sync_api import expect
-from support.console_browser import PHONE, ROWS, download, go_live, look_for
+from support.console_browser import PHONE, ROWS, download, go_live, look_for, open_section
 from support.nginx import nginx
 from support.ports import allocate
 from support.wire import ask, event
@@ -49,10 +49,12 @@ def test_the_root_leads_browsers_to_the_console_and_stays_a_404_for_programs(ser
         assert (response.status, response.header("location")) == expected, f"{method} {path}"
 
 
-def test_the_header_speaks_of_the_cluster_only_and_only_a_demo_has_its_banner(scene):
+def test_a_healthy_server_does_not_speak_of_a_cluster_and_only_a_demo_has_its_banner(scene):
     page = scene.page
-    scene.open()
-    expect(page.locator("#health")).to_have_text("Cluster is healthy")
+    scene.open(path="cluster")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Daybook is working normally.")
+    expect(page.locator("#health")).to_be_hidden()
+    assert not re.search("(?i)cluster|leader|node|7401", page.locator("body").inner_text())
     expect(page.locator("#demo")).to_have_count(0)
     page.route("**/settings.json", lambda route: route.fulfill(json={"demo": "true"}))
     for path in ("events", "cluster"):
@@ -161,7 +163,7 @@ def test_the_first_screen_of_a_phone_has_every_tab_and_whole_rows(scene):
     expect(page.locator("#total")).to_have_text(" of 300")
     failed = scene.row("run-298")
     for part in (
-        *page.locator("nav a").all(),
+        *page.locator("#nav a").all(),
         *(failed.locator(name) for name in (".host", ".notes", ".badge")),
     ):
         expect(part).to_be_in_viewport(ratio=1)
@@ -174,11 +176,15 @@ def test_the_first_screen_of_a_phone_has_every_tab_and_whole_rows(scene):
 
 
 def use_every_page(page, server):
-    tabs = page.locator("nav a")
-    expect(tabs).to_have_count(10)
+    tabs = page.locator("#nav a")
+    expect(tabs).to_have_text(["Scripts", "Events", "Alerts", "Settings"])
     for tab in tabs.all():
         tab.click()
-        expect(page).to_have_title(re.compile(f"^{tab.inner_text()}"))
+        expect(tab).to_have_attribute("aria-current", "page")
+        expect(page.locator("main > .old")).to_have_count(0)
+    for title in ("People", "Retention", "Changes", "Forwarding", "Notifications", "Status"):
+        open_section(page, title)
+        expect(page).to_have_title(re.compile(f"{title} – Daybook$"))
     tabs.get_by_text("Events").click()
     look_for(page, "script:Odd")
     expect(page.locator(ROWS)).to_have_count(1)

@@ -59,7 +59,7 @@ class TestSink:
 
     def test_a_sink_is_resumed_and_paused_on_a_telephone_too(self, page, console, receiver):
         receiver.answer = lambda _: 200
-        page.get_by_role("link", name="Sinks").click()
+        page.get_by_role("link", name="Forwarding").click()
         page.set_viewport_size({"width": 390, "height": 800})
         page.get_by_role("button", name="Resume").click()
         until(lambda: "for-the-sink" in receiver.taken, 60, "the receiver gets what it missed")

@@ -82,7 +82,7 @@ class TestSearching:
     def test_a_missing_permission_is_named_with_who_gives_it(self, page, console):
         page.goto(f"{console.url}#/sinks")
         expect(page.locator("main")).to_contain_text(re.compile("may not see.*sinks/index.*An administrator"))
-        expect(page.get_by_role("link", name="Sinks")).to_have_count(0)
+        expect(page.get_by_role("link", name="Forwarding")).to_have_count(0)
         console.take(page, "forbidden")
 
     def test_after_too_many_requests_the_page_waits_once(self, page, console):
@@ -196,9 +196,9 @@ class TestClusterPage:
         cluster["warnings"] = ["A limit is near."]
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto(f"{console.url}#/cluster")
-        shown = "It is <b>new</b>. See this. On fms-1, run daybook x.Runbook: docs/guides/runbooks.md#new"
+        shown = "It is <b>new</b>. See this. On fms-1, run daybook x."
         expect(page.locator(".tasks li")).to_have_text([shown, "A limit is near."])
-        expect(page.locator("#health")).not_to_contain_text("healthy")
+        expect(page.locator("#health")).to_have_text("2 warnings: It is <b>new</b>.")
         expect(page.locator("main")).not_to_contain_text(cluster["cluster_id"])
         console.take(page, "cluster-finding")
         page.get_by_role("link", name="Skip to the content").press("Enter")
@@ -211,8 +211,8 @@ class TestClusterPage:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto("about:blank")
         page.goto(f"{console.url}#/cluster")
-        expect(page.locator(".tasks")).to_contain_text("reports no findings. Run daybook doctor")
-        expect(page.locator("#health")).not_to_contain_text("healthy")
+        expect(page.locator(".tasks")).to_contain_text("its problems here. Run daybook doctor")
+        expect(page.locator("#health")).to_contain_text("older release")
 
     def test_durations_are_written_as_the_server_writes_them(self, page, console):
         rows = [line.split(" ", 1) for line in Path(ROOT, "Tests", "durations.txt").read_text().splitlines()]
@@ -229,13 +229,13 @@ class TestClusterPage:
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
         page.goto("about:blank")
         page.goto(f"{console.url}#/cluster")
-        expect(page.get_by_role("heading", level=1)).to_have_text("No events are taken. The disks are full.")
-        expect(page.locator("#health")).to_contain_text("Cluster takes no events")
+        expect(page.get_by_role("heading", level=1)).to_contain_text("The disks are full.")
+        expect(page.locator("#health")).to_contain_text("No events are recorded")
         console.take(page, "cluster-full")
 
     def test_cut_links_are_named_and_what_another_loss_would_mean(self, page, console):
         page.goto(f"{console.url}#/cluster")
-        expect(page.locator(".lead")).to_have_text("Any one node can fail, and events are still taken.")
+        expect(page.locator(".lead")).to_contain_text("If any one fails, events are still recorded.")
         headers = {"Authorization": f"Bearer {console.cluster.token}"}
         cluster = page.request.get(console.url.replace("console/", "v1/cluster"), headers=headers).json()
         page.route("**/v1/cluster", lambda route: route.fulfill(json=cluster))
@@ -252,13 +252,13 @@ class TestClusterPage:
         first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])
         second.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[3])
         third.update(role="follower", answers_leader=True, hears=[1], does_not_hear=[2])
-        shows("cluster-link", "Events are taken, but something needs attention.")
-        expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are taken.")
+        shows("cluster-link", "Events are recorded, but something needs attention.")
+        expect(page.locator(".lead")).to_have_text("If node 1 fails, no events are recorded.")
 
         cluster.update(critical_nodes=[1, 2])
         first.update(hears=[2], does_not_hear=[3])
         third.update(answers_leader=False, hears=[], does_not_hear=[1, 2], lag_entries=301)
-        shows("cluster-cut-off", "Events are taken, but something needs attention.")
+        shows("cluster-cut-off", "Events are recorded, but something needs attention.")
 
         cluster.update(
             leader=None, serves=False, unreached_leader=1, survives_node_loss=None, critical_nodes=[]
@@ -268,7 +268,7 @@ class TestClusterPage:
             for member in ("answers_leader", "lag_entries"):
                 node.pop(member, None)
         first.update(reachable=False, role="down", hears=[])
-        shows("cluster-unreached", "Node 1 leads, and this gateway does not reach it.")
+        shows("cluster-unreached", "This server cannot reach node 1, which leads the cluster.")
 
 
 def test_a_lost_signing_key_is_shown_on_the_cluster_page(start_cluster, browser, pytestconfig):
@@ -285,7 +285,7 @@ def test_a_lost_signing_key_is_shown_on_the_cluster_page(start_cluster, browser,
     ):
         page.goto(f"{pages.url}#/cluster")
         expect(page.locator("[data-finding=log-key-missing]")).to_contain_text("has no usable tlog-key")
-        expect(page.locator("#health")).not_to_contain_text("healthy")
+        expect(page.locator("#health")).to_have_text("The server has no usable tlog-key.")
         pages.take(page, "cluster-key")
 
 

@@ -21,6 +21,6 @@ def test_the_console_shows_a_posted_event_and_its_script_after_a_login(browser, 
         page.get_by_role("button", name="Log in").click()
         expect(page.locator(f"{ROWS} .script")).to_have_text(["Import orders"])
 
-        page.locator("nav").get_by_role("link", name="Scripts").click()
+        page.locator("#nav").get_by_role("link", name="Scripts").click()
         expect(page.locator("#scripts .who a")).to_have_text(["Import orders"])
         assert console.errors == []

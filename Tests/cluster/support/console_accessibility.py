@@ -6,5 +6,4 @@ from playwright.sync_api import Page
 
 def accessible(page: Page, name: str, within: str = "html") -> None:
     found = Axe().run(page, context=within).response["violations"]
-    serious = [row for row in found if row["impact"] in ("serious", "critical")]
-    assert [(row["id"], row["nodes"][0]["html"][:200]) for row in serious] == [], f"faults of {name}"
+    assert [(row["id"], row["nodes"][0]["html"][:200]) for row in found] == [], f"faults of {name}"

@@ -106,6 +106,12 @@ class Scene:
         self.console.take(self.page, name)
 
 
+def open_section(page: Page, title: str) -> None:
+    """Goes to a section of Settings, from any page."""
+    page.locator("#nav").get_by_role("link", name="Settings").click()
+    page.locator("main .sections").get_by_role("link", name=title, exact=True).click()
+
+
 def go_live(page: Page) -> None:
     """Returns when the stream is asked for: its first sequence is settled then."""
     with page.expect_request(STREAM):

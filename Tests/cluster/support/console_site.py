@@ -15,7 +15,8 @@ from support.console_histories import Run
 DESKTOP: ViewportSize = {"width": 1280, "height": 800}
 # What a phone's browser leaves of its screen.
 PHONE: ViewportSize = {"width": 390, "height": 664}
-REPORT = re.compile(r"/v1/scripts(/detail)?\?")
+# A page's report. The request for the number in the tab's title has only a limit.
+REPORT = re.compile(r"/v1/scripts(/detail)?\?(?!limit=1$)")
 
 
 @dataclass

@@ -3,7 +3,7 @@
 import { find, make, say } from "./dom.js";
 import { elements, member } from "./json.js";
 import { Tabs } from "./tabs.js";
-import { rejectZone } from "./time.js";
+import { duration, rejectZone } from "./time.js";
 
 /** @typedef {Record<string, any>} Row */
 
@@ -108,7 +108,7 @@ export async function send(path, options = {}) {
         if (!query || path.startsWith("/v1/erasures/") || response.headers.has("Daybook-Query-Time")) return response;
         // Behind a load balancer, an older gateway may respond and ignore the query.
         await response.body?.cancel();
-        throw Object.assign(new Refusal(503, "not-ready", "This gateway runs an older release, which does not know queries."), { reason: "older-release" });
+        throw Object.assign(new Refusal(503, "not-ready", "This server runs an older release, which cannot do this search."), { reason: "older-release" });
       }
       const refusal = await readRefusal(response, query);
       if (refusal.code === "other-log") return stopAtOtherLog();
@@ -120,7 +120,7 @@ export async function send(path, options = {}) {
         continue;
       }
       if (refusal.status !== 429 || !refusal.patience || hasWaited) throw refusal;
-      say(`Too many requests. Next try in ${refusal.patience} s.`);
+      say(`Too many requests. Next try in ${duration(refusal.patience)}.`);
       await new Promise((done) => { setTimeout(done, refusal.patience * 1000); });
       hasWaited = true;
     }
@@ -137,8 +137,8 @@ function stopAtOtherLog() {
   if (!document.getElementById("other-log")) {
     sessionStorage.removeItem(storageKey("self"));
     const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "other-log" },
-      make("h1", { id: "other-log" }, "The log has changed"),
-      make("p", null, "The cluster was restored, or this address now leads to a different one. Events on this page may no longer exist, and new ones are not shown."),
+      make("h1", { id: "other-log" }, "This page is out of date"),
+      make("p", null, "Daybook was restored from a backup, or this address now leads to another Daybook. Reload to see the events that it has now."),
       make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Reload"))));
     dialog.onclose = () => location.reload();
     document.body.append(dialog);
@@ -178,7 +178,7 @@ async function readRefusal(response, query) {
   /** @type {Row} */
   const body = await response.json().catch(() => ({}));
   const faults = (body.errors ?? []).map((/** @type {Row} */ fault) => `${fault.attr}: ${fault.detail}`);
-  const message = faults.join("; ") || body.detail || body.message || `HTTP ${response.status}`;
+  const message = faults.join("; ") || body.detail || body.message || `The server answered with the error ${response.status}.`;
   const refusal = new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
     message, body.request_id, patience);
   refusal.reason = body.reason ?? (response.status === 503 && OLD_WORDINGS.find(([words]) => message.includes(words))?.[1] || "");
@@ -188,12 +188,22 @@ async function readRefusal(response, query) {
   return refusal;
 }
 
+/** @type {(path: string, body: Row) => void} */
+let observe = () => {};
+
+/** @param {typeof observe} observer sees each result of `ask` */
+export function onResponse(observer) { observe = observer; }
+
 /**
  * @param {string} path
  * @param {{ method?: string, body?: object, signal?: AbortSignal }} [options]
  * @returns {Promise<Row>}
  */
-export async function ask(path, options) { return (await send(path, options)).json(); }
+export async function ask(path, options) {
+  const body = await (await send(path, options)).json();
+  observe(path, body);
+  return body;
+}
 
 /**
  * The `data` of a route below /api/v1/.

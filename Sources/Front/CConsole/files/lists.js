@@ -2,6 +2,7 @@
 
 import { ask, call } from "./api.js";
 import { find, make, say } from "./dom.js";
+import { sectionHeading } from "./navigation.js";
 import { moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -11,7 +12,7 @@ import { moment } from "./time.js";
  */
 export function table(titles, rows, empty) {
   if (!rows.length) return make("p", { class: "empty" }, empty);
-  return make("table", { class: "list" }, make("thead", null, make("tr", null, titles.map((title) => make("th", null, title)))),
+  return make("table", { class: "list" }, make("thead", null, make("tr", null, titles.map((title) => make("th", null, title || make("span", { class: "unseen" }, "Actions"))))),
     make("tbody", null, rows.map((cells) => make("tr", null, cells.map((cell, column) => make("td", { class: "wrap", "data-title": titles[column] }, cell))))));
 }
 
@@ -28,32 +29,33 @@ export async function showNotifications(signal) {
     await call("notifications/read", { id: row.id });
     await showNotifications(signal);
   };
-  show("Notifications", "Messages that could not be sent, sinks that do not get their events, and settings that are probably wrong.",
+  show(...sectionHeading("notifications"),
     table(["Since", "What", "Why", "For", ""], rows.map((/** @type {Row} */ row) => [
       moment(row.created_at), row.message, row.reason, row.sink ?? row.subscription ?? row.recipient,
       row.read_at ? "read" : make("button", { onclick: () => read(row) }, "Mark as read"),
-    ]), "There are none."), next && make("p", { class: "soft foot" }, `These are the newest ${rows.length}.`));
+    ]), "There is nothing to report."), next && make("p", { class: "soft foot" }, `These are the newest ${rows.length}.`));
 }
 
 /** @param {AbortSignal} signal */
 export async function showSinks(signal) {
   const { sinks } = await ask("/v1/sinks", { signal });
   const act = async (/** @type {Row} */ sink, /** @type {string} */ action) => {
-    const words = { pause: `Pause ${sink.name}? Events that are recorded meanwhile are delivered when it is resumed.`, resume: "", test: "" };
+    const words = { pause: `Pause ${sink.name}? It gets the events that it missed when you resume it.`, resume: "", test: "" };
     if (words[/** @type {keyof typeof words} */ (action)] && !await agreed(words[/** @type {keyof typeof words} */ (action)], "Pause")) return;
     await ask(`/v1/sinks/${sink.name}/${action}`, { method: "POST" });
-    const tested = sink.kind === "syslog" ? "Sent a test event. Syslog has no acknowledgement: look for it on the server" : `${sink.name} accepted a test event`;
+    const tested = sink.kind === "syslog" ? "Sent a test event. Check on the syslog server that it arrived" : `${sink.name} accepted a test event`;
     say(action === "test" ? tested : `${sink.name} is ${action}d`);
     await showSinks(signal);
   };
-  show("Sinks", "Systems that events are delivered to: Splunk, OpenTelemetry, webhooks, chat, syslog.",
-    table(["Name", "Kind", "State", "Behind", "Skipped", "Last success", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
+  show(...sectionHeading("sinks"),
+    table(["Name", "Kind", "State", "Waiting", "Skipped", "Last delivery", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
       make("b", null, sink.name), sink.kind, [make("i", { class: `dot ${sink.state === "delivering" ? "good" : "warn"}` }), sink.state, sink.reason ? `: ${sink.reason}` : ""],
       sink.behind.toLocaleString("en"), (sink.skipped ?? 0).toLocaleString("en"), sink.last_success_at ? moment(sink.last_success_at) : "none",
       make("span", { class: "mono" }, sink.address),
       make("span", { class: "actions" }, make("button", { onclick: () => act(sink, "test") }, "Test"),
         make("button", { onclick: () => act(sink, sink.state === "paused" ? "resume" : "pause") }, sink.state === "paused" ? "Resume" : "Pause")),
-    ]), "There are none. Create one with: daybook sink create"));
+    ]), "No events are forwarded."),
+    make("p", { class: "soft foot" }, "The command line calls such a system a sink. To add one, start with ", make("code", null, "daybook sink create --help"), "."));
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { Refusal, ask, session, settings } from "./api.js";
 import { showChanges } from "./changes.js";
-import { showCluster, showHealth } from "./cluster.js";
+import { showCluster, showHealth, showTrouble } from "./cluster.js";
 import { showConnect } from "./connect.js";
 import { copy, find, make, say } from "./dom.js";
 import { showEvent } from "./event.js";
@@ -10,43 +10,41 @@ import { showEvents } from "./events.js";
 import { showExport } from "./exports.js";
 import { showNotifications, showSinks } from "./lists.js";
 import { showMonitors } from "./monitors.js";
+import { showNavigation, showSettings, startPage } from "./navigation.js";
 import { isOut, onOutage, outage, tell } from "./outage.js";
 import { showPeople } from "./people.js";
+import { watchProblemCount } from "./problem-count.js";
 import { showProvider } from "./provider.js";
 import { showRetention } from "./retention.js";
 import { showScript } from "./script.js";
 import { showScripts } from "./scripts.js";
-import { begin, isKnown, may, who } from "./session.js";
-import { switchZone, zoneName } from "./time.js";
+import { begin, isKnown, who } from "./session.js";
+import { duration, switchZone, zoneName } from "./time.js";
 import { beginVisit } from "./visits.js";
 import { showWelcome } from "./welcome.js";
 
 /**
- * A page with a `title` has a tab, for those who have one of the permissions in `needs`. Another may belong to the `tab` of one.
- * @typedef {{ name: string, title?: string, tab?: string, needs?: string[], show: (parameters: URLSearchParams, signal: AbortSignal, rest: string) => Promise<void> }} Page
+ * The pages, by the name in their address. navigation.js says which tab each belongs to.
+ * @type {Record<string, (parameters: URLSearchParams, signal: AbortSignal, rest: string) => Promise<void>>}
  */
-
-/** @type {Page[]} */
-const PAGES = [
-  { name: "scripts", title: "Scripts", needs: ["audit_events_fmp/index"], show: showScripts },
-  { name: "script", tab: "scripts", show: showScript },
-  { name: "events", title: "Events", needs: ["audit_events_fmp/index"], show: showEvents },
-  { name: "event", tab: "events", show: (_, signal, id) => showEvent(decodeURIComponent(id), signal) },
-  { name: "monitors", title: "Monitors", needs: ["monitors/index"], show: showMonitors },
-  { name: "cluster", title: "Cluster", show: (_, signal) => showCluster(signal) },
-  { name: "changes", title: "Changes", needs: ["administration/replay"], show: showChanges },
-  { name: "notifications", title: "Notifications", needs: ["notifications/index"], show: (_, signal) => showNotifications(signal) },
-  { name: "sinks", title: "Sinks", needs: ["sinks/index"], show: (_, signal) => showSinks(signal) },
-  { name: "people", title: "People", needs: ["users/index"], show: (_, signal) => showPeople(signal) },
-  { name: "sign-in", tab: "people", show: (_, signal) => showProvider(signal) },
-  { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], show: showRetention },
-  { name: "export", title: "Export", needs: ["events/export"], show: showExport },
-  { name: "welcome", show: showWelcome },
-  { name: "connect", tab: "scripts", show: showConnect },
-];
-
-/** The first one is the start page. */
-function tabs() { return PAGES.filter((page) => page.title && (page.needs?.some(may) ?? true)); }
+const PAGES = {
+  scripts: showScripts,
+  script: showScript,
+  connect: showConnect,
+  events: showEvents,
+  event: (_, signal, id) => showEvent(decodeURIComponent(id), signal),
+  export: showExport,
+  monitors: showMonitors,
+  settings: showSettings,
+  people: (_, signal) => showPeople(signal),
+  "sign-in": (_, signal) => showProvider(signal),
+  retention: showRetention,
+  changes: showChanges,
+  sinks: (_, signal) => showSinks(signal),
+  notifications: (_, signal) => showNotifications(signal),
+  cluster: (_, signal) => showCluster(signal),
+  welcome: showWelcome,
+};
 
 let current = new AbortController();
 let health = 0;
@@ -54,14 +52,12 @@ let health = 0;
 async function show() {
   const [path, ...query] = location.hash.slice(2).split("?");
   const [name, ...rest] = path.split("/");
-  const page = PAGES.find((other) => other.name === name) ?? tabs()[0];
+  const page = Object.hasOwn(PAGES, name) ? name : startPage();
   // What an earlier page still asks for is not waited for any more.
   current.abort();
   current = new AbortController();
   const { signal } = current;
-  for (const link of find("nav").querySelectorAll("a")) {
-    if (link.dataset.page === (page.tab ?? page.name)) link.setAttribute("aria-current", "page"); else link.removeAttribute("aria-current");
-  }
+  showNavigation(page);
   const endVisit = beginVisit();
   // What was there stays, dimmed, until the page puts its own in its place.
   for (const part of find("main").children) {
@@ -69,7 +65,7 @@ async function show() {
     part.setAttribute("aria-busy", "true");
   }
   try {
-    const shown = page.show(new URLSearchParams(query.join("?")), signal, rest.join("/"));
+    const shown = PAGES[page](new URLSearchParams(query.join("?")), signal, rest.join("/"));
     tell();
     await shown;
   } catch (error) {
@@ -105,11 +101,11 @@ async function fail(error, signal) {
   }
   const isPassing = [0, 503].includes(refusal.status);
   const title = refusal.status === 403 ? "You may not see this" : refusal.status === 404 && location.hash.startsWith("#/event/") ? "There is no such event"
-    : refusal.status === 429 ? "Too many requests" : refusal.status === 0 ? "Waiting for the server" : isPassing ? "Waiting for the cluster" : "That did not work";
+    : refusal.status === 429 ? "Too many requests" : isPassing ? "Waiting for the server" : "That did not work";
   const text = make("p", null, who().email ? refusal.message.replace(/^The token does not hold/, "You do not have") : refusal.message);
   find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, title), text,
-    refusal.status === 403 && make("p", null, "An administrator can grant the permission on the People page."),
-    refusal.requestID && make("p", null, "Request ", make("code", null, refusal.requestID)),
+    refusal.status === 403 && make("p", null, "An administrator can give you access under Settings > People."),
+    refusal.requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, refusal.requestID)),
     make("p", { class: "actions" }, make("button", { onclick: show }, "Try again"),
       refusal.requestID && make("button", { onclick: () => copy(refusal.requestID, "Request ID") }, "Copy the request ID"))));
   if (!isPassing) return;
@@ -117,7 +113,7 @@ async function fail(error, signal) {
   const tick = setInterval(() => {
     if (signal.aborted) return clearInterval(tick);
     left -= 1;
-    text.textContent = `${refusal.message} Next try in ${left} s.`;
+    text.textContent = `${refusal.message} Next try in ${duration(left)}.`;
     if (left <= 0) { clearInterval(tick); show(); }
     return undefined;
   }, 1000);
@@ -125,23 +121,16 @@ async function fail(error, signal) {
 
 async function watchHealth() {
   clearTimeout(health);
-  const place = find("health");
   try {
     showHealth(await ask("/v1/cluster"));
   } catch {
-    place.replaceChildren(make("i", { class: "dot bad" }), make("span", null, "Cluster: unreachable"));
+    showTrouble("bad", "Daybook does not respond");
   }
-  place.hidden = false;
   health = setTimeout(watchWhenSeen, isOut() ? 3000 : 15000);
 }
 
 function watchWhenSeen() {
   if (!document.hidden && session.token) watchHealth(); else health = setTimeout(watchWhenSeen, 3000);
-}
-
-async function enter() {
-  await begin();
-  find("nav").replaceChildren(...tabs().map((page) => make("a", { href: `#/${page.name}`, "data-page": page.name }, page.title)));
 }
 
 /** A page may be open for weeks: it says when the gateway has another release than it. */
@@ -169,7 +158,7 @@ const KEYS = {
   l: () => /** @type {HTMLElement | null} */ (document.querySelector(".live"))?.click(),
   n: () => /** @type {HTMLElement | null} */ (document.querySelector("tr:focus .near a"))?.click(),
   t: () => find("zone").click(),
-  "?": () => say("Keys: / search · j, k select a row · Enter open it · n neighbours · Esc stop or go back · l live · t time zone"),
+  "?": () => say("Keys: / search · j, k select a row · Enter open it · n events around it · Esc stop or go back · l live · t time zone"),
   Escape: leave,
 };
 
@@ -203,14 +192,15 @@ addEventListener("zonerejected", (event) => {
 });
 nameZone();
 settings().then(({ demo }) => {
-  if (demo === "true") announce("demo", "This is a demo.", "All events are generated samples. They are deleted when daybook demo exits, with everything that you add.");
+  if (demo === "true") announce("demo", "This is a demo.", "The events are generated samples. Everything, including what you add, is deleted when the demo stops.");
 });
-await enter();
+await begin();
 onOutage(async () => {
-  if (!isKnown()) await enter();
+  if (!isKnown()) await begin();
   await show();
 });
 addEventListener("hashchange", show);
 watchHealth();
+watchProblemCount();
 const releases = setInterval(() => { if (!document.hidden) watchRelease().catch(() => {}); }, 60000);
 await show();

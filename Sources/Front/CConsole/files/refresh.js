@@ -7,6 +7,9 @@ import { moment } from "./time.js";
 /** @typedef {import("./dom.js").Child} Child */
 
 const REFRESH_MILLISECONDS = 30000;
+export const PAUSED_BY_SELECTION = "This page is not updated while text is selected.";
+
+export const hasSelection = () => Boolean(getSelection()?.toString());
 
 /**
  * Replaces the children of an element. The focus moves to the new element with the same `data-key`.
@@ -21,13 +24,19 @@ export function replaceKeepingFocus(parent, ...children) {
 /**
  * Calls `load` regularly while the page is visible, until it is left.
  * @param {() => Promise<void>} load @param {AbortSignal} signal
- * @returns {HTMLElement} a warning that appears while `load` fails
+ * @returns {HTMLElement} a warning that appears while `load` fails, or waits for the end of a selection
  */
 export function keepFresh(load, signal) {
   const warning = make("p", { class: "banner notice", role: "status", hidden: true });
-  let isLoading = false;
+  let [isLoading, isPaused] = [false, false];
   const refresh = async () => {
-    if (isLoading || document.hidden || document.querySelector("dialog[open]") || getSelection()?.toString()) return;
+    if (isLoading || document.hidden || document.querySelector("dialog[open]")) return;
+    isPaused = hasSelection();
+    if (isPaused) {
+      warning.textContent = PAUSED_BY_SELECTION;
+      warning.hidden = false;
+      return;
+    }
     isLoading = true;
     try {
       await load();
@@ -42,6 +51,7 @@ export function keepFresh(load, signal) {
   if (signal.aborted) return warning;
   const timer = setInterval(refresh, REFRESH_MILLISECONDS);
   document.addEventListener("visibilitychange", refresh, { signal });
+  document.addEventListener("selectionchange", () => { if (isPaused && !hasSelection()) refresh(); }, { signal });
   signal.addEventListener("abort", () => clearInterval(timer));
   return warning;
 }

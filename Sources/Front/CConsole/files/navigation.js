@@ -1,0 +1,73 @@
+// The four tabs, the sections of Settings, and the page that lists those sections.
+
+import { find, make } from "./dom.js";
+import { may } from "./session.js";
+
+/**
+ * A page is offered to those who have one of the permissions in `needs`. `also` names the pages that are reached from it.
+ * @typedef {{ name: string, title: string, needs?: string[], also?: string[], purpose?: string }} Entry
+ */
+
+/** @type {Entry[]} */
+const SECTIONS = [
+  { name: "people", title: "People", needs: ["users/index"], also: ["sign-in"], purpose: "Who can log in and what they may do, single sign-on, and tokens for programs." },
+  { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect some from removal, or erase personal data." },
+  { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "Who changed users, alerts or settings in Daybook, and who exported or erased events." },
+  { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "Other systems that get a copy of new events, such as Splunk or a syslog server." },
+  { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "What Daybook could not send, and settings that look wrong." },
+  { name: "cluster", title: "Status", purpose: "Whether Daybook itself is working, and how much disk space is left." },
+];
+
+/** Of two entries with one title, the first that the user may see is the tab. @type {Entry[]} */
+const TABS = [
+  { name: "scripts", title: "Scripts", needs: ["audit_events_fmp/index"], also: ["script", "connect"] },
+  { name: "events", title: "Events", needs: ["audit_events_fmp/index"], also: ["event", "export"] },
+  { name: "export", title: "Events", needs: ["events/export"] },
+  { name: "monitors", title: "Alerts", needs: ["monitors/index"] },
+  { name: "settings", title: "Settings", also: SECTIONS.flatMap(({ name, also = [] }) => [name, ...also]) },
+];
+
+/** @param {Entry[]} entries */
+function offered(entries) {
+  return entries.filter(({ needs }) => needs?.some(may) ?? true).filter((entry, index, all) => all.findIndex(({ title }) => title === entry.title) === index);
+}
+
+/** @param {Entry} entry @param {string} page */
+const covers = ({ name, also }, page) => name === page || Boolean(also?.includes(page));
+
+export function startPage() { return offered(TABS)[0].name; }
+
+/**
+ * The title and the sentence at the top of a section's page.
+ * @param {string} name @returns {[title: string, purpose: string]}
+ */
+export function sectionHeading(name) {
+  const { title = "", purpose = "" } = SECTIONS.find((section) => section.name === name) ?? {};
+  return [title, purpose];
+}
+
+/**
+ * Links that are there already stay, so that they keep the focus.
+ * @param {HTMLElement} bar @param {Entry[]} entries @param {string} page
+ */
+function fillBar(bar, entries, page) {
+  const links = entries.map(({ name, title }) => make("a", { href: `#/${name}` }, title));
+  if (String(links) !== String([...bar.children])) bar.replaceChildren(...links);
+  entries.forEach((entry, index) => {
+    if (covers(entry, page)) bar.children[index].setAttribute("aria-current", "page"); else bar.children[index].removeAttribute("aria-current");
+  });
+}
+
+/** @param {string} page the name of the one that is shown */
+export function showNavigation(page) {
+  fillBar(find("nav"), offered(TABS), page);
+  fillBar(find("sections"), offered(SECTIONS), page);
+  find("sections").hidden = !SECTIONS.some((section) => covers(section, page));
+}
+
+export async function showSettings() {
+  document.title = "Settings – Daybook";
+  find("main").replaceChildren(make("h1", null, "Settings"), make("ul", { class: "cards sections" }, offered(SECTIONS).map(({ name, title, purpose }) => (
+    make("li", { class: "card" }, make("h2", null, make("a", { href: `#/${name}` }, title)), make("p", { class: "soft" }, purpose))))),
+  may("tokens/create") ? make("p", { class: "lead" }, "To set an application's time zone, or to record your first run, open ", make("a", { href: "#/welcome" }, "First steps"), ".") : "");
+}
