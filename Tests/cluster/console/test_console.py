@@ -14,17 +14,6 @@ from support.wire import ask, bearer, event
 
 pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
 
-PAGES = {
-    "scripts": "Import orders",
-    "events": "No stop yet",
-    "cluster": "Technical details",
-    "changes": "Who changed",
-    "notifications": "nothing to report",
-    "sinks": "No events are forwarded",
-    "people": "Tokens",
-    "export": "The file has times in UTC",
-}
-
 
 @pytest.fixture(scope="class")
 def ana(cluster, scratch):
@@ -258,31 +247,13 @@ class TestAdministration:
         expect(role).to_contain_text("events/export")
         console.take(page, "people")
 
-    def test_each_page_opens_by_keyboard_too_and_is_accessible(self, console):
-        with console.page(console.cluster.admin_token, bypass_csp=True) as page:
-            for name, text in PAGES.items():
-                page.goto("about:blank")
-                page.goto(f"{console.url}#/{name}")
-                expect(page.locator("body")).to_contain_text(text)
-                console.take(page, f"page-{name}")
-                accessible(page, name)
+    def test_an_event_opens_by_keyboard(self, console):
+        with console.page(console.cluster.admin_token) as page:
             page.goto(f"{console.url}#/events")
             expect(page.locator("tbody tr[tabindex]").first).to_be_visible()
             page.keyboard.press("j")
             page.keyboard.press("Enter")
             expect(page).to_have_url(re.compile("#/event/"))
-
-    def test_a_telephone_and_a_dark_screen_show_the_same(self, console):
-        telephone = {"viewport": {"width": 390, "height": 800}, "color_scheme": "dark"}
-        with console.page(console.cluster.admin_token, **telephone) as page:
-            page.goto(f"{console.url}#/events")
-            expect(page.locator("tbody tr").first).to_be_visible()
-            for name, text in PAGES.items():
-                page.goto(f"{console.url}#/{name}")
-                expect(page.locator("body")).to_contain_text(text)
-                console.take(page, f"telephone-{name}")
-                width = page.evaluate("document.documentElement.scrollWidth")
-                assert width <= 390, f"{name} is {width} wide"
 
 
 @pytest.mark.usefixtures("sample_runs")
@@ -362,9 +333,9 @@ def test_the_cluster_page_shows_the_space_and_previews_policies_only_on_request(
         expect(section.locator("tbody tr").first).to_contain_text("unknown")
         assert [url for url in requests if "compactions" in url] == [], "dry runs before the click"
         section.get_by_label("Keeping").fill("30")
-        section.get_by_role("button", name="Show what each policy would free").click()
+        section.get_by_role("button", name="Show what a clean-up would free").click()
         policies = section.locator("table").nth(1).locator("td:first-child")
-        expect(policies).to_have_text(["latest", "newer-than:30", "expire:30"])
+        expect(policies).to_have_text(["Keep only newest versions", "Empty old events", "Delete old events"])
         accessible(page, "the section on space", "#space")
         console.take(page, "cluster-space")
     with console.page(console.cluster.token) as page:

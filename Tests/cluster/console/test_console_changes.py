@@ -24,9 +24,10 @@ def recorded(server, action):
 
 def shows(page, *actions):
     """The rows are of these actions, the newest first."""
-    expect(page.locator(".changes td:nth-child(3) small")).to_have_text(
-        [re.compile(f"^{action}( in |$)") for action in actions]
-    )
+    cells = page.locator(".changes td:nth-child(3) > span")
+    expect(cells).to_have_count(len(actions))
+    for place, action in enumerate(actions):
+        expect(cells.nth(place)).to_have_attribute("title", action)
 
 
 def look_for(page, text):
@@ -107,7 +108,7 @@ class TestChanges:
         shows(page, "audit_events_fmp/erase", "audit_events_fmp/erase")
         expect(row_with(page, "Request 6")).to_contain_text("Erased 1 event")
         row = row_with(page, "Request 7")
-        expect(row).to_contain_text(re.compile("Erased 350 events.*last removal from the files"))
+        expect(row).to_contain_text(re.compile("Erased 350 events.*last deleted from disk"))
         row.locator("summary").click()
         expect(row.get_by_role("listitem").filter(has_text="Erased an event")).to_have_count(350)
         visit.look(page, "changes-erasure")

@@ -174,7 +174,7 @@ def test_a_compacted_event_says_when_and_why_it_went(scene):
     scene.open(path="event/twice")
     expect(page.get_by_role("heading", level=1)).to_have_text("This event was removed")
     expect(page.locator("#lead")).to_contain_text(
-        re.compile("ran on 15 Feb 2025.*recorded before 15 Jan 2025")
+        re.compile("clean-up of 15 Feb 2025.*recorded before 15 Jan 2025")
     )
     expect(page.locator("main")).not_to_contain_text("undefined")
     scene.take("compacted")

@@ -11,7 +11,7 @@ from support.harness import until
 from support.wire import event
 
 STOP = "2030-01-01T00:00:00Z"
-GONE = "gone from the files of every node"
+GONE = "is deleted from disk."
 
 
 def post(visit, *ids, **members):
@@ -33,8 +33,8 @@ def is_on_disk(visit, text):
 def preview(page, ids="", query=""):
     press(page, "Erase events")
     if query:
-        page.get_by_role("radio", name="By query").check()
-    page.get_by_role("textbox", name="Query" if query else "unique_ids").fill(query or ids)
+        page.get_by_role("radio", name="By search").check()
+    page.get_by_role("textbox", name="Search for" if query else "Event IDs").fill(query or ids)
     press(page, "Preview")
 
 
@@ -55,7 +55,7 @@ def test_an_event_is_held_and_released_and_a_mistyped_id_is_pointed_out(visit):
     with visit.page(
         visit.server.admin_token, "#/retention?hold=a%2Fb%20%3Ci%3E%C3%BC%3C%2Fi%3E%3F%23"
     ) as page:
-        expect(page.get_by_label("unique_id")).to_have_value(name)
+        expect(page.get_by_label("Event ID")).to_have_value(name)
         page.get_by_label("Reason").fill("audit")
         visit.look(page, "hold")
         press(page, "Hold")
@@ -63,21 +63,21 @@ def test_an_event_is_held_and_released_and_a_mistyped_id_is_pointed_out(visit):
         assert [hold["unique_id"] for hold in visit.server.call("GET", "/v1/holds")["holds"]] == [name]
         press(row_with(page, name), "Release")
         press(page.get_by_role("dialog"), "Release")
-        expect(page.locator("#holds")).to_contain_text("No single event is held")
+        expect(page.locator("#no-holds")).to_be_visible()
         assert visit.server.call("GET", "/v1/holds")["holds"] == []
         press(page, "Hold an event")
         page.get_by_label("Reason").fill("audit")
-        expect(page.get_by_label("Hold this id all the same")).to_be_hidden()
+        expect(page.get_by_label("Hold this ID anyway")).to_be_hidden()
         for wrong in ("mistyped", f"{name} "):
-            page.get_by_label("unique_id").fill(wrong)
+            page.get_by_label("Event ID").fill(wrong)
             press(page, "Hold")
             expect(page.get_by_role("alert")).to_contain_text(
-                f'No event was found with the unique_id "{wrong}"'
+                f'No event was found with the ID "{wrong}"'
             )
         expect(page.get_by_role("dialog")).to_contain_text("begins or ends with a space")
         visit.look(page, "hold-unknown")
         assert visit.server.call("GET", "/v1/holds")["holds"] == [], "the holds before the box is ticked"
-        page.get_by_label("Hold this id all the same").check()
+        page.get_by_label("Hold this ID anyway").check()
         press(page, "Hold")
         expect(page.locator("#holds")).to_contain_text(f'"{name} "')
 
@@ -86,7 +86,7 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
     post(visit, "pay-1", "pay-2", script_name="Payroll")
     with visit.page(visit.server.admin_token, "#/retention") as page:
         for name, script, count in (("4712", "payroll", "none"), ("4711", "Payroll", "2")):
-            press(page, "Hold for a case")
+            press(page, "Hold many events")
             page.get_by_label("Name of the case").fill(name)
             page.get_by_label("Reason").fill("tax audit")
             page.get_by_label("Script").fill(script)
@@ -103,7 +103,7 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
         assert [(c["name"], c["recorded_since"]) for c in cases] == [("4711", "2020-02-29T23:00:00.000000Z")]
 
         preview(page, ids="pay-1")
-        expect(page.get_by_role("dialog")).to_contain_text("cannot tell which events are covered")
+        expect(page.get_by_role("dialog")).to_contain_text("on hold for a case")
         confirm(page, 1)
         expect(page.locator("#result")).to_have_text("0 of 1 event erased.")
         expect(page.get_by_role("dialog")).to_contain_text("legal hold for case 4711")
@@ -116,7 +116,7 @@ def test_an_event_is_erased_only_after_its_confirmation(visit):
     post(visit, "single", notes=["first-secret-note"])
     post(visit, "single", notes=["first-secret-note"], stop_time=STOP)
     with visit.page(visit.server.admin_token, "#/retention?erase=single") as page:
-        expect(page.locator("#preview")).to_have_text("1 event would be erased, with 2 revisions.")
+        expect(page.locator("#preview")).to_have_text("1 event would be erased, with 2 versions.")
         expect(page).to_have_url(visit.address("#/retention"))
         page.keyboard.press("Enter")
         confirm(page, 2)
@@ -127,7 +127,7 @@ def test_an_event_is_erased_only_after_its_confirmation(visit):
         )
         preview(page, ids="single")
         confirm(page, 1)
-        expect(page.locator("#result")).to_contain_text("1 of 1 event erased: 2 revisions are hidden")
+        expect(page.locator("#result")).to_contain_text("1 of 1 event erased: 2 versions are hidden")
         expect(page.locator("#files")).to_contain_text(GONE)
         assert not is_on_disk(visit, "first-secret-note"), "a file still has the bytes"
         visit.look(page, "erased")
@@ -164,16 +164,16 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
     with visit.page(server.admin_token, "#/retention") as page:
         preview(page, query=query)
         expect(page.locator("#preview")).to_contain_text(
-            f"521 events would be erased, with all revisions ({dry['revisions']} "
+            f"521 events would be erased, with all versions ({dry['revisions']} "
         )
-        expect(page.locator("#preview")).to_contain_text("1 administrative record.")
+        expect(page.locator("#preview")).to_contain_text("1 activity record.")
         confirm(page, 521, reason="for Erika@example.com")
-        expect(page.get_by_role("alert")).to_contain_text("would stay in the log")
+        expect(page.get_by_role("alert")).to_contain_text("would be kept forever")
         visit.look(page, "erase-query")
         post(visit, "later", notes=["to erika@example.com"], host_name="fm1")
         confirm(page, 521)
-        expect(page.locator("#result")).to_contain_text("521 of 521 events erased: 522 revisions")
-        expect(page.locator("#result")).to_contain_text("Also erased: 1 administrative record")
+        expect(page.locator("#result")).to_contain_text("521 of 521 events erased: 522 versions")
+        expect(page.locator("#result")).to_contain_text("Also erased: 1 activity record")
         assert stored(visit, *many, "split", "host-only", "text-only", "later") == [
             "host-only",
             "text-only",
@@ -220,7 +220,7 @@ def test_an_invalid_query_an_incomplete_preview_and_a_lost_response_are_named(vi
             lambda route: route.fulfill(body='{"texts":[]}\n{"unique_id":"fragile","sequences":[1]}\n{"uni'),
         )
         preview(page, query="fragile")
-        expect(page.get_by_role("alert")).to_contain_text("no complete preview")
+        expect(page.get_by_role("alert")).to_contain_text("The preview failed")
         expect(page.locator("button.danger")).to_have_count(0)
         press(page, "Cancel")
 
@@ -258,22 +258,22 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
         return sum(row.get("unique_id") in ids for row in server.ask("GET", "/v1/events").lines)
 
     with visit.page(server.admin_token, "#/retention") as page:
-        press(page, "Compact once")
+        press(page, "Clean up once")
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text("2 revisions would be removed now")
+        expect(page.locator("#preview")).to_contain_text("2 versions would be removed now")
         expect(page.get_by_role("dialog")).to_contain_text("Subscription warehouse")
         visit.look(page, "compact")
-        press(page, "Remove 2 revisions")
+        press(page, "Remove 2 versions")
         expect(page.locator("input:invalid")).to_have_count(1)
         assert revisions() == 6, "revisions before the confirmation"
         page.get_by_label("I understand").check()
-        press(page, "Remove 2 revisions")
-        expect(page.locator("#result")).to_contain_text("is complete: 0 expired, 2 reduced to stubs")
+        press(page, "Remove 2 versions")
+        expect(page.locator("#result")).to_contain_text("is complete: 0 deleted, 2 emptied")
         visit.look(page, "compacted")
         assert revisions() == 4
         press(page, "Close")
         preview(page, ids="run-1")
-        expect(page.locator("#preview")).to_contain_text("with 2 revisions")
+        expect(page.locator("#preview")).to_contain_text("with 2 versions")
         page.clock.set_fixed_time(time.time() + 660)
         confirm(page, 1)
         expect(page.get_by_role("alert")).to_contain_text("preview again")
@@ -290,8 +290,8 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
         return (body["policy"], body["every_seconds"], body["periods"])
 
     with visit.page(server.admin_token, "#/retention") as page:
-        expect(page.locator("#schedule")).to_contain_text("all events are kept")
-        press(page, "Set the retention")
+        expect(page.locator("#schedule")).to_contain_text("All events are kept")
+        press(page, "Set how long")
         page.get_by_label("Days to keep").fill("400")
         page.get_by_text("Fewer days for some applications").click()
         page.get_by_label("planoorder").fill("30")
@@ -301,24 +301,24 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
         visit.look(page, "setting-preview")
         assert current() == (None, None, []), "the setting after a preview"
         page.get_by_label("I understand").check()
-        press(page, "Store the setting")
+        press(page, "Save")
         press(page, "Close")
-        expect(page.locator("#schedule")).to_contain_text("Those of planoorder go after 30 days")
+        expect(page.locator("#schedule")).to_contain_text("Events of planoorder are deleted after 30 days")
         assert current() == ("expire:400", 86400, ["planoorder:30"])
 
-        press(page, "Set the retention")
+        press(page, "Set how long")
         expect(page.get_by_label("planoorder")).to_have_value("30")
         press(page, "Preview")
         page.get_by_label("I understand").check()
         server.call("POST", "/v1/retention", {"policy": "expire:500", "every_seconds": 3600, "confirm": True})
-        press(page, "Store the setting")
+        press(page, "Save")
         expect(page.get_by_role("alert")).to_contain_text("changed the setting meanwhile")
         assert current() == ("expire:500", 3600, []), "the other administrator's setting"
         press(page, "Cancel")
         expect(page.locator("#schedule")).to_contain_text("Every hour")
         press(page, "Remove the setting")
         press(page, "Remove")
-        expect(page.locator("#schedule")).to_contain_text("all events are kept")
+        expect(page.locator("#schedule")).to_contain_text("All events are kept")
         assert current() == (None, None, []), "the setting after its removal"
 
 
@@ -330,16 +330,16 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
     cluster.advance(40)
     record(cluster, "recent", "private")
     with visit.page(cluster.admin_token, "#/retention") as page:
-        press(page, "Compact once")
-        page.get_by_role("radio", name="Expire old events").check()
+        press(page, "Clean up once")
+        page.get_by_role("radio", name="Delete old events").check()
         page.get_by_label("Days to keep").fill("30")
         press(page, "Preview")
         expect(page.locator("#preview")).to_contain_text(
-            "3 revisions would be removed now: 3 expired, 0 reduced"
+            "3 versions would be removed now: 3 deleted, 0 emptied"
         )
         page.get_by_label("I understand").check()
-        press(page, "Remove 3 revisions")
-        expect(page.locator("#result")).to_contain_text("is complete: 3 expired, 0 reduced")
+        press(page, "Remove 3 versions")
+        expect(page.locator("#result")).to_contain_text("is complete: 3 deleted, 0 emptied")
         assert event_ids(cluster) == ["old-held", "recent", "private"], "what is left"
         press(page, "Close")
 
@@ -350,7 +350,7 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
         )
         preview(page, ids="private")
         confirm(page, 1)
-        expect(page.locator("#files")).to_contain_text("files of the nodes that answer")
+        expect(page.locator("#files")).to_contain_text("on the nodes that answer")
         expect(page.locator("#files")).to_contain_text(f"Node {follower} does not answer and may still have")
         visit.look(page, "erased-silent")
         cluster.start(follower)

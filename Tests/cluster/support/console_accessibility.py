@@ -6,4 +6,5 @@ from playwright.sync_api import Page
 
 def accessible(page: Page, name: str, within: str = "html") -> None:
     found = Axe().run(page, context=within).response["violations"]
-    assert [(row["id"], row["nodes"][0]["html"][:200]) for row in found] == [], f"faults of {name}"
+    faults = [(row["id"], row["nodes"][0]["html"][:200]) for row in found]
+    assert not faults, f"faults of {name}: {faults}"

@@ -15,13 +15,13 @@ import { fromField, toField } from "./time.js";
 const KINDS = {
   access: ["Users, tokens and roles", "users/*", "tokens/create", "tokens/revoke", "roles/*", "sso/*"],
   applications: ["Applications", "applications/*"],
-  logins: ["Logins and refusals", "sessions/*", "tokens/refuse"],
+  logins: ["Logins, also failed ones", "sessions/*", "tokens/refuse"],
   erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "compactions/*", "retention/*"],
   holds: ["Holds", "holds/*", "case_holds/*"],
   monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "notifications/*"],
-  sinks: ["Sinks and subscriptions", "sinks/*", "subscriptions/*"],
+  sinks: ["Forwarding and subscriptions", "sinks/*", "subscriptions/*"],
   exports: ["Exports and backups", "events/export", "cluster/backup"],
-  cluster: ["Cluster and members", "cluster/*", "members/*", "nodes/*"],
+  cluster: ["Server and cluster", "cluster/*", "members/*", "nodes/*"],
 };
 
 /** @param {URLSearchParams} parameters @returns {Filter} */
@@ -66,7 +66,7 @@ export function filterForm(filter, applications) {
   const slugs = [...new Set([...applications, filter.application])].filter(Boolean).sort();
   const form = /** @type {HTMLFormElement} */ (make("form", { class: "query change-filter", role: "search", onsubmit: apply },
     make("span", { class: "searchbox" }, make("input", { id: "search", name: "search", type: "search", value: filter.search, maxlength: 255, autocomplete: "off",
-      placeholder: "Name, client address or text", "aria-label": "Search changes" })),
+      placeholder: "Name, IP address or text", "aria-label": "Search changes" })),
     choice("kind", "Kind of change", [["", "All kinds"], ...Object.entries(KINDS).map(([kind, [label]]) => [kind, label])]),
     choice("application", "Application", [["", "All applications"], ...slugs.map((slug) => [slug, slug])]),
     time("since", "From"), time("until", "Before"), make("button", { id: "changes-apply" }, "Search"),

@@ -52,6 +52,6 @@ export function erasureText(erasure, oldest) {
   const removal = erasure.filter(({ action }) => action !== ERASE).at(-1);
   return {
     what: `Erased ${oldest && isSoonAfter(oldest, erasure[0]) ? "at least " : ""}${things || "notifications"}`,
-    details: `reason: ${erasure[0].details?.reason || "none"}${removal ? ` · last removal from the files: ${whole(removal.recorded_at)}` : ""}`,
+    details: `reason: ${erasure[0].details?.reason || "none"}${removal ? ` · last deleted from disk: ${whole(removal.recorded_at)}` : ""}`,
   };
 }

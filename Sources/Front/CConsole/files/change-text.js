@@ -15,14 +15,14 @@ const ROUTINE = /^sessions\/create(_sso)?$|\/(index|read|history|replay)$/;
 const ACTIONS = {
   "sessions/create": "Logged in", "sessions/delete": "Ended a session", "users/change_password": "Changed a password", "users/client_register": "Registered a client",
   "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Removed events", "audit_events_fmp/index": "Searched events",
-  "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Replayed events", "events/export": "Exported events",
+  "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Read a list of events", "events/export": "Exported events",
   "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
-  "compactions/create": "Started a compaction", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
+  "compactions/create": "Started a clean-up", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
   "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal",
-  "scripts/retire": "Retired a job", "scripts/unretire": "Watches a retired job again", "alerts/update": "Changed the alert rules",
+  "scripts/retire": "Stopped watching a job", "scripts/unretire": "Resumed watching a job", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
-  "sessions/refuse": "Refused logins", "tokens/refuse": "Refused credentials", "cluster/upgrade": "Finished an upgrade",
+  "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token or session", "cluster/upgrade": "Finished an upgrade",
   "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",
   "sessions/create_sso": "Logged in at the provider", "sessions/refuse_sso": "Refused a login at the provider",
   "sso/set": "Set the sign-in provider", "sso/delete": "Removed the sign-in provider",
@@ -108,7 +108,7 @@ export function detailsText(record) {
   }
   if (action.startsWith("scripts/") && details.problem) {
     const label = PROBLEMS[/** @type {keyof typeof PROBLEMS} */ (details.problem)]?.label ?? details.problem;
-    return `“${label}”${details.sequence === undefined ? "" : `, as of the run in entry ${details.sequence.toLocaleString("en")}`}.`;
+    return `“${label}”`;
   }
   return facts(rest(details), action === "cluster/settings" || action.endsWith("/update"));
 }
@@ -141,16 +141,15 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
   if (!ranges.length) return "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
-    latest: "Removed earlier revisions",
-    "newer-than": `Removed events recorded before ${bound && whole(bound)}`,
-    expire: `Expired events recorded before ${bound && whole(bound)}, or before an application's own bound`,
+    latest: "Emptied earlier versions",
+    "newer-than": `Emptied events recorded before ${bound && whole(bound)}`,
+    expire: `Deleted events recorded before ${bound && whole(bound)}, or sooner where an application has a shorter period`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",
-    "outputs-lost": "Recorded removals again after compactions were undone",
+    "outputs-lost": "Recorded removals again after clean-ups were undone",
   };
-  const last = ranges[ranges.length - 1];
-  return `${causes[cause] ?? `Removed events (${cause})`}, in ${plural(ranges.length, "segment")} between sequences ${ranges[0].first} and ${last.first + last.count - 1}.`;
+  return `${causes[cause] ?? `Removed events (${cause})`}.`;
 }
 
 /**

@@ -8,6 +8,7 @@ import { ACTION_TEXTS, actionText, changeTexts, detailsText, isByProvider, isRou
 import { listAll } from "./directory.js";
 import { make, plural } from "./dom.js";
 import { show, table } from "./lists.js";
+import { sectionHeading } from "./navigation.js";
 import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./change-filter.js").Filter} Filter */
@@ -63,7 +64,7 @@ function changeRow(group, subjects, oldest) {
   return [
     make("span", { title: whole(record.recorded_at) }, moment(record.recorded_at)),
     make("span", null, isByProvider(record) ? "The sign-in provider" : record.written_by_name ?? record.written_by, record.client_address && make("small", null, `from ${record.client_address}`)),
-    make("span", null, erasure?.what ?? actionText(record.action), make("small", null, record.action, applications && ` in ${applications}`)),
+    make("span", { title: record.action }, erasure?.what ?? (actionText(record.action) || record.action), applications && make("small", null, `in ${applications}`)),
     erasure && group.some(({ subject }) => subject && subject !== record.subject) ? "" : subjects.show(record),
     erasure ? make("div", null, make("span", { class: "soft" }, erasure.details), recordList(group, subjects))
       : make("div", null, changeTexts(record).map((text) => make("div", null, text)), make("span", { class: "soft" }, detailsText(record))),
@@ -86,14 +87,14 @@ export async function showChanges(parameters, signal) {
       more.toggleAttribute("disabled", true);
       return load(oldest?.sequence).finally(() => more.removeAttribute("disabled"));
     } }, "Show earlier changes");
-    const empty = `${isFiltered(filter) ? "No change matches" : "There are none"}${oldest ? ` since ${whole(oldest.recorded_at)}` : ""}.`;
+    const empty = `${isFiltered(filter) ? "No change matches" : "Nothing was changed"}${oldest ? ` since ${whole(oldest.recorded_at)}` : ""}.`;
     content.replaceChildren(table(["When", "Who", "What", "Subject", "Details"], groupRecords(shown).map((group) => changeRow(group, subjects, oldest)), empty),
       oldest ? make("div", { class: "actions" }, more) : "");
   };
   await load(undefined);
   if (signal.aborted) return;
   const focused = document.querySelector(".change-filter :focus")?.id;
-  show("Changes", "Who changed permissions, users, monitors or settings, who removed events, and who exported them.",
+  show(...sectionHeading("changes"),
     filterForm(filter, [...applications.map(({ slug }) => slug), ...shown.map(({ application }) => application)]), content);
   if (focused) document.getElementById(focused)?.focus();
 }

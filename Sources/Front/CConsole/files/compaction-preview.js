@@ -16,7 +16,7 @@ export async function estimate(path, body, progress, signal) {
   for (let from = 0, segments = 0; typeof from === "number";) {
     progress(segments);
     const page = await ask(path, { body: { ...body, from }, signal });
-    if (page.next !== null && !(page.next > from)) throw new Error("The dry run makes no progress.");
+    if (page.next !== null && !(page.next > from)) throw new Error("The preview makes no progress.");
     for (const segment of page.segments) {
       total.kept += segment.events_kept;
       total.compacted += segment.events_compacted;
@@ -39,4 +39,4 @@ export async function previewWarnings(policy, signal) {
 }
 
 /** @param {Row} cluster */
-export const runningWarning = ({ compaction }) => compaction?.run?.state === "under-way" && `Run ${compaction.run.id} (${compaction.run.policy}) began earlier, and continues unchanged.`;
+export const runningWarning = ({ compaction }) => compaction?.run?.state === "under-way" && "An earlier clean-up is still running, and continues unchanged.";

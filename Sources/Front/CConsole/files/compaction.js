@@ -8,14 +8,14 @@ import { checkbox, field, formDialog, notes, radios, select, showFields } from "
 import { previewDialog } from "./preview.js";
 import { followCluster, uncheckedNodes } from "./settling.js";
 import { size } from "./space.js";
-import { intervalText } from "./time.js";
+import { duration, intervalText } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Expire old events", hint: "They are removed entirely. Only this keeps the store from growing." },
-  { value: "newer-than", title: "Reduce old events to stubs", hint: "Their content goes. The unique_id stays, so a repeated post is still recognized." },
-  { value: "latest", title: "Keep only the newest revisions", hint: "Earlier revisions become stubs. No event is removed for its age." },
+  { value: "expire", title: "Delete old events", hint: "They are removed entirely. Only this choice stops Daybook's data from growing forever." },
+  { value: "newer-than", title: "Empty old events", hint: "Their content is deleted. Their IDs stay, so Daybook notices if one is sent again." },
+  { value: "latest", title: "Keep only each event's newest version", hint: "You lose the history of changes, but no event." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
@@ -23,22 +23,22 @@ const INTERVALS = [3600, 21_600, 86_400, 604_800];
 /** @param {string} policy */
 function policyText(policy) {
   const [kind, days] = policy.split(":");
-  if (kind === "latest") return "earlier revisions become stubs, and no event is removed for its age";
-  return `revisions recorded more than ${plural(Number(days), "day")} ago ${kind === "expire" ? "expire" : "become stubs"}`;
+  if (kind === "latest") return "the earlier versions of each event are emptied, and the newest is kept";
+  return `everything recorded more than ${plural(Number(days), "day")} ago is ${kind === "expire" ? "deleted" : "emptied"}`;
 }
 
 /** @param {Row} schedule */
 export function scheduleText({ policy, every_seconds: seconds, periods = [] }) {
-  if (!policy || !seconds) return "There is no schedule: all events are kept.";
-  const shorter = periods.map((/** @type {string} */ period) => period.split(":")).map((/** @type {string[]} */ [slug, days]) => ` Those of ${slug} go after ${plural(Number(days), "day")}.`);
-  return `Every ${intervalText(seconds)}, ${policyText(policy)} (${policy}).${shorter.join("")}`;
+  if (!policy || !seconds) return "All events are kept forever.";
+  const shorter = periods.map((/** @type {string} */ period) => period.split(":")).map((/** @type {string[]} */ [slug, days]) => ` Events of ${slug} are deleted after ${plural(Number(days), "day")}.`);
+  return `Every ${intervalText(seconds)}, ${policyText(policy)}.${shorter.join("")}`;
 }
 
 /** @param {string} policy to begin with @param {HTMLElement} [forExpiry] shown only for `expire` */
 function policyFields(policy, forExpiry) {
   const [kind, count = "365"] = policy.split(":");
-  const choice = radios("policy", "Policy", POLICIES, kind);
-  const days = field("days", "Days to keep after recording", count, { ...DAYS, required: true });
+  const choice = radios("policy", "What to remove", POLICIES, kind);
+  const days = field("days", "Days to keep events", count, { ...DAYS, required: true });
   const choose = (/** @type {string} */ value) => {
     showFields(days, value !== "latest");
     if (forExpiry) showFields(forExpiry, value === "expire");
@@ -56,30 +56,30 @@ const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${
  * @param {string} path @param {Row} body @param {Report} report @param {AbortSignal} signal
  */
 async function dryRun(path, body, report, signal) {
-  const total = await estimate(path, body, (segments) => report(`Reading the log: ${plural(segments, "segment")} so far…`), signal);
+  const total = await estimate(path, body, (segments) => report(`Counting: ${plural(segments, "file")} so far…`), signal);
   const removed = total.expired + total.compacted;
   const freed = total.before - total.after;
   return { removed, parts: [
-    make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "revision") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
-      `${plural(total.kept, "revision")} would stay, administrative events included. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)} in the leader's segments.`),
+    make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
+      `${plural(total.kept, "version")} would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["Held events stay.", body.policy.startsWith("expire") && "Old logins, recorded reads and exports expire too, and are counted here.",
-      total.erased > 0 && `The bytes of ${plural(total.erased, "erased revision")} leave the files anyway, and are not counted.`,
-      `The run can remove more than this: ${body.policy === "latest" ? "revisions that are replaced" : "events that pass the age"} before it begins, and events whose hold is released.`], "soft")] };
+    notes(["An event has one version for each time it was sent, such as at a run's start and at its end. Daybook's own records count too.", "Events on hold stay.",
+      body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
+      "The number can grow before the clean-up begins, for example if a hold is released."], "soft")] };
 }
 
 /** @param {number} expired @param {number} compacted */
-const removalText = (expired, compacted) => `${expired.toLocaleString("en")} expired, ${compacted.toLocaleString("en")} reduced to stubs`;
+const removalText = (expired, compacted) => `${expired.toLocaleString("en")} deleted, ${compacted.toLocaleString("en")} emptied`;
 
 /** @param {AbortSignal} pageSignal */
 export function compactOnce(pageSignal) {
-  return previewDialog("Compact once", policyFields("latest"), async (given, report, signal) => {
+  return previewDialog("Clean up once", policyFields("latest"), async (given, report, signal) => {
     const policy = readPolicy(given);
     const { removed, parts } = await dryRun("/v1/compactions", { policy, dry_run: true }, report, signal);
-    const lead = make("p", null, `In this run, ${policyText(policy)} (${policy}).`, policy.startsWith("expire") && " Applications' shorter periods do not apply.");
+    const lead = make("p", null, `In this clean-up, ${policyText(policy)}.`, policy.startsWith("expire") && " Shorter periods of single applications are not used.");
     if (!removed) return { parts: [lead, ...parts] };
     return { parts: [lead, ...parts], action: {
-      label: `Remove ${plural(removed, "revision")}`,
+      label: `Remove ${plural(removed, "version")}`,
       fields: [checkbox("agrees", "I understand that they cannot be brought back", false, { required: true })],
       run: async () => {
         const { run } = await ask("/v1/compactions", { body: { policy } });
@@ -96,23 +96,23 @@ function followRun(id, report, signal) {
     if (last !== text + details) report(make("p", { id: "result", class: style }, text), notes(details, "warn"));
     last = text + details;
   };
-  update("", `Run ${id} has begun.`, []);
+  update("", "The clean-up has begun.", []);
   return followCluster((cluster, files) => {
     const run = cluster.compaction?.run;
     const unchecked = uncheckedNodes(files, "its old files");
     if (run?.id > id) {
-      update("", `Run ${id} is over. Another has followed it, so its figures are no longer known. The page Changes lists removals.`, unchecked);
+      update("", "The clean-up is over, and another has begun since. Settings > Changes lists what was removed.", unchecked);
       return true;
     }
     if (run?.id !== id || run.state === "under-way" || !files.isSettled) {
-      const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "segment")}` : "has begun";
-      update("", `Run ${id} ${progress}. It goes on if you close this.`, [...files.waiting, ...unchecked]);
+      const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "has begun";
+      update("", `The clean-up ${progress}. It goes on if you close this.`, [...files.waiting, ...unchecked]);
       return false;
     }
     const { text, causes } = runResult(run, cluster.nodes);
     update(run.state !== "completed" ? "bad" : unchecked.length ? "" : "good", text, [...causes, ...unchecked]);
     return true;
-  }, (message) => update("", `Run ${id} has begun, and its progress is not known.`, [message]), signal);
+  }, (message) => update("", "The clean-up has begun, but its progress is not known.", [message]), signal);
 }
 
 /**
@@ -123,10 +123,10 @@ function runResult(run, nodes) {
   const took = nodes.filter((node) => node.compaction?.run === run.id);
   const [figures] = took.map((node) => node.compaction).sort((a, b) => b.bytes_before - a.bytes_before);
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
-    `Node ${id} took no part: its clock was ${Math.round(Math.abs(ahead) / 1000)} s ${ahead < 0 ? "behind" : "ahead of"} the log's time.`));
+    `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
   const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
-  return { text: `Run ${run.id} ${ending}${figures ? `: ${removalText(figures.events_expired ?? 0, figures.events_compacted)}` : ""}.`,
-    causes: [...clocks, run.state === "no-majority" && !clocks.length && "Too few nodes could make the new files. Their logs name the cause, such as a full disk or a damaged segment."] };
+  return { text: `The clean-up ${ending}${figures ? `: ${removalText(figures.events_expired ?? 0, figures.events_compacted)}` : ""}.`,
+    causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 
 /**
@@ -134,7 +134,7 @@ function runResult(run, nodes) {
  * @param {Row} seen
  */
 async function requireUnchanged(seen) {
-  if ((await ask("/v1/retention")).set_at !== seen.set_at) throw new Error("Somebody has changed the setting meanwhile. Nothing was stored: cancel, and look at it again.");
+  if ((await ask("/v1/retention")).set_at !== seen.set_at) throw new Error("Somebody has changed the setting meanwhile. Nothing was saved: cancel, and look at it again.");
 }
 
 /** @param {AbortSignal} pageSignal */
@@ -148,20 +148,20 @@ export async function changeSetting(pageSignal) {
     make("div", { class: "side-by-side" }, slugs.map((slug) => field(`period:${slug}`, slug, periods.get(slug), { ...DAYS, placeholder: "as above" }))));
   const intervals = [...new Set([...INTERVALS, stored.every_seconds])].sort((a, b) => a - b);
   const [choice, days] = policyFields(stored.policy, shorter);
-  const every = select("every", "Runs", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
-  return previewDialog("Set the retention", [choice, make("div", { class: "side-by-side" }, days, every), shorter], async (given, report, signal) => {
+  const every = select("every", "Clean up", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
+  return previewDialog("How long events are kept", [choice, make("div", { class: "side-by-side" }, days, every), shorter], async (given, report, signal) => {
     const setting = { policy: readPolicy(given), every_seconds: Number(given.get("every")),
       periods: slugs.filter((slug) => given.get(`period:${slug}`)).map((slug) => `${slug}:${Number(given.get(`period:${slug}`))}`) };
     const { removed, parts } = await dryRun("/v1/retention", setting, report, signal);
     const change = make("dl", null, make("dt", null, "Now"), make("dd", null, scheduleText(current)), make("dt", null, "New"), make("dd", null, scheduleText(setting)));
     return { parts: [change, ...parts], action: {
-      label: "Store the setting",
-      fields: [checkbox("agrees", removed ? `I understand that the first run removes ${plural(removed, "revision")} at once and for good, and later runs more`
-        : "I understand that each run removes revisions for good, without asking again", false, { required: true })],
+      label: "Save",
+      fields: [checkbox("agrees", removed ? `I understand that the first clean-up removes ${plural(removed, "version")} at once and for good, and later ones more`
+        : "I understand that each clean-up removes data for good, without asking again", false, { required: true })],
       run: async () => {
         await requireUnchanged(current);
         await ask("/v1/retention", { body: { ...setting, confirm: true } });
-        return async (next) => next(make("p", { id: "result" }, make("b", null, "The setting is stored. "), scheduleText(setting)), make("p", null, "The page shows the progress of its runs."));
+        return async (next) => next(make("p", { id: "result" }, make("b", null, "Saved. "), scheduleText(setting)));
       } } };
   }, pageSignal);
 }
@@ -172,7 +172,7 @@ export async function changeSetting(pageSignal) {
  */
 function flagsAfterClearing(nodes) {
   return nodes.map(({ id, reachable, retention }) => {
-    if (!reachable || !retention) return `Node ${id}: its flags are not known.`;
+    if (!reachable || !retention) return `Node ${id}: its start options are not known.`;
     const flags = retention.ignored_flags ?? (retention.source === "flags" && retention);
     return flags && `Node ${id}: ${scheduleText(flags)}`;
   }).filter(Boolean);
@@ -183,8 +183,8 @@ export async function clearSetting(current, signal) {
   const cluster = await ask("/v1/cluster", { signal });
   const flags = flagsAfterClearing(cluster.nodes);
   return formDialog("Remove the retention setting", "Remove", [make("p", null, scheduleText(current)), notes([...flags, runningWarning(cluster)], "warn"),
-    flags.length > 0 && checkbox("agrees", "I have previewed these policies with Compact once", false, { required: true })],
-  () => (flags.length ? "Without the setting, the flags of the node that leads apply, and may remove events at once." : "Without the setting no scheduled run begins, and all events are kept."),
+    flags.length > 0 && checkbox("agrees", "I have previewed this with “Clean up once”", false, { required: true })],
+  () => (flags.length ? "Without the setting, the server's start options apply. They may remove events at once." : "From then on, all events are kept forever."),
   async () => {
     await requireUnchanged(current);
     await ask("/v1/retention", { method: "DELETE" });

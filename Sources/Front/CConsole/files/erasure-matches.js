@@ -80,5 +80,5 @@ export async function matchedWords(query, ids, events, signal) {
     make("summary", null, rows.length < ids.length ? `What matched, in a random ${rows.length} of the events. The others may differ` : "What matched"),
     make("ul", { tabindex: "0" }, groups.slice(0, MATCHES_SHOWN).map(matchLine),
       groups.length > MATCHES_SHOWN && make("li", null, `and ${plural(groups.length - MATCHES_SHOWN, "other text")}`),
-      unexplained > 0 && make("li", null, `${plural(unexplained, "event")} with no text to show, such as a match by unique_id or time`)));
+      unexplained > 0 && make("li", null, `${plural(unexplained, "event")} with no text to show, such as a match by ID or time`)));
 }

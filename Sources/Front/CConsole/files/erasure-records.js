@@ -35,7 +35,7 @@ export async function searchRecords(query, reason, signal) {
       if (!(error instanceof Refusal) || ![400, 403, 404].includes(error.status)) throw error;
       return { ...quotes, unchecked: error.message };
     }
-    if (page.next !== null && page.next <= from) throw new Error("The search of the administrative records makes no progress.");
+    if (page.next !== null && page.next <= from) throw new Error("The search of the activity records makes no progress.");
     quotes.records.push(...page.records);
     quotes.remaining.push(...page.remaining);
     quotes.erased += page.erased ?? 0;
@@ -56,7 +56,7 @@ export async function searchRecords(query, reason, signal) {
  * @param {number} records @param {number} notifications
  */
 export function recordsText(records, notifications) {
-  return [records && plural(records, "administrative record"), notifications && plural(notifications, "notification")].filter(Boolean).join(" and ");
+  return [records && plural(records, "activity record"), notifications && plural(notifications, "notification")].filter(Boolean).join(" and ");
 }
 
 /** @param {Row} holder */
@@ -65,10 +65,10 @@ function holderText({ kind, name, application }) {
   const texts = {
     sink: `the sink ${name}: delete or update it with \`daybook sink\`, then erase again`,
     subscription: `the subscription ${name}${application ? ` of ${application}` : ""}: delete it with \`daybook subscription delete\`, then erase again`,
-    monitor: `the monitor ${name}: delete or change it on the page Monitors, then erase again`,
+    monitor: `the monitor ${name}: delete or change it under Alerts, then erase again`,
     "alert-rules": "the alert rules: change them, then erase again",
     role: `the name of the role ${application}/${name}, which cannot be erased`,
-    user: `the user ${name}: delete the user on the page People, then erase again`,
+    user: `the user ${name}: delete the user under Settings > People, then erase again`,
   };
   return texts[kind] ?? `the ${kind} ${name}`;
 }
@@ -85,16 +85,16 @@ export function remainingTexts({ remaining, canErase, unchecked }) {
   const groups = new Map();
   for (const record of remaining.filter(({ kind }) => kind === "record")) {
     const cause = record.awaits_upgrade ? "which can be erased after `daybook upgrade finish`"
-      : record.spared ? "with only a part of the query: `daybook erase --search` with that part erases them" : "which cannot be erased";
+      : record.spared ? "with only a part of the search: `daybook erase --search` with that part erases them" : "which cannot be erased";
     const key = `${record.name}\n${cause}`;
     groups.set(key, (groups.get(key) ?? new Set()).add(record.sequence));
   }
   const records = [...groups].map(([key, sequences]) => {
     const [action, cause] = key.split("\n");
-    return `${plural(sequences.size, "record")} of ${action} (sequence ${[...sequences].slice(0, NAMED_LIMIT).join(", ")}${sequences.size > NAMED_LIMIT ? ", …" : ""}), ${cause}`;
+    return `${plural(sequences.size, "record")} of ${action} (number ${[...sequences].slice(0, NAMED_LIMIT).join(", ")}${sequences.size > NAMED_LIMIT ? ", …" : ""}), ${cause}`;
   });
   const holders = new Set(remaining.filter(({ kind }) => kind !== "record").map(holderText));
   return [...[...holders, ...records].map((text) => `The text stays in ${text}.`),
-    ...canErase ? [] : ["Until `daybook upgrade finish`, the text stays in any administrative record, deleted subscription or sink, and earlier alert rule that has it."],
-    ...unchecked ? [`The text may stay in the cluster's own records, which could not be searched. ${unchecked}`] : []];
+    ...canErase ? [] : ["Until `daybook upgrade finish`, the text stays in any activity record, deleted subscription or sink, and earlier alert rule that has it."],
+    ...unchecked ? [`The text may stay in Daybook's activity records, which could not be searched. ${unchecked}`] : []];
 }

@@ -20,16 +20,16 @@ const PARALLEL_LOOKUPS = 4;
 export function parseIDs(text) {
   const all = text.split(/\r\n?|\n/);
   const tooLong = all.findIndex((id) => new TextEncoder().encode(id).length > ID_BYTES);
-  if (tooLong >= 0) throw new Error(`Line ${tooLong + 1} has more than ${ID_BYTES} bytes, which no unique_id has.`);
+  if (tooLong >= 0) throw new Error(`Line ${tooLong + 1} has more than ${ID_BYTES} bytes, which is too long for an event ID.`);
   const ids = [...new Set(all.filter(Boolean))];
-  if (!ids.length) throw new Error("Enter a unique_id.");
-  if (ids.length > LIMITS.listed) throw new Error(`The console takes up to ${LIMITS.listed.toLocaleString("en")} ids. For more, use daybook erase --ids-from FILE.`);
+  if (!ids.length) throw new Error("Enter an event ID.");
+  if (ids.length > LIMITS.listed) throw new Error(`The console takes up to ${LIMITS.listed.toLocaleString("en")} IDs. For more, use daybook erase --ids-from FILE.`);
   return ids;
 }
 
 /** @param {Row} row @param {unknown} sequence */
 function requireEvent(row, sequence) {
-  if (typeof row.unique_id !== "string" || typeof sequence !== "number") throw new Error("The gateway sent a malformed row.");
+  if (typeof row.unique_id !== "string" || typeof sequence !== "number") throw new Error("The server's answer could not be read.");
 }
 
 /**
@@ -56,10 +56,10 @@ export async function findByIDs(ids, progress, signal) {
  * @param {string} query @param {AbortSignal} signal @returns {Promise<{ events: Events, texts: string[], understood: string, warnings: string[] }>}
  */
 export async function findByQuery(query, signal) {
-  if (!query.trim()) throw new Error("A blank query would match every event.");
+  if (!query.trim()) throw new Error("An empty search would match every event.");
   const response = await send("/v1/erasures/preview", { body: { q: query }, signal });
   const [head, ...rows] = (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
-  if (rows.length > LIMITS.matched) throw new Error(`The query matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
+  if (rows.length > LIMITS.matched) throw new Error(`The search matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
   for (const row of rows) requireEvent(row, row.sequences?.[0]);
   return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), texts: head.texts, understood: head.understood ?? query, warnings: head.warnings ?? [] };
 }

@@ -39,17 +39,17 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'Text also matches inside words, and in any case: "Anna Berger" finds "Hanna Bergers" too.';
-const OTHER_COPIES = "Exports, what sinks have delivered, and other copies outside the cluster are not reached. A backup follows with the next `daybook backup` into its directory.";
+const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. A backup keeps the events until the next `daybook backup` into its directory.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
-  const ids = make("label", null, `unique_ids, one a line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
-  const query = make("div", null, field("query", "Query", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
-    notes([INSIDE_WORDS, "Each term may match a different revision, so this can find more than a search does.",
-      "Only a unique_id must match as a whole. For a part of one, add `OR id:*text*`.",
-      "Text that is percent-encoded, in base64 or escaped twice is not found. Repeat the erasure with each spelling."], "soft"));
-  const mode = radios("mode", "Which events", [{ value: "ids", title: "By unique_id", hint: "One event, or a list." },
-    { value: "query", title: "By query", hint: "All events with a text, and the records of exports and reads that quote it." }], linked.query ? "query" : "ids");
+  const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
+  const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
+    notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
+      "To find the text inside event IDs too, add `OR id:*text*`.",
+      "Encoded text, such as ada%40example.com, is not found. Repeat the erasure for each spelling."], "soft"));
+  const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "One event, or a list." },
+    { value: "query", title: "By search", hint: "Every event that contains a text, such as a person's name." }], linked.query ? "query" : "ids");
   const choose = (/** @type {boolean} */ byQuery) => { showFields(ids, !byQuery); showFields(query, byQuery); };
   mode.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value === "query");
   choose(Boolean(linked.query));
@@ -60,9 +60,9 @@ export function erase(linked, signal) {
 async function preview(given, report, signal) {
   const query = String(given.get("query") ?? "");
   const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
-  report("Searching the log…");
+  report("Searching…");
   const { events, texts, understood, warnings } = given.has("query") ? await findByQuery(query, signal)
-    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "id")}…`), signal), texts: [], understood: "", warnings: [] };
+    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), texts: [], understood: "", warnings: [] };
   if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
     may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
@@ -73,20 +73,20 @@ async function preview(given, report, signal) {
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
-    query && make("p", null, "The query was read as ", make("code", null, understood)),
+    query && make("p", null, "Daybook searched for ", make("code", null, understood)),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
-      !plan.ids.length ? "." : query ? `, with all revisions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "revision")}.`, records && ` This would also erase ${records}.`),
+      !plan.ids.length ? "." : query ? `, with all versions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "version")}.`, records && ` This would also erase ${records}.`),
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
-    records && lineList("Administrative records that would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by} (sequence ${row.sequence})`) ?? []),
+    records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
     notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
   ];
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
-    "It cannot be undone, and nothing more can be recorded under these unique_ids.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Earlier versions of the alert rules go too if they have the text. No preview lists them.",
-    query ? "Events that begin to match after this preview are not erased." : "Only the events go. If an id is personal data, erase it from the cluster's own records with `daybook erase --search`.",
+    "It cannot be undone, and these event IDs cannot be used again.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "If earlier alert rules contain the text, they are erased too.",
+    query ? "Events that begin to match after this preview are not erased." : "If an ID itself is personal data, also erase it from Daybook's activity records with `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 
@@ -105,11 +105,11 @@ const keptRecords = ({ quotes }, hasKeptEvents) => (hasKeptEvents && erasableTex
  */
 function previewWarnings(plan, { compaction }, authority) {
   const mayBeHeld = plan.ids.length > 0;
-  const refusal = "The server refuses to erase those, and the result names them.";
+  const refusal = "Those will not be erased, and the result lists them.";
   return [!authority.reachesAll("events/replay") && `Only the events of ${who().application} were searched.`,
     mayBeHeld && authority.reachesAll("events/replay") && !authority.reachesAll("audit_events_fmp/erase") && `This list may have events of other applications than ${who().application}. ${refusal}`,
     mayBeHeld && !may("holds/index") && compaction?.holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
-    mayBeHeld && compaction?.case_holds > 0 && `The cluster has ${plural(compaction.case_holds, "case hold")}, and this preview cannot tell which events are covered. ${refusal}`];
+    mayBeHeld && compaction?.case_holds > 0 && `Some events are on hold for a case, and this preview cannot tell which. ${refusal}`];
 }
 
 /** @param {string} title @param {string[]} all @param {(line: string) => import("./dom.js").Child} [render] */
@@ -136,7 +136,7 @@ function confirmation(plan, texts) {
       const quoted = texts.find((text) => text.length > 2 && reason.toLowerCase().includes(text.toLowerCase()));
       if (quoted && reason !== warnedReason) {
         warnedReason = reason;
-        throw new Error(`The reason contains "${quoted}", which would stay in the log for good. Nothing was erased: change the reason, or confirm again.`);
+        throw new Error(`The reason contains "${quoted}", which would be kept forever. Nothing was erased: change the reason, or confirm again.`);
       }
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
@@ -204,7 +204,7 @@ async function eraseRecords(plan, reason, result) {
     result.logIndex = Math.max(result.logIndex, done.logIndex);
     result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done)];
   } catch (error) {
-    result.warnings = [`The text may stay in the cluster's own records. ${errorText(error)} Preview the erasure again.`];
+    result.warnings = [`The text may stay in Daybook's activity records. ${errorText(error)} Preview the erasure again.`];
   }
 }
 
@@ -216,26 +216,26 @@ async function follow(plan, result, report, signal) {
   const files = make("div", { id: "files" });
   const hasRemoved = result.erased > 0 || result.records !== "";
   report(make("p", { id: "result" }, make("b", null, `${result.erased.toLocaleString("en")} of ${plural(plan.ids.length, "event")} erased`),
-    result.erased ? `: ${plural(result.revisions, "revision")} ${result.revisions === 1 ? "is" : "are"} hidden.` : ".", result.records && ` Also erased: ${result.records}.`),
+    result.erased ? `: ${plural(result.revisions, "version")} ${result.revisions === 1 ? "is" : "are"} hidden.` : ".", result.records && ` Also erased: ${result.records}.`),
   result.failure && make("p", { class: "bad" }, result.failure), files,
   lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
-  hasRemoved && notes([OTHER_COPIES, "For a signed proof, run `daybook erase UNIQUE_ID --reason TEXT --receipt FILE`. Repeating an erasure is safe."], "soft"));
+  hasRemoved && notes([OTHER_COPIES, "For a signed proof of the erasure, run `daybook erase EVENT_ID --reason TEXT --receipt FILE`."], "soft"));
   if (!hasRemoved) return;
   /** @param {string} style @param {string} text @param {string[]} details */
   const update = (style, text, details) => {
     const next = make("div", null, make("p", { class: style }, text), notes(details, "warn"));
     if (files.textContent !== next.textContent) files.replaceChildren(next);
   };
-  const pending = "The bytes are still being taken out of the nodes' files. That goes on if you close this.";
+  const pending = "The data is still being deleted from disk. That goes on if you close this.";
   update("", pending, []);
   /** @type {number | undefined} */
   let index = result.logIndex || undefined;
   await followCluster((cluster, state) => {
     if (cluster.serves) index ??= leaderOf(cluster)?.applied;
     const isDone = index !== undefined && hasErased(cluster, state, index);
-    const unchecked = uncheckedNodes(state, "the bytes");
-    const gone = `What was erased is gone from the files of ${unchecked.length ? "the nodes that answer" : "every node"}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
+    const unchecked = uncheckedNodes(state, "the data");
+    const gone = `What was erased is deleted from disk${unchecked.length ? " on the nodes that answer" : ""}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
     update(isDone && !unchecked.length && !result.warnings.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);
     return isDone;
-  }, (message) => update("", "It is not known whether the bytes have left the files.", [message]), signal);
+  }, (message) => update("", "It is not known whether the data is deleted from disk yet.", [message]), signal);
 }

@@ -138,7 +138,7 @@ export function newPassword(given) {
 }
 
 /** The reason of a hold or an erasure. */
-export const reasonField = () => field("reason", "Reason. It stays in the log for good, so leave out personal data", "", { required: true, maxlength: 1000, autocomplete: "off" });
+export const reasonField = () => field("reason", "Reason (kept forever, so leave out personal data)", "", { required: true, maxlength: 1000, autocomplete: "off" });
 
 /** @param {string} text @param {string} what @param {string} id */
 export const copyBlock = (text, what, id) => make("div", { class: "copyable" }, make("pre", { id, tabindex: "0" }, text),

@@ -38,14 +38,15 @@ export async function holdsSection(button, signal) {
   const list = make("div", { id: "holds" });
   const fill = (/** @type {number} */ most) => list.replaceChildren(table(["Event", "Reason", "Since", ""], holds.slice(0, most).map((hold) => [
     make("a", { href: `#/event/${encodeURIComponent(hold.unique_id)}` }, idText(hold.unique_id)), hold.reason, moment(hold.since),
-    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${idText(hold.unique_id)}?`, "the event"))]), "No single event is held."),
+    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${idText(hold.unique_id)}?`, "the event"))]), ""),
   holds.length > most ? make("p", { class: "actions" }, make("button", { onclick: () => fill(holds.length) }, `Show all ${plural(holds.length, "hold")}`)) : "");
   fill(SHOWN_HOLDS);
-  return [sectionHead("Holds on events", button("holds/create", "Hold an event", () => holdEvent(""))), list,
-    sectionHead("Holds for cases", button("holds/create", "Hold for a case", () => holdCase(signal))),
-    make("div", { id: "cases" }, table(["Case", "Covers", "Revisions", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
+  return [sectionHead("Legal holds", button("holds/create", "Hold an event", () => holdEvent("")), button("holds/create", "Hold many events", () => holdCase(signal))),
+    make("p", { class: "admin prose" }, "Events on hold cannot be removed or erased, for example during an audit or a lawsuit."),
+    holds.length + cases.length === 0 && make("p", { id: "no-holds", class: "soft" }, "No event is on hold."), holds.length > 0 && list,
+    cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Versions of events", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
       hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
-      button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), "There is no hold for a case."))];
+      button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), ""))];
 }
 
 /** @param {Row} hold */
@@ -85,7 +86,7 @@ function countCell({ name }, signal) {
     cell.replaceChildren("counting…");
     try {
       const covered = await countCovered(name, signal);
-      cell.replaceChildren(covered ? covered.toLocaleString("en") : make("span", { class: "warn" }, "none: check the conditions, which must match exactly"));
+      cell.replaceChildren(covered ? covered.toLocaleString("en") : make("span", { class: "warn" }, "none: check the script's name and the dates"));
     } catch (error) {
       cell.replaceChildren(make("span", { class: "warn" }, `The hold is in force, but the count failed. ${errorText(error)} `), again);
     }
@@ -106,19 +107,19 @@ function idText(id) { return hasOuterSpace(id) ? `"${id}"` : id; }
  * @param {string} id @returns {Promise<string>} empty if the event exists
  */
 async function doubtAbout(id) {
-  const unchecked = `It could not be checked whether an event has the unique_id "${id}".`;
-  if (!may("events/replay")) return `${unchecked} That needs the permission events/replay.`;
-  return findByIDs([id], () => {}).then((found) => (found.size ? "" : `No event was found with the unique_id "${id}".`), (error) => `${unchecked} ${errorText(error)}`);
+  const unchecked = `It could not be checked whether an event has the ID "${id}".`;
+  if (!may("events/replay")) return `${unchecked} Your role does not allow that.`;
+  return findByIDs([id], () => {}).then((found) => (found.size ? "" : `No event was found with the ID "${id}".`), (error) => `${unchecked} ${errorText(error)}`);
 }
 
 /** @param {string} id */
 export function holdEvent(id) {
   let warnedID = "";
-  const consent = checkbox("anyway", "Hold this id all the same");
+  const consent = checkbox("anyway", "Hold this ID anyway");
   consent.hidden = true;
-  return formDialog("Hold an event", "Hold", [field("unique_id", "unique_id", id, { required: true, autocomplete: "off" }), reasonField(), consent],
-    (given) => (hasOuterSpace(String(given.get("unique_id"))) ? "This unique_id begins or ends with a space, which counts as part of it. The event without that space would not be held."
-      : "Until the hold is released, no revision of the event is removed or erased. It brings back nothing that is already gone."),
+  return formDialog("Hold an event", "Hold", [field("unique_id", "Event ID, as on the event's page", id, { required: true, autocomplete: "off" }), reasonField(), consent],
+    (given) => (hasOuterSpace(String(given.get("unique_id"))) ? "This ID begins or ends with a space, which counts as part of it. The event without that space would not be held."
+      : "The event cannot be removed or erased until you release the hold."),
     async (given) => {
       const held = String(given.get("unique_id"));
       const doubt = await doubtAbout(held);
@@ -126,7 +127,7 @@ export function holdEvent(id) {
         warnedID = held;
         consent.hidden = false;
         /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
-        throw new Error(`${doubt} Nothing was held: correct the id, or tick the box.`);
+        throw new Error(`${doubt} Nothing was held: correct the ID, or tick the box.`);
       }
       await ask("/v1/holds", { body: { unique_id: held, reason: given.get("reason") } });
       say(`${idText(held)} is held${doubt && `. ${doubt}`}`);
@@ -140,10 +141,10 @@ async function holdCase(signal) {
   const read = (/** @type {FormData} */ given) => ({ application: given.get("application") || undefined, script_name: given.get("script_name") || undefined,
     recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
-  return formDialog("Hold for a case", "Hold", [field("name", "Name of the case", "", { required: true, autocomplete: "off" }), reasonField(),
+  return formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
     make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
       field("since", `Recorded from (${zoneName()})`, "", range), field("until", "Recorded before", "", range))],
-  (given) => `The hold covers ${scopeText(read(given))}, also those that arrive later. None of their revisions is removed or erased. Its conditions cannot be changed afterwards.`,
+  (given) => `The hold covers ${scopeText(read(given))}, including those that arrive later. You can release it, but not edit it.`,
   async (given) => {
     await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...read(given) } });
     newCase = String(given.get("name"));
@@ -154,7 +155,7 @@ async function holdCase(signal) {
 /** @param {string} collection @param {string} name @param {string} question @param {string} what */
 async function release(collection, name, question, what) {
   const path = holdPath(collection, name);
-  if (!await agreed(`${question} Unless another hold applies, ${what} can then be erased, or removed by the next compaction.`, "Release")) return;
+  if (!await agreed(`${question} Unless another hold applies, ${what} can then be erased, or removed by the next clean-up.`, "Release")) return;
   await ask(path, { method: "DELETE" });
   say("Released");
 }

@@ -22,8 +22,8 @@ const PREVIEW_MINUTES = 10;
 
 /** @param {unknown} error */
 function previewError(error) {
-  if (error instanceof Refusal && error.queryError) return `The query is not valid: ${error.queryError.detail}`;
-  return `There is no complete preview, so nothing can be confirmed. ${errorText(error)}`;
+  if (error instanceof Refusal && error.queryError) return `The search is not valid: ${error.queryError.detail}`;
+  return `The preview failed, and nothing was changed. ${errorText(error)}`;
 }
 
 /**

@@ -26,7 +26,7 @@ async function explainErasure({ sequence }, signal) {
   const record = await firstRecord("audit_events_fmp/erase", sequence, ({ sequences }) => sequences?.includes(sequence), signal);
   if (!record) return "No record that you can read says when or why it was erased.";
   const { reason } = record.details;
-  return `${record.written_by_name ?? record.written_by} erased it on ${whole(record.recorded_at)}. ${reason ? `Reason: ${reason}` : "The record has no reason."}`;
+  return `${record.written_by_name ?? record.written_by} erased it on ${whole(record.recorded_at)}. ${reason ? `Reason: ${reason}` : "No reason was given."}`;
 }
 
 /**
@@ -37,13 +37,13 @@ async function explainCompaction({ sequence, recorded_at: recorded }, signal) {
   const covers = (/** @type {Row} */ { time_bound: bound, ranges = [] }) => Date.parse(bound) >= Date.parse(recorded)
     && ranges.some((/** @type {Row} */ { first, count }) => first <= sequence && sequence < first + count);
   const record = await firstRecord("audit_events_fmp/remove", sequence, covers, signal);
-  if (!record) return "A compaction removed it because of its age. No record that you can read says when.";
-  return `A compaction removed it because of its age. The first one that covered it ran on ${whole(record.recorded_at)}, `
-    + `and removed the events recorded before ${whole(record.details.time_bound)} that were not on hold.`;
+  if (!record) return "It was removed because of its age. No record that you can read says when.";
+  return `It was removed because of its age. The clean-up of ${whole(record.recorded_at)} `
+    + `removed the events recorded before ${whole(record.details.time_bound)} that were not on hold.`;
 }
 
 /** @param {Row} row the newest revision, erased or compacted @param {AbortSignal} signal */
 export async function explainRemoval(row, signal) {
   if (may("administration/replay") && may("events/replay")) return (row.erased ? explainErasure : explainCompaction)(row, signal);
-  return row.erased ? "An administrator can see when and why it was erased." : "A compaction removed it because of its age. An administrator can see when.";
+  return row.erased ? "An administrator can see when and why it was erased." : "It was removed because of its age. An administrator can see when.";
 }

@@ -7,6 +7,7 @@ import { erase } from "./erasure.js";
 import { errorText, notes, pause, sectionHead } from "./forms.js";
 import { holdEvent, holdsSection } from "./holds.js";
 import { show } from "./lists.js";
+import { sectionHeading } from "./navigation.js";
 import { may } from "./session.js";
 import { whole } from "./time.js";
 
@@ -42,40 +43,39 @@ async function render(activity, signal) {
   const schedule = setting ?? cluster.retention;
   const mayChange = Boolean(setting);
   showActivity(activity, cluster);
-  show("Retention", "How long events are kept, which are held, and erasure. Whatever removes events shows a preview first.",
-    sectionHead("Schedule", mayChange && button("compactions/create", "Set the retention", () => changeSetting(signal)),
-      setting?.source === "setting" && button("compactions/create", "Remove the setting", () => clearSetting(setting, signal)), button("compactions/create", "Compact once", () => compactOnce(signal))),
-    make("div", { id: "schedule", class: "admin prose" }, schedule ? describeSchedule(schedule, cluster) : make("p", null, "The schedule is not known: no leader reports it."), activity),
+  show(...sectionHeading("retention"),
+    sectionHead("How long events are kept", mayChange && button("compactions/create", "Set how long", () => changeSetting(signal)),
+      setting?.source === "setting" && button("compactions/create", "Remove the setting", () => clearSetting(setting, signal)), button("compactions/create", "Clean up once", () => compactOnce(signal))),
+    make("div", { id: "schedule", class: "admin prose" }, schedule ? describeSchedule(schedule, cluster) : make("p", null, "The setting cannot be read at the moment."), activity),
     ...holds,
-    may(ERASE) && sectionHead("Erasure", mayPreviewErasure() && button(ERASE, "Erase events", () => erase({}, signal))),
-    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "An erased event is hidden at once, with all its revisions, and leaves the nodes' files soon after. The log keeps who erased it, when and why."),
-      notes([!mayPreviewErasure() && "A preview needs the permission events/replay, which you lack. Use `daybook erase UNIQUE_ID`.",
-        "The command line also erases by a part of a text in one attribute (`daybook erase --search`), takes longer lists (`--ids-from`), and saves a signed proof (`--receipt`)."], "soft")));
+    may(ERASE) && sectionHead("Erase personal data", mayPreviewErasure() && button(ERASE, "Erase events", () => erase({}, signal))),
+    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "You see a preview first. Erased events are hidden at once and then deleted from disk. Daybook keeps who erased them, when and why."),
+      notes([!mayPreviewErasure() && "Your role does not allow the preview. Erase on the command line, with `daybook erase EVENT_ID`."], "soft")));
 }
 
 /** @param {Row} schedule @param {Row} cluster */
 function describeSchedule(schedule, cluster) {
-  const { source, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount } = schedule;
+  const { source, policy, next_run_at: next, suspended_by: suspendedBy, period_count: periodCount } = schedule;
   const isPaused = cluster.retention_paused;
   const oldest = cluster.retention?.oldest_event;
   const differing = source === "setting" ? [] : /** @type {Row[]} */ (cluster.nodes).filter((node) => node.retention && scheduleText(node.retention) !== scheduleText(schedule));
   return [make("p", null, scheduleText(schedule), periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
-    make("p", { class: "soft" }, source === "flags" && "This comes from the leader's flags. ", next && `The next run is on ${whole(next)}. `, oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
-    notes([suspendedBy === "restore" && "Retention is suspended since the restore. Add the holds that the backup lacks, then set the retention again to resume it.",
-      suspendedBy === "upgrade" && "Retention is suspended: expiry needs `daybook upgrade finish`.",
-      isPaused && "Retention is paused. The log's time is more than 5 minutes ahead of the clock, so no compaction by age completes until the clock has reached it.",
-      schedule.held_back && `Retention is held back at ${whole(schedule.time_bound)}, as after a clock jump or a downtime.`,
-      schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "set the retention again" : "compact once with this policy"}.`,
-      ...differing.map((node) => `Node ${node.id} has other flags, which apply when it leads. ${scheduleText(node.retention)}`)], "warn")];
+    make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next clean-up is on ${whole(next)}. `, oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
+    notes([suspendedBy === "restore" && "Nothing is removed since a backup was restored. Add any holds that are missing, then use “Set how long” to resume.",
+      suspendedBy === "upgrade" && "Old events are not deleted until you run `daybook upgrade finish`.",
+      isPaused && "The newest event was recorded more than 5 minutes ahead of the server's clock. No old events are removed until the clock has caught up.",
+      schedule.held_back && `The clock jumped or Daybook was off for a while. As a precaution, only events from before ${whole(schedule.time_bound)} are removed for now.`,
+      schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "save the setting again" : "use “Clean up once” with the same choice"}.`,
+      ...differing.map((node) => `Node ${node.id} has other start options, which apply when it leads the cluster. ${scheduleText(node.retention)}`)], "warn")];
 }
 
 /** @param {HTMLElement} activity @param {Row} cluster */
 function showActivity(activity, { compaction }) {
   const { run, pending_erasures: erasures } = compaction ?? {};
-  const ending = run?.state === "completed" ? "is complete" : `did not complete (${run?.state}): see \`daybook doctor\``;
+  const ending = run?.state === "completed" ? "is complete" : "did not complete. Settings > Status says what to do";
   setActivity(activity, [
-    run && `The compaction that began on ${whole(run.started_at)} (${run.policy}) ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "segment")}` : ending}.`,
-    erasures > 0 && `Erased and hidden, but still in the files: ${plural(erasures, "erasure")}.`]);
+    run && `The clean-up that began on ${whole(run.started_at)} ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : ending}.`,
+    erasures > 0 && `Still to be deleted from disk: ${plural(erasures, "erasure")}.`]);
 }
 
 /**

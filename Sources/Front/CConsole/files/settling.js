@@ -24,9 +24,9 @@ function readFiles(cluster, seen) {
   /** @type {Row[]} */
   const nodes = cluster.nodes;
   const done = cluster.compaction?.done_through;
-  const cause = (/** @type {Row} */ node) => (node.answers_leader === false ? ": it does not answer the leader" : node.takeover ? ": it is catching up" : node.disk_low ? ": its disk is full" : "");
+  const cause = (/** @type {Row} */ node) => (node.answers_leader === false ? ": it is cut off from the others" : node.takeover ? ": it is catching up" : node.disk_low ? ": its disk is full" : "");
   const waiting = nodes.filter((node) => node.reachable && !(node.compaction?.swapped_through >= done && node.compaction.settled))
-    .map((node) => `Node ${node.id} still has its old files${cause(node)}.`);
+    .map((node) => `${nodes.length > 1 ? `Node ${node.id}` : "The server"} still has its old files${cause(node)}.`);
   for (const node of nodes) seen.add(node.id);
   return { isSettled: Boolean(leaderOf(cluster)) && done !== undefined && !waiting.length, waiting,
     silent: nodes.filter((node) => !node.reachable).map((node) => node.id), removed: [...seen].filter((id) => !nodes.some((node) => node.id === id)) };

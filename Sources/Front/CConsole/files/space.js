@@ -6,8 +6,10 @@ import { may } from "./session.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
-const PARTS = [["Segments", "segment_bytes"], ["Index", "index_bytes"], ["Tree", "tree_bytes"], ["Other", "other_bytes"],
-  ["Preallocated", "preallocated_bytes"], ["Total", "total_bytes"]];
+const PARTS = [["Events", "segment_bytes"], ["Index", "index_bytes"], ["Proofs", "tree_bytes"], ["Other", "other_bytes"],
+  ["Reserved", "preallocated_bytes"], ["Total", "total_bytes"]];
+/** @type {Record<string, string>} */
+const POLICIES = { latest: "Keep only newest versions", "newer-than": "Empty old events", expire: "Delete old events" };
 /** An index row and a leaf hash. */
 const BYTES_PER_EVENT = 94;
 
@@ -47,7 +49,7 @@ async function estimate(policy, derivedBytes, signal) {
     }
     from = page.next;
   }
-  return [policy, (events + expired).toLocaleString("en"), freed < 0 ? `adds ${size(-freed)}` : size(freed),
+  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), freed < 0 ? `adds ${size(-freed)}` : size(freed),
     expired ? `about ${size(Math.min(expired * BYTES_PER_EVENT, derivedBytes))}` : size(0)];
 }
 
@@ -61,8 +63,8 @@ export function spaceSection(signal) {
   const usage = make("div");
   const results = make("div", { "aria-live": "polite" });
   const days = /** @type {HTMLInputElement} */ (make("input", { type: "number", min: 1, max: 36500, required: true, value: 90 }));
-  const button = /** @type {HTMLButtonElement} */ (make("button", null, "Show what each policy would free"));
-  const element = make("section", { id: "space" }, make("h2", null, "Space"), usage,
+  const button = /** @type {HTMLButtonElement} */ (make("button", null, "Show what a clean-up would free"));
+  const element = make("section", { id: "space" }, make("h2", null, "Disk space used"), usage,
     may("compactions/create") && [make("form", { class: "actions", onsubmit: compare }, make("label", null, "Keeping ", days, " days"), button), results]);
 
   /** @param {Event} event */
@@ -74,10 +76,10 @@ export function spaceSection(signal) {
     try {
       const rows = [];
       for (const policy of policies) {
-        results.replaceChildren(make("p", { class: "soft" }, `Reading the whole log for ${policy}…`));
+        results.replaceChildren(make("p", { class: "soft" }, "Counting…"));
         rows.push(await estimate(policy, space ? space.index_bytes + space.tree_bytes : Infinity, signal));
       }
-      results.replaceChildren(table(["Policy", "Events", "Segments", "Index and tree"], rows), make("p", { class: "soft" }, "On each node. Nothing was changed."));
+      results.replaceChildren(table(["Choice", "Versions removed", "Freed in events", "Freed in index and proofs"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
     } catch (error) {
       results.replaceChildren(make("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }
@@ -89,9 +91,11 @@ export function spaceSection(signal) {
     cluster = status;
     days.defaultValue = status.retention?.policy?.split(":")[1] ?? days.defaultValue;
     const nodes = status.nodes.filter((/** @type {Row} */ node) => node.reachable && node.space);
+    const firstColumn = status.nodes.length > 1 ? 0 : 1;
     usage.replaceChildren(nodes.length
-      ? table(["Node", ...PARTS.map(([title]) => title), "Growth per day"], nodes.map((/** @type {Row} */ { id, space }) => [`${id}`, ...PARTS.map(([, name]) => size(space[name])), growth(space)]))
-      : make("p", { class: "soft" }, "No node reports its files."));
+      ? table(["Node", ...PARTS.map(([title]) => title), "Growth per day"].slice(firstColumn),
+        nodes.map((/** @type {Row} */ { id, space }) => [`${id}`, ...PARTS.map(([, name]) => size(space[name])), growth(space)].slice(firstColumn)))
+      : make("p", { class: "soft" }, "The sizes are not known at the moment."));
   }
   return { element, update };
 }
