@@ -85,6 +85,7 @@ class TestReleasedLinks:
                 run(ODD_ID, 4, 60, "Backup", "fm3"),
             ]
         )
+        visit.add_user("ana@example.com")
         server.call("POST", "/v1/monitors", {"name": "nightly", "query": "script:Nightly"})
         with visit.page(server.admin_token, "#/settings") as opened:
             yield opened

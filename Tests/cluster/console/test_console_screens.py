@@ -13,7 +13,9 @@ SCREENS = (
     *("scripts", "events", "monitors", "export", "connect", "welcome"),
     *("settings", "people", "sign-in", "retention", "changes", "sinks", "notifications", "cluster"),
 )
-LOOKS = {"light": (1366, "light"), "dark": (1366, "dark"), "phone": (390, "light")}
+LOOKS = {"light": (1366, "light"), "dark": (1366, "dark"), "phone": (390, "dark")}
+# axe is slow. These two have both sizes and both colour schemes.
+AUDITED = ("light", "phone")
 
 
 def walk(browsing, url, token, store, screens):
@@ -33,7 +35,8 @@ def walk(browsing, url, token, store, screens):
                 if page.evaluate("document.documentElement.scrollWidth") > width:
                     faults.append(f"{name} is too wide")
                 try:
-                    accessible(page, name)
+                    if look in AUDITED:
+                        accessible(page, name)
                 except AssertionError as error:
                     faults.append(str(error))
     return faults

@@ -43,6 +43,9 @@ const REFUSALS = {
   "wrong-route": "a ping key outside a ping, or a token in a ping", others: "further ones, too many to list",
 };
 
+/** Fields of a monitor that `ruleText` puts into words. */
+const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];
+
 /** Every text that `actionText` can give. */
 export const ACTION_TEXTS = [...Object.values(ACTIONS), ...Object.values(VERBS).flatMap((verb) => Object.values(THINGS).map((thing) => `${verb} ${thing}`))];
 
@@ -83,7 +86,8 @@ export function changeTexts({ action, details }) {
   const gains = (details?.gains ?? []).map(gainText);
   const [side, absent, word] = /\/create(_sso)?$/.test(action) ? ["new", "old", "set"] : ["old", "new", "removed"];
   if (/\/(create|create_sso|delete)$/.test(action) && changes.every(([, change]) => change.changed || change[absent] === null)) {
-    return [facts(Object.fromEntries(changes.map(([name, change]) => [name, change.changed ? word : change[side] || false]))), ...gains];
+    const unsaid = changes.filter(([name]) => !(action.startsWith("monitors/") && details.per && RULE_FIELDS.includes(name)));
+    return [facts(Object.fromEntries(unsaid.map(([name, change]) => [name, change.changed ? word : change[side] || false]))), ...gains];
   }
   return [...changes.map(([name, change]) => `${fieldText(name)}: ${change.changed ? "changed" : `${valueText(change.old) || "none"} → ${valueText(change.new) || "none"}`}`), ...gains];
 }
