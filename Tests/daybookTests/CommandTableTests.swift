@@ -15,7 +15,7 @@ struct CommandTableTests {
         let command: Command = try #require(CommandTable.find(words + ["operand"]))
         #expect(command.name == name)
         #expect(Help.text(command).contains("\nalias: daybook \(alias)\n"))
-        #expect(Help.overview.contains("\(command.summary) (alias: \(words[1]))\n"))
+        #expect(Help.all.contains("\(command.summary) (alias: \(words[1]))\n"))
     }
 
     @Test func `every noun that lists or deletes has the verbs list and delete`() {
@@ -28,6 +28,14 @@ struct CommandTableTests {
             // `show NAME` shows one thing, and is no list.
             if verb == "list", command.operandCount > 0 { continue }
             #expect(command.aliases.contains(verb), "\(command.name)")
+        }
+    }
+
+    @Test func `every noun that has a list shows one, in singular and plural`() throws {
+        for spelling in CommandNames.spellings where spelling.words.dropFirst() == ["list"] {
+            let noun: String = spelling.words[0]
+            #expect(CommandTable.find([noun])?.name == spelling.command.name)
+            #expect(try #require(CommandNames.match([noun, "show", "a"])).rest == ["a"], "\(noun)")
         }
     }
 

@@ -1,4 +1,4 @@
-"""The help texts of the program, read into values: what man pages and completions are made of."""
+"""The help texts of the program, read into values: what man pages are made of."""
 
 import json
 import re
@@ -9,10 +9,8 @@ from pathlib import Path
 from packages.failure import Failure
 
 COMMAND_ROW = re.compile(r"^  ([a-z][a-z -]*?)  +(\S.*)$")
-FLAG_ROW = re.compile(r"^  --([a-z0-9-]+)(?: (\S+))?  +(\S.*)$")
-# The values that are names of files, and among them those of directories.
-FILE_VALUES = {"FILE", "FILE|-", "PATH", "DIR", "NEW", "FILE|FIRST-INDEX"}
-DIRECTORY_VALUES = {"DIR", "NEW"}
+FLAG_ROW = re.compile(r"^  --([a-z0-9-]+)(?: (\S+?))?(?:, (-[a-z]))?  +(\S.*)$")
+FLAG_HEADINGS = ("flags:", "connection flags:")
 
 
 @dataclass(frozen=True)
@@ -20,6 +18,8 @@ class Flag:
     name: str
     value: str
     """What follows it, such as FILE; empty for a switch."""
+    short: str
+    """Such as -q; empty if it has none."""
     meaning: str
 
 
@@ -81,10 +81,10 @@ def read_program(binary: Path) -> Program:
     if not re.match(r"daybook \d", said(binary, "version")):
         raise Failure(f"{binary} is not daybook: `version` does not name it")
     version = json.loads(said(binary, "version", "--json"))
-    lines = said(binary, "help").splitlines()
+    lines = said(binary, "help", "all").splitlines()
     rows = [row for line in lines if (row := COMMAND_ROW.match(line))]
     if not rows:
-        raise Failure(f"`{binary} help` lists no commands")
+        raise Failure(f"`{binary} help all` lists no commands")
     end = max(number for number, line in enumerate(lines) if COMMAND_ROW.match(line))
     return Program(
         version=version["version"],
@@ -97,14 +97,15 @@ def read_program(binary: Path) -> Program:
 
 
 def read_command(name: str, text: str) -> Command:
-    """Summary, usage, description, `flags:` and `examples:`, in this order."""
+    """Summary, usage, description, flags and `examples:`, in this order."""
     summary, *lines = text.splitlines()
     prefix = f"usage: daybook {name} "
     usage = next((number for number, line in enumerate(lines) if line.startswith(prefix)), None)
-    if usage is None or "flags:" not in lines or "examples:" not in lines:
+    if usage is None or "examples:" not in lines:
         raise Failure(f"the help of `daybook {name}` has another form than that of other commands")
-    flags, examples = lines.index("flags:"), lines.index("examples:")
-    rows = [FLAG_ROW.match(line) for line in lines[flags + 1 : examples] if line]
+    examples = lines.index("examples:")
+    flags = next((number for number, line in enumerate(lines) if line in FLAG_HEADINGS), examples)
+    rows = [FLAG_ROW.match(line) for line in lines[flags:examples] if line and line not in FLAG_HEADINGS]
     if None in rows:
         raise Failure(f"the help of `daybook {name}` has a flag that cannot be read")
     return Command(
@@ -112,6 +113,6 @@ def read_command(name: str, text: str) -> Command:
         summary=summary.removeprefix(f"daybook {name}: "),
         arguments=lines[usage].removeprefix(prefix).removesuffix("[FLAGS]").split(),
         description="\n".join(lines[usage + 1 : flags]).strip("\n").splitlines(),
-        flags=[Flag(row[1], row[2] or "", row[3]) for row in rows if row],
+        flags=[Flag(row[1], row[2] or "", row[3] or "", row[4]) for row in rows if row],
         examples=[line.removeprefix("  ") for line in lines[examples + 1 :] if line],
     )

@@ -29,7 +29,8 @@ def row(term: str, meaning: str) -> list[str]:
 
 def option(flag: Flag) -> list[str]:
     value = f" \\fI{escaped(flag.value)}" if flag.value else ""
-    return [".TP", f"\\fB\\-\\-{escaped(flag.name)}\\fR{value}\\fR", escaped(flag.meaning)]
+    short = f", \\fB{escaped(flag.short)}\\fR" if flag.short else ""
+    return [".TP", f"\\fB\\-\\-{escaped(flag.name)}\\fR{value}\\fR{short}", escaped(flag.meaning)]
 
 
 def literal(lines: list[str]) -> list[str]:
@@ -61,7 +62,8 @@ def synopsis(command: Command) -> list[str]:
 def one_command(command: Command) -> list[str]:
     description = [".SH DESCRIPTION", *paragraphs(command.description)] if command.description else []
     return [
-        *(".SH SYNOPSIS", *synopsis(command), *description, ".SH OPTIONS"),
+        *(".SH SYNOPSIS", *synopsis(command), *description),
+        *([".SH OPTIONS"] if command.flags else []),
         *(line for flag in command.flags for line in option(flag)),
         *(".SH EXAMPLES", *literal(command.examples)[1:]),
     ]

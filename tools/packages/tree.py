@@ -3,14 +3,18 @@
 import shutil
 from pathlib import Path
 
-from packages import completions
 from packages.failure import run
-from packages.helptexts import Program
+from packages.helptexts import Program, said
 from packages.manpages import man_pages
 from packages.release import ROOT, Release, git
 
 SYSTEMD = ROOT / "cluster" / "systemd"
 SETTINGS = Path(__file__).parent / "settings"
+COMPLETIONS = {
+    "bash": "bash-completion/completions/daybook",
+    "zsh": "zsh/site-functions/_daybook",
+    "fish": "fish/vendor_completions.d/daybook.fish",
+}
 LINE_TABLES = ("abbrev", "addr", "info", "line", "line_str", "ranges", "rnglists", "str", "str_offsets")
 
 
@@ -50,9 +54,8 @@ def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> N
     copy(Path(__file__).parent / "logrotate", share / "daybook" / "logrotate")
     for name, page in man_pages(program, release.epoch).items():
         put(page, share / "man" / "man1" / name)
-    put(completions.bash(program), share / "bash-completion" / "completions" / "daybook")
-    put(completions.zsh(program), share / "zsh" / "site-functions" / "_daybook")
-    put(completions.fish(program), share / "fish" / "vendor_completions.d" / "daybook.fish")
+    for shell, path in COMPLETIONS.items():
+        put(said(binary, "completion", shell), share / path)
     # The layout of the sources keeps the links between pages valid.
     documents = ("README.md", "CHANGELOG.md", "docs", "cluster/monitoring", ":!*_test.yml")
     for name in git("ls-files", *documents).splitlines():

@@ -9,7 +9,7 @@ package enum CanCommand {
             words: ["can"], operands: "WHO [ROUTE]", operandCount: 2, isLastOptional: true,
             summary: "show what a token, a user or a role may do",
             details: """
-                WHO is a token id, a user id, an e-mail address or APP/ROLE. ROUTE is
+                WHO is the id or name of a token or user, an e-mail address or APP/ROLE. ROUTE is
                 RESOURCE/ACTION or a path from /openapi.json. With ROUTE, exits with 1 if it is
                 not allowed.
 
@@ -28,6 +28,8 @@ package enum CanCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        let arguments: Arguments = try arguments.resolvingName(
+            in: [.tokens, .users, .roles], unlessItHas: "@/")
         let route = arguments.positional.count > 1 ? arguments.positional[1] : nil
         let target = target(
             arguments.positional[0], application: arguments.value("application"), route: route)

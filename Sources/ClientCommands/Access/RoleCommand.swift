@@ -55,6 +55,9 @@ package enum RoleCommand {
     }
 
     private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
+        let arguments: Arguments =
+            action == "create"
+            ? arguments : try arguments.resolvingName(in: [.roles], unlessItHas: "/")
         let name = arguments.positional[0]
         let parts = name.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2 else {

@@ -36,12 +36,12 @@ package enum TokenCommand {
             examples: ["daybook token list", "daybook token list --json"],
             run: list),
         Command(
-            words: ["token", "delete"], aliases: ["revoke"], operands: "ID", operandCount: 1,
+            words: ["token", "delete"], aliases: ["revoke"], operands: "ID|NAME", operandCount: 1,
             summary: "revoke a token permanently",
             details: "The token stays in `daybook token list`, marked as revoked.",
             flags: Flag.connection,
             examples: [
-                "daybook token delete 0123456789abcdef",
+                "daybook token delete imports",
                 "daybook token delete 0123456789abcdef --token-file admin-token",
             ], isDestructive: { _ in true }, run: delete),
     ]
@@ -94,6 +94,7 @@ package enum TokenCommand {
     }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
+        let arguments: Arguments = try arguments.resolvingName(in: [.tokens])
         try revoke(arguments.positional[0], arguments)
         StandardStream.output.write("revoked \(arguments.positional[0])\n")
         return .done

@@ -28,7 +28,7 @@ package enum UserCommand {
             examples: ["daybook user list", "daybook user list --search example.com --json"],
             run: list),
         Command(
-            words: ["user", "update"], operands: "ID|EMAIL", operandCount: 1,
+            words: ["user", "update"], operands: "ID|EMAIL|NAME", operandCount: 1,
             summary: "update a user",
             details: """
                 Only the given fields change. A new password ends the user's sessions, and unlinks
@@ -46,7 +46,7 @@ package enum UserCommand {
                 "daybook user update 0123456789abcdef --cluster-administrator=false",
             ], isDestructive: { _ in true }, run: update),
         Command(
-            words: ["user", "delete"], operands: "ID|EMAIL", operandCount: 1,
+            words: ["user", "delete"], operands: "ID|EMAIL|NAME", operandCount: 1,
             summary: "delete a user and end their sessions",
             details: """
                 If somebody has left, suspend them instead, which keeps their name in the history:
@@ -79,6 +79,7 @@ package enum UserCommand {
     private static let passwordBytes = 4 * 1_024
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
+        let arguments: Arguments = try arguments.resolvingName(in: [.users], unlessItHas: "@")
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("id", arguments.positional[0], to: &body)
@@ -106,7 +107,8 @@ package enum UserCommand {
         guard !arguments.isSet("revoke-tokens") || arguments.all("record") == ["none"] else {
             throw UsageError("--revoke-tokens needs --record none, which suspends the user")
         }
-        return try change("update", by: "id", arguments)
+        return try change(
+            "update", by: "id", arguments.resolvingName(in: [.users], unlessItHas: "@"))
     }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {

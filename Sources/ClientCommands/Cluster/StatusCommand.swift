@@ -8,13 +8,15 @@ import Records
 package enum StatusCommand {
     package static let commands: [Command] = [
         Command(
-            words: ["status"], summary: "show the nodes and whether the cluster accepts events",
+            words: ["status"], summary: "check that the server is working and accepts events",
             details: """
-                Exits with 3 if the cluster accepts no events. --space reads the whole log once
-                for each policy, changes nothing, and requires an administrator token.
+                Exits with 3 if it accepts no events. Output to a file or pipe always has all details.
+                --space reads all events several times, changes nothing, and needs an
+                administrator's token.
                 """,
             flags: Flag.connection + [
-                .toggle("space", "also show what each retention policy would free"),
+                .toggle("verbose", "show all details, such as terms and commit indexes"),
+                .toggle("space", "also show how much disk space deleting old data would free"),
                 .value(
                     "days", "DAYS", "the days that --space keeps (default: the schedule's, or 90)"),
                 .json,
@@ -35,7 +37,9 @@ package enum StatusCommand {
         }
         let body = survey.best.answer.bytes
         let (text, serves) = try describe(
-            body, survey.best.view, flags: GatewayVisit.flags(arguments))
+            body, survey.best.view, flags: GatewayVisit.flags(arguments),
+            form: !StandardStream.output.isTerminal
+                ? .piped : arguments.isSet("verbose") ? .verbose : .brief)
         let isJSON: Bool = arguments.isSet("json")
         if !isJSON { StandardStream.output.write(text) }
         // A cluster with full disks still has a leader for dry runs.
@@ -50,9 +54,18 @@ package enum StatusCommand {
         return serves ? .done : .notReady
     }
 
+    enum Form {
+        /// The lines that scripts read. They do not change.
+        case piped
+        /// One sentence, and what an administrator may have to act on.
+        case brief
+        /// The sentence, and then the piped lines.
+        case verbose
+    }
+
     /// The cluster's state for people, and whether it takes events.
     static func describe(
-        _ body: [UInt8], _ known: ClusterView? = nil, flags: String = ""
+        _ body: [UInt8], _ known: ClusterView? = nil, flags: String = "", form: Form = .piped
     ) throws(CommandFailure) -> (text: String, serves: Bool) {
         let answer = try JSONAnswer(body)
         let view = known ?? ClusterView(answer)
@@ -60,36 +73,55 @@ package enum StatusCommand {
         let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
             separator: ", ")
         let serves = answer.isTrue("serves", root) && !view.disksAreFull
-        var table = Table([
-            ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left), ("TERM", .right),
-            ("COMMIT", .right), ("APPLIED", .right), ("LAG", .right), ("FREE", .right),
-            ("DAYS LEFT", .right), ("REACHABLE", .left),
-        ])
-        for node in answer.elements("nodes", root) {
-            table.append([
-                answer.text("id", node), answer.text("address", node), answer.text("role", node),
-                answer.text("term", node), answer.text("commit", node),
-                answer.text("applied", node), answer.text("lag_entries", node),
-                free(of: node, in: answer), answer.text("days_left", node),
-                answer.isTrue("reachable", node) ? "yes" : "no",
-            ])
+        let obstacle: String =
+            view.disksAreFull
+            ? "too little room on the disk of node \(low)" : LinkText.noService(view)
+        let examination = ClusterExamination(answer, view: view, flags: flags, now: Timestamp.now)
+        let sentence: String = StatusSummary.sentence(
+            obstacle: serves ? nil : obstacle, examination)
+        guard form != .brief else {
+            let sections: [String] = [
+                sentence, findings(examination),
+                StatusSummary.facts(answer, view) + compaction(answer) + mail(answer),
+                view.nodes.count > 1 ? nodes(answer, hasPositions: false) : "",
+                "`daybook status --verbose` shows all details.\n",
+            ]
+            return (sections.filter { !$0.isEmpty }.joined(separator: "\n"), serves)
         }
         let leader = answer.text("leader", root)
         let verdict =
             serves
             ? "takes events: node \(leader) leads in term \(answer.text("term", root))"
-            : "takes no events at the moment: "
-                + (view.disksAreFull
-                    ? "too little room on the disk of node \(low)" : LinkText.noService(view))
+            : "takes no events at the moment: \(obstacle)"
         let text =
             Printable.text("cluster \(answer.text("cluster_id", root)), ")
             + Printable.text("version \(answer.text("version", root))") + "\n"
             + ([verdict] + LinkText.lines(view)).map { Printable.text($0) + "\n" }.joined()
             + RetentionLines.text(answer) + compaction(answer) + trees(answer) + mail(answer)
-            + AccessLines.text(answer) + SpaceLines.text(answer)
-            + findings(ClusterExamination(answer, view: view, flags: flags, now: Timestamp.now))
-            + table.text()
-        return (text, serves)
+            + AccessLines.text(answer) + SpaceLines.text(answer) + findings(examination)
+            + nodes(answer, hasPositions: true)
+        return (form == .piped ? text : sentence + "\n" + text, serves)
+    }
+
+    /// The table of nodes. `hasPositions`: with each one's term and indexes.
+    private static func nodes(_ answer: JSONAnswer, hasPositions: Bool) -> String {
+        let positions: [StaticString] = hasPositions ? ["term", "commit", "applied"] : []
+        let first: [(title: String, alignment: Table.Alignment)] = [
+            ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left),
+        ]
+        let last: [(title: String, alignment: Table.Alignment)] = [
+            ("LAG", .right), ("FREE", .right), ("DAYS LEFT", .right), ("REACHABLE", .left),
+        ]
+        var table = Table(first + positions.map { ("\($0)".uppercased(), .right) } + last)
+        let members: [StaticString] = ["id", "address", "role"] + positions + ["lag_entries"]
+        for node in answer.elements("nodes", answer.document.root) {
+            table.append(
+                members.map { answer.text($0, node) } + [
+                    free(of: node, in: answer), answer.text("days_left", node),
+                    answer.isTrue("reachable", node) ? "yes" : "no",
+                ])
+        }
+        return table.text()
     }
 
     /// Each finding with its command. `daybook doctor` adds what it means.

@@ -54,6 +54,25 @@ package struct Flag: Sendable {
             ownVariable: variable)
     }
 
+    /// The word that stands for the flag in every command that has it.
+    package var short: String? { ["query": "-q", "out": "-o"][name] }
+
+    /// Whether `word` is the flag's long or short name, with the dashes.
+    package func isNamed(_ word: String) -> Bool { word == "--\(name)" || word == short }
+
+    /// What the help calls its value; nil for a toggle.
+    package var placeholder: String? {
+        switch form {
+        case .toggle: nil
+        case .value(let placeholder), .repeated(let placeholder): placeholder
+        }
+    }
+
+    /// Whether it is one of `connection`, and not another flag of the same name.
+    package var isForConnection: Bool {
+        Self.connection.contains { $0.name == name && $0.summary == summary }
+    }
+
     /// The environment variable that stands in for the flag where it is not given.
     package var variable: String {
         ownVariable
@@ -88,7 +107,7 @@ package enum FlagOrigin: Equatable, Sendable, CustomStringConvertible {
 
 /// The arguments of one command: flags by name and what stands between them.
 package struct Arguments: Sendable {
-    package private(set) var positional: [String] = []
+    package internal(set) var positional: [String] = []
     /// Whether `--help` or `-h` is among them; nothing is required then.
     package private(set) var asksForHelp = false
     private var values: [String: [String]] = [:]
@@ -115,8 +134,7 @@ package struct Arguments: Sendable {
         var place = 0
         var onlyPositional = false
         while place < words.count {
-            // As in other programs. Behind `--` it is a name like any.
-            let word = words[place] == "-o" && !onlyPositional ? "--out" : words[place]
+            let word = words[place]
             place += 1
             if onlyPositional || word == "-" || !word.hasPrefix("-") {
                 positional.append(word)
@@ -176,9 +194,9 @@ package struct Arguments: Sendable {
     ) throws(UsageError) {
         let parts = word.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let inline = parts.count == 2 ? parts[1] : nil
-        guard word.hasPrefix("--"),
-            let flag = flags.first(where: { $0.name == parts[0].dropFirst(2) })
-        else { throw Self.unknown(parts[0], flags) }
+        guard let flag = flags.first(where: { $0.isNamed(parts[0]) }) else {
+            throw Self.unknown(parts[0], flags)
+        }
         switch flag.form {
         case .toggle:
             values[flag.name] = [try Self.toggle(inline ?? "true", "--\(flag.name)")]

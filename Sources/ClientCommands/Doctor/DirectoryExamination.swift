@@ -162,8 +162,8 @@ struct DirectoryExamination {
                     problem: "The file identity in \(path) is missing or not readable.",
                     meaning:
                         "No node starts here. Never copy the file from another node: remove the "
-                        + "node from the cluster and let it join with an empty directory "
-                        + "(docs/guides/members.md). Restore a single-node cluster from a "
+                        + "node from the cluster and let it join with an empty directory. "
+                        + "Restore a single-node cluster from a "
                         + "backup.",
                     command: "daybook member list\(flags)"))
             return
@@ -201,7 +201,7 @@ struct DirectoryExamination {
                     + "\(identity.nodeID).",
                 meaning:
                     "This directory does not hold what the node acknowledged, so its vote does not "
-                    + "count. Remove the node and add it again (docs/guides/members.md).",
+                    + "count. Remove the node and add it again.",
                 command: "daybook member remove \(identity.nodeID)\(flags)"))
     }
 

@@ -27,8 +27,9 @@ package enum DoctorCommand {
             var examination = DirectoryExamination(path, cluster, GatewayVisit.flags(arguments))
             diagnosis.add(try examination.diagnosis())
         }
-        StandardStream.output.write(
-            arguments.isSet("json") ? diagnosis.json : Array(diagnosis.text.utf8))
+        let text: String =
+            StandardStream.output.isTerminal ? diagnosis.terminalText : diagnosis.text
+        StandardStream.output.write(arguments.isSet("json") ? diagnosis.json : Array(text.utf8))
         return diagnosis.code
     }
 }
@@ -37,22 +38,21 @@ extension DoctorCommand {
     package static let commands: [Command] = [
         Command(
             words: ["doctor"], operands: "[DIR]", operandCount: 1, isLastOptional: true,
-            summary: "diagnose a cluster, a data directory or a backup, and suggest fixes",
-            details:
-                "Checks the cluster at --to, DIR (a data directory or a backup), or both. Changes "
-                + "nothing.\n"
-                + "Exits with 0 if all is well, 1 if action is needed, 3 if the cluster "
-                + "accepts no events.\n"
-                + "With --can-stop, watches the cluster for 4 s and exits with 0 if the node "
-                + "can be stopped,\n"
-                + "1 if it cannot, 2 if there is no such node, 3 if the check could not be "
-                + "completed.",
+            summary: "find out what is wrong with a server or a backup, and how to fix it",
+            details: """
+                Checks the running server, or DIR (a data directory or a backup). With --to and
+                DIR, it checks both. It changes nothing.
+
+                Exits with 0 if all is well, 1 if you need to act, 3 if no events are accepted.
+                --can-stop watches a cluster for 4 s. It exits with 0 if the node can be stopped,
+                1 if it cannot, 2 if there is no such node, 3 if the check did not finish.
+                """,
             flags: Flag.connection + [
                 .json,
                 .value("can-stop", "NODE", "only check whether this node can be stopped safely"),
             ],
             examples: [
-                "daybook doctor --to http://gateway:7400 --token-file admin-token",
+                "daybook doctor --token-file daybook-data/admin-token",
                 "daybook doctor /var/lib/daybook/node",
                 "daybook doctor --to http://a:7400,http://b:7400 --json",
                 "daybook doctor --can-stop 2 --to http://a:7400,http://b:7400",

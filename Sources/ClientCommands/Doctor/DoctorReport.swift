@@ -1,3 +1,4 @@
+import Bytes
 import Diagnosis
 import JSON
 
@@ -33,7 +34,30 @@ struct DoctorReport: Sendable {
             let verdict = warnings.isEmpty ? "All is well." : "No failures, but see the warnings."
             return Printable.lines("\(verdict) \(seen)\n" + rest)
         }
-        let parts = findings.enumerated().map { place, finding in
+        return Printable.lines(
+            paragraphs.joined(separator: "\n") + "\n\(Self.wrapped(seen, ""))" + rest)
+    }
+
+    /// For a terminal: the verdict first, and then one paragraph for each thing.
+    var terminalText: String {
+        let verdict: String =
+            if !findings.isEmpty {
+                "Found \(Counted.text(findings.count, "problem")). Below each is a command that helps."
+            } else if !warnings.isEmpty {
+                "Found no problem, but \(Counted.text(warnings.count, "warning"))."
+            } else {
+                "Found no problem."
+            }
+        let lists: [String] = [
+            ("Warnings", warnings), ("Could not check", unseen), ("Details", lookedAt),
+        ]
+        .filter { !$1.isEmpty }
+        .map { "\($0):\n" + $1.map { "- " + Self.wrapped($0, "  ") }.joined() }
+        return Printable.lines(([verdict + "\n"] + paragraphs + lists).joined(separator: "\n"))
+    }
+
+    private var paragraphs: [String] {
+        findings.enumerated().map { place, finding in
             let number = "\(place + 1). "
             let indent = String(repeating: " ", count: number.count)
             // The command is in one piece, to be copied.
@@ -41,7 +65,6 @@ struct DoctorReport: Sendable {
                 + Self.wrapped(finding.meaning, indent) + indent
                 + (finding.host.map { "On \($0): " } ?? "") + "\(finding.command)\n"
         }
-        return Printable.lines(parts.joined(separator: "\n") + "\n\(Self.wrapped(seen, ""))" + rest)
     }
 
     /// Lines that fit a terminal, the later ones behind `indent`.

@@ -118,7 +118,7 @@ struct GatewayVisit {
                 name: "provider-unusable",
                 problem: "Nobody can sign in at \(endpoint.url). \(problem)",
                 meaning: "Sessions and tokens go on working, and so do the passwords of cluster "
-                    + "administrators (docs/guides/sign-in.md).",
+                    + "administrators.",
                 command: examination.daybook("sso test")))
     }
 
@@ -158,8 +158,7 @@ struct GatewayVisit {
         else { return [] }
         return [
             "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
-                + "Unless another gateway has one, no alert is sent: set --smtp-server "
-                + "(docs/guides/alerts.md)."
+                + "Unless another gateway has one, no alert is sent: set --smtp-server."
         ]
     }
 
@@ -183,8 +182,7 @@ struct GatewayVisit {
             !newest.isEmpty
         else { return [] }
         return [
-            "The cluster has events, and no backup was ever made: run `daybook backup DIR` "
-                + "(docs/guides/backup.md)."
+            "The cluster has events, and no backup was ever made: run `daybook backup DIR`."
         ]
     }
 

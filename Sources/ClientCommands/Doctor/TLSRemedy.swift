@@ -15,8 +15,8 @@ struct TLSRemedy {
         host = reason.contains("has expired") ? endpoint.host : nil
         if reason.contains("has expired") {
             advice =
-                "Renew its certificate, with `daybook tls renew` or from its issuer "
-                + "(docs/guides/tls.md), and then reload it. If the certificate is valid, the "
+                "Renew its certificate, with `daybook tls renew` or from its issuer, "
+                + "and then reload it. If the certificate is valid, the "
                 + "clock of this host is wrong."
             command = "systemctl reload daybook-gateway"
         } else if reason.contains("not yet valid") {

@@ -23,7 +23,7 @@ package enum FileMakerScriptsCommand {
                     "macos, windows, xml or table-xml (default: macos for FILE.sh, windows for "
                         + "FILE.ps1, else xml)",
                     variable: "DAYBOOK_FILEMAKER_FORMAT"),
-                .value("out", "FILE", "new output file, also -o (default: standard output)"),
+                .value("out", "FILE", "new output file (default: standard output)"),
                 .value(
                     "url", "URL",
                     "the gateway as FileMaker reaches it, with a proxy's path if there is one "

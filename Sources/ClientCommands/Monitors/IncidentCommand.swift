@@ -6,7 +6,8 @@ import Linux
 package enum IncidentCommand {
     package static let commands: [Command] = [
         Command(
-            words: ["incidents"], summary: "list the open incidents of monitors, newest first",
+            words: ["incidents"],
+            summary: "list the problems that monitors have found and that are still open",
             flags: Flag.connection + [
                 .toggle("all", "also list closed incidents"),
                 .value("monitor", "NAME", "only those of this monitor"),
@@ -17,33 +18,40 @@ package enum IncidentCommand {
     ]
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
-        var target: String = "/v1/incidents?limit=1000"
-        if arguments.isSet("all") { target += "&state=all" }
+        var conditions: String = ""
+        if arguments.isSet("all") { conditions += "&state=all" }
         if let name = arguments.value("monitor") {
             guard !name.isEmpty else { throw UsageError("--monitor is blank") }
-            target += "&monitor=\(PercentEncoding.encode(name))"
+            conditions += "&monitor=\(PercentEncoding.encode(name))"
         }
         let client = try HTTPClient(arguments)
         var rows: [[String]] = []
-        var next: String?
-        var watch = PageWatch()
-        repeat {
-            let request = HTTPRequest(
-                target: target + (next.map { "&before=\($0)" } ?? ""))
-            let page = try JSONAnswer(try client.answer(to: request))
-            let incidents: [Int] = page.elements("incidents", page.document.root)
+        try pages(conditions, client) { page, incidents in
             if arguments.isSet("json") {
                 StandardStream.output.write(incidents.map { page.raw($0) + "\n" }.joined())
             } else {
                 rows += incidents.map { cells(of: $0, page) }
             }
-            next = UInt64(page.text("next", page.document.root)).map { "\($0)" }
-            try watch.advance(to: next)
-        } while next != nil
+        }
         guard !arguments.isSet("json") else { return .done }
         let none: String = arguments.isSet("all") ? "no incidents\n" : "no open incidents\n"
         StandardStream.output.write((rows.isEmpty ? none : table(rows)) + (try caveat(client)))
         return .done
+    }
+
+    /// Visits all incidents, newest first. `conditions` are added to the query string.
+    static func pages(_ conditions: String, _ client: HTTPClient, _ visit: Listing.Visitor) throws {
+        var next: String?
+        var watch = PageWatch()
+        repeat {
+            let request = HTTPRequest(
+                target: "/v1/incidents?limit=1000" + conditions
+                    + (next.map { "&before=\($0)" } ?? ""))
+            let page = try JSONAnswer(try client.answer(to: request))
+            try visit(page, page.elements("incidents", page.document.root))
+            next = UInt64(page.text("next", page.document.root)).map { "\($0)" }
+            try watch.advance(to: next)
+        } while next != nil
     }
 
     /// An empty list is good news only if something looks for problems.

@@ -12,11 +12,14 @@ package enum MonitorCommand {
     private static let defining: [Command] = [
         Command(
             words: ["monitor", "create"], operands: "NAME", operandCount: 1,
-            summary: "create a monitor, which reports failed, missed, hung or slow runs",
+            summary: "create a monitor, which alerts you to failed, missed, hung or slow runs",
             details: """
-                A DURATION is written as 90s, 15m, 1h30m or 7d. A monitor has at most one of
-                --cron, --every and --observed-schedule. Try it first with `daybook monitor
-                preview`. See docs/guides/monitors.md.
+                Say which runs to watch (--all-scripts or --query) and whom to tell (--notify).
+                For Slack or Teams, run `daybook target create` first. To hear of missed runs,
+                say when they are due, with one of --cron, --every and --observed-schedule.
+                `daybook monitor preview` shows what it would have reported, and creates nothing.
+
+                A DURATION is written as 90s, 15m, 1h30m or 7d.
                 """,
             flags: Flag.connection + MonitorFlags.all + [.json],
             examples: [

@@ -7,7 +7,7 @@ package enum HoldCommand {
     package static let commands: [Command] = [
         Command(
             words: ["hold", "add"], operands: "[UNIQUE_ID]", operandCount: 1, isLastOptional: true,
-            summary: "place a legal hold, which keeps all revisions of an event",
+            summary: "place a legal hold, which keeps an event and its history from being deleted",
             details: """
                 With --case, the hold covers every event that meets all the conditions given, also
                 those that arrive later. Without conditions it covers all events. The command
@@ -73,11 +73,7 @@ package enum HoldCommand {
         var table = Table([
             ("UNIQUE_ID", .left), ("SINCE", .left), ("AUTHOR", .left), ("REASON", .left),
         ])
-        var target = "/v1/holds"
-        var pages = PageWatch()
-        while true {
-            let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
-            let rows = answer.elements("holds", answer.document.root)
+        try pages(client) { answer, rows in
             for row in rows {
                 if arguments.isSet("json") { StandardStream.output.write(answer.raw(row) + "\n") }
                 table.append([
@@ -85,16 +81,27 @@ package enum HoldCommand {
                     answer.text("author", row), answer.text("reason", row),
                 ])
             }
-            guard answer.isTrue("more", answer.document.root), let last = rows.last else { break }
-            let id = PercentEncoding.encode(answer.text("unique_id", last))
-            target = "/v1/holds?after=\(id)"
-            try pages.advance(to: id)
         }
         if !arguments.isSet("json") {
             StandardStream.output.write(table.text())
             CaseHoldCommand.mention(client)
         }
         return .done
+    }
+
+    /// Visits all holds on single events.
+    static func pages(_ client: HTTPClient, _ visit: Listing.Visitor) throws {
+        var target = "/v1/holds"
+        var watch = PageWatch()
+        while true {
+            let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
+            let rows = answer.elements("holds", answer.document.root)
+            try visit(answer, rows)
+            guard answer.isTrue("more", answer.document.root), let last = rows.last else { return }
+            let id = PercentEncoding.encode(answer.text("unique_id", last))
+            target = "/v1/holds?after=\(id)"
+            try watch.advance(to: id)
+        }
     }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {

@@ -10,7 +10,8 @@ import SegmentLog
 package enum SegmentInspectCommand {
     package static let commands: [Command] = [
         Command(
-            words: ["segment", "inspect"], operands: "FILE|FIRST-INDEX", operandCount: 1,
+            words: ["segment", "inspect"], aliases: ["show"], operands: "FILE|FIRST-INDEX",
+            operandCount: 1,
             summary: "show a segment's header, entries and any damage",
             details: "Exits with 1 if the segment is damaged.",
             flags: [

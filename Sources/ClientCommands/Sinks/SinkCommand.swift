@@ -15,8 +15,8 @@ package enum SinkCommand {
             details: """
                 KIND is webhook, splunk, otlp, syslog, slack, teams, json, ntfy or pagerduty. For
                 the last five, run `daybook target create NAME` and omit ADDRESS. For the others,
-                each gateway reads the secret from the file NAME in its --sink-secrets directory. See
-                docs/guides/sinks.md for examples. Requires an administrator token.
+                each gateway reads the secret from the file NAME in its --sink-secrets directory.
+                Requires an administrator token.
                 """,
             flags: Flag.connection + [
                 .value("kind", "KIND", "kind of receiver", isRequired: true), .filter,

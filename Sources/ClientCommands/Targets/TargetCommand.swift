@@ -10,10 +10,13 @@ package enum TargetCommand {
     package static let commands: [Command] = [
         Command(
             words: ["target", "create"], operands: "NAME", operandCount: 1,
-            summary: "store a webhook's URL, encrypted, for monitors, alerts and sinks",
+            summary: "add a place to send alerts to, such as a Slack channel",
             details: """
-                Reads the URL (for pagerduty, the routing key) and any header lines from a prompt
-                or standard input. Afterwards, name it as KIND:NAME. Requires an administrator token.
+                Asks for the webhook URL that Slack, Teams or another service gave you (for
+                pagerduty, the routing key), and stores it encrypted. It can also read the URL and
+                header lines from standard input. Needs an administrator's token.
+
+                Then use it in a monitor as KIND:NAME, such as --notify slack:ops.
                 """,
             flags: Flag.connection + [
                 .value("kind", "KIND", ChatTarget.kindList, isRequired: true), .json,

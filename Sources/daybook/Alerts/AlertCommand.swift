@@ -16,7 +16,7 @@ enum AlertCommand {
             details: """
                 A rule is a line such as
                   alert = notes contains "error" -> devs@example.com
-                Errors give the line and column. See docs/guides/alerts.md for the grammar.
+                Errors give the line and column.
                 """,
             flags: [
                 .value(
@@ -41,7 +41,8 @@ enum AlertCommand {
                 "daybook alert set /dev/null",
             ], isDestructive: { _ in true }, run: set),
         Command(
-            words: ["alert", "show"], aliases: ["list"], summary: "show the cluster's mail rules",
+            words: ["alert", "show"], aliases: ["list"],
+            summary: "show the mail rules; for alerts about scripts, see `monitor list`",
             flags: Flag.connection + [.json],
             examples: ["daybook alert show > rules.conf", "daybook alert show --json"],
             run: show),
@@ -106,6 +107,10 @@ enum AlertCommand {
         let needsLineEnd: Bool =
             StandardStream.output.isTerminal && !rules.isEmpty && rules.utf8.last != 0x0A
         StandardStream.output.write(needsLineEnd ? rules + "\n" : rules)
+        if rules.isEmpty, StandardStream.output.isTerminal {
+            StandardStream.error.write(
+                "There are no mail rules. For alerts about scripts, see `daybook monitor list`.\n")
+        }
         return .done
     }
 

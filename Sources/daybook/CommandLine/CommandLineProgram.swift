@@ -38,16 +38,18 @@ enum CommandLineProgram {
             return try help(Array(words.dropFirst()))
         }
         if first == "--version" { return try dispatch(["version"]) }
-        guard let command = CommandTable.find(words) else {
-            if isGroup(words) {
-                StandardStream.output.write(Help.group(first))
-                return .done
-            }
-            throw unknown(words)
+        if first == CompletionCommand.request {
+            StandardStream.output.write(CompletionCommand.response(to: Array(words.dropFirst())))
+            return .done
+        }
+        guard let (command, rest) = CommandNames.match(words) else {
+            if CommandNames.asksForVerbs(words) { return try help([first]) }
+            guard words.count == 1, let verbs = Help.group(first) else { throw unknown(words) }
+            StandardStream.error.write(verbs)
+            return .usage
         }
         var arguments = try Arguments(
-            Array(words.dropFirst(command.words.count)), flags: command.flags,
-            collectsProblems: command.collectsProblems)
+            rest, flags: command.flags, collectsProblems: command.collectsProblems)
         if arguments.asksForHelp {
             StandardStream.output.write(Help.text(command))
             return .done
@@ -65,20 +67,16 @@ enum CommandLineProgram {
     private static func help(_ words: [String]) throws -> ExitCode {
         if words.isEmpty {
             StandardStream.output.write(Help.overview)
-        } else if let command = CommandTable.find(words) {
+        } else if words == ["all"] {
+            StandardStream.output.write(Help.all)
+        } else if let command = CommandTable.find(words + ["--help"]) {
             StandardStream.output.write(Help.text(command))
-        } else if words.count == 1, isGroup(words + ["--help"]) {
-            StandardStream.output.write(Help.group(words[0]))
+        } else if words.count == 1, let verbs = Help.group(words[0]) {
+            StandardStream.output.write(verbs)
         } else {
             throw unknown(words)
         }
         return .done
-    }
-
-    /// Whether the words ask for the help of a group, such as `token --help`.
-    private static func isGroup(_ words: [String]) -> Bool {
-        guard words.count == 2, words[1] == "--help" || words[1] == "-h" else { return false }
-        return CommandTable.commands.contains { $0.words.count == 2 && $0.words[0] == words[0] }
     }
 
     private static func checkOperands(
@@ -95,19 +93,18 @@ enum CommandLineProgram {
     }
 
     private static func unknown(_ words: [String]) -> UsageError {
-        let names = CommandTable.commands.map(\.name)
-        let group = names.filter { $0.hasPrefix(words[0] + " ") }
+        let group = CommandNames.verbs(of: words[0]).map { "\(words[0]) \($0.verb)" }
         if !group.isEmpty {
             return UsageError("expected one of: \(group.joined(separator: ", "))")
         }
-        let candidates = CommandTable.commands.map { $0.words[0] } + ["help"]
+        let candidates = CommandNames.spellings.map { $0.words[0] } + ["help"]
         let near = Spelling.nearest(to: words[0], among: candidates)
         return UsageError(
             "unknown command \(words[0])" + (near.map { "; did you mean \($0)?" } ?? ""))
     }
 
     private static func hint(_ words: [String]) -> String {
-        "Try `daybook \(CommandTable.find(words).map { "\($0.name) --help" } ?? "help")`.\n"
+        "Try `daybook \(CommandTable.find(words).map { "\($0.name) --help" } ?? "help all")`.\n"
     }
 
     private static func exitCode(of error: any Error) -> ExitCode {

@@ -2,7 +2,7 @@ import ClientCommands
 
 /// All commands, collected from the types that declare them.
 enum CommandTable {
-    /// The sections of `daybook help`.
+    /// The sections of `daybook help all`.
     static let groups: [(title: String, commands: [Command])] = [
         group(
             "Events", AppendCommand.commands, ReplayCommand.commands, ExportCommand.commands,
@@ -33,20 +33,24 @@ enum CommandTable {
             MemberCommand.commands, SettingsCommand.commands, UpgradeCommand.commands),
         group(
             "Servers", SetupCommand.commands, ServerCommandTable.commands, ConfigCommand.commands,
-            TLSCommand.commands, DemoCommand.commands, VersionCommand.commands),
+            TLSCommand.commands, DemoCommand.commands, CompletionCommand.commands,
+            VersionCommand.commands),
     ]
     static let commands: [Command] = groups.flatMap(\.commands)
 
-    /// The command that `words` begin with, by its name or an alias. `scripts dismiss` goes before
-    /// `scripts`.
-    static func find(_ words: [String]) -> Command? {
-        commands.filter { $0.spellings.contains { words.starts(with: $0) } }
-            .max { $0.words.count < $1.words.count }
-    }
+    /// The command that `words` begin with.
+    static func find(_ words: [String]) -> Command? { CommandNames.match(words)?.command }
 
+    /// A section. A noun that has no `show` of its own gets the general one after its list.
     private static func group(
         _ title: String, _ lists: [Command]...
     ) -> (title: String, commands: [Command]) {
-        (title, Array(lists.joined()))
+        let commands: [Command] = lists.joined().flatMap { command in
+            [command]
+                + ShowCommand.commands.filter {
+                    command.words == [$0.words[0], "list"] || command.words == [$0.words[0] + "s"]
+                }
+        }
+        return (title, commands)
     }
 }

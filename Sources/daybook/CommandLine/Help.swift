@@ -2,18 +2,52 @@ import ClientCommands
 
 /// What `help` and `--help` print.
 enum Help {
+    /// The first screen's commands, each with the task that it is for. It has 24 lines of 80 columns.
+    static let everyday: [(name: String, task: String)] = [
+        ("demo", "try Daybook with sample data; nothing is kept"),
+        ("serve", "start the server and its web console"),
+        ("collect filemaker", "record the script runs in FileMaker Server's logs"),
+        ("run", "run any job, and record whether it worked"),
+        ("append", "import events from a JSON, CSV or FileMaker file"),
+        ("scripts", "see which scripts failed, did not run, hang or got slower"),
+        ("search", "find events, such as last night's failed runs"),
+        ("history", "see every change to one event, and who made it"),
+        ("export", "save events to a file, such as a CSV for an auditor"),
+        ("target create", "add a place to send alerts to, such as a Slack channel"),
+        ("monitor create", "get an alert when a script fails or does not run"),
+        ("user create", "give a colleague a login"),
+        ("token create", "make a token, which is a password for a script or program"),
+        ("backup", "copy the server's events into a directory"),
+        ("status", "check that the server is working"),
+        ("doctor", "find out what is wrong, and how to fix it"),
+    ]
+
+    private static let head: String = """
+        daybook: records what your scripts and jobs did, and tells you when one fails
+
+        usage: daybook COMMAND [FLAGS]
+
+        """
+
     static var overview: String {
-        let width = (CommandTable.commands.map(\.name.count).max() ?? 0) + 2
-        let lines = CommandTable.groups.flatMap { group in
-            ["\n\(group.title):\n"]
-                + group.commands.map { "  \(pad($0.name, width))\(listed($0))\n" }
+        """
+        \(head)
+        \(columns(everyday.map { ($0.name, $0.task) }))
+        `daybook help COMMAND` explains a command, with examples.
+        `daybook help all` lists all commands.
+
+        """
+    }
+
+    static var all: String {
+        let width: Int = CommandTable.commands.map(\.name.count).max() ?? 0
+        let groups: [String] = CommandTable.groups.map { group in
+            "\n\(group.title):\n" + columns(group.commands.map { ($0.name, listed($0)) }, width)
         }
         return """
-            daybook: a replicated store of audit events
-
-            usage: daybook COMMAND [FLAGS]
-            \(lines.joined())
-            `daybook COMMAND --help` shows a command's flags with examples.
+            \(head)\(groups.joined())
+            `daybook help COMMAND` explains a command, with examples.
+            Singular and plural both work, and a noun alone lists: `daybook users` is `daybook user list`.
             Each flag has an environment variable, such as DAYBOOK_TOKEN_FILE for --token-file.
             Exit codes: 0 success, 1 refused or some events not recorded, 2 usage error, \
             3 unreachable or not ready, 4 local error.
@@ -21,30 +55,36 @@ enum Help {
             """
     }
 
-    static func group(_ word: String) -> String {
-        CommandTable.commands.filter { $0.words.count == 2 && $0.words[0] == word }
-            .map { "daybook \($0.name): \(listed($0))\n" }.joined()
+    /// The commands of a noun; nil if `noun` is none.
+    static func group(_ noun: String) -> String? {
+        let verbs = CommandNames.verbs(of: noun)
+        guard !verbs.isEmpty else { return nil }
+        return "usage: daybook \(noun) COMMAND [FLAGS]\n\n"
+            + columns(verbs.map { ("\(noun) \($0.verb)", listed($0.command)) })
     }
 
     static func text(_ command: Command) -> String {
         let operands = command.operands.isEmpty ? "" : " " + command.operands
         let usage: String = command.isWrapper ? " [FLAGS] --\(operands)" : "\(operands) [FLAGS]"
-        let flags = command.flags.map {
-            (title(of: $0), $0.summary + ($0.isRequired ? " (required)" : ""))
-        }
-        let width = (flags.map(\.0.count).max() ?? 0) + 2
         let aliases: [String] = command.spellings.dropFirst().map {
             "alias: daybook \($0.joined(separator: " "))\n"
         }
-        let flagLines: [String] = flags.map { "  \(pad($0.0, width))\($0.1)\n" }
-        let exampleLines: [String] = command.examples.map { "  \($0)\n" }
         let sections: [String] = [
             "daybook \(command.name): \(command.summary)\n",
             "usage: daybook \(command.name)\(usage)\n", aliases.joined(),
             command.details.isEmpty ? "" : "\(command.details)\n",
-            "flags:\n\(flagLines.joined())", "examples:\n\(exampleLines.joined())",
+            section("flags", command.flags.filter { !$0.isForConnection }),
+            section("connection flags", command.flags.filter(\.isForConnection)),
+            "examples:\n" + command.examples.map { "  \($0)\n" }.joined(),
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n")
+    }
+
+    private static func section(_ heading: String, _ flags: [Flag]) -> String {
+        guard !flags.isEmpty else { return "" }
+        return "\(heading):\n"
+            + columns(
+                flags.map { (title(of: $0), $0.summary + ($0.isRequired ? " (required)" : "")) })
     }
 
     /// The summary with the aliases, for a list of commands.
@@ -54,13 +94,14 @@ enum Help {
     }
 
     private static func title(of flag: Flag) -> String {
-        switch flag.form {
-        case .toggle: "--\(flag.name)"
-        case .value(let placeholder), .repeated(let placeholder): "--\(flag.name) \(placeholder)"
-        }
+        "--\(flag.name)" + (flag.placeholder.map { " \($0)" } ?? "")
+            + (flag.short.map { ", \($0)" } ?? "")
     }
 
-    private static func pad(_ text: String, _ width: Int) -> String {
-        text + String(repeating: " ", count: max(width - text.count, 0))
+    /// Indented lines whose second column begins after `leastWidth` or the widest first one.
+    private static func columns(_ rows: [(String, String)], _ leastWidth: Int = 0) -> String {
+        let width: Int = max(rows.map(\.0.count).max() ?? 0, leastWidth) + 2
+        return rows.map { "  \($0)\(String(repeating: " ", count: width - $0.count))\($1)\n" }
+            .joined()
     }
 }

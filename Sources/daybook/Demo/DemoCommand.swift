@@ -7,11 +7,11 @@ import Linux
 enum DemoCommand {
     static let commands: [Command] = [
         Command(
-            words: ["demo"], summary: "start a throwaway server with some weeks of sample runs",
+            words: ["demo"], summary: "try Daybook with some weeks of sample data; nothing is kept",
             details: """
-                One script fails, one has stopped running, one hangs and one has become slower. New
-                runs arrive until you press Ctrl-C, which deletes everything, also what you have
-                posted. It reads no configuration file and none of a server's variables.
+                Starts a server, and prints a link that opens its console. One sample script fails,
+                one has stopped running, one hangs and one has become slower. Ctrl-C ends the demo
+                and deletes its data, also any that you added. It ignores a real server's settings.
                 """,
             flags: [
                 .value("port", "PORT", "port on 127.0.0.1, or 0 for a free one (default: 7400)")
@@ -60,7 +60,7 @@ enum DemoCommand {
 
             Open \(url)/console/#/login?token=\(token)
 
-            Or, in another terminal:
+            Or try the commands, in another terminal:
               export DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
               \(ShellWord.quoted(Process.name)) scripts
 

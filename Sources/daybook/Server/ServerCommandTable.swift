@@ -4,10 +4,14 @@ import ClientCommands
 enum ServerCommandTable {
     static let commands: [Command] = [
         Command(
-            words: ["serve"], summary: "run a one-node cluster and a gateway in one process",
-            details: "The first start creates the cluster and an administrator token in DIR.",
+            words: ["serve"], summary: "start the server and its web console",
+            details: """
+                Only --data is needed. The first start creates DIR, and in it the file admin-token,
+                with which you log in. Other computers can connect only if you set --listen.
+                """,
             flags: [
-                .value("data", "DIR", "data directory", isRequired: true), config, listen,
+                .value("data", "DIR", "where events and settings are kept", isRequired: true),
+                config, listen,
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
                 segmentBytes, scrubPeriod, uncompressedSegments, columns, fetchRate,

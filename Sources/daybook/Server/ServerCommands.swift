@@ -298,9 +298,25 @@ enum ServerCommands {
     static func serve(_ arguments: Arguments) throws {
         try runEmbedded(arguments, isDemo: false) { (url: String, tokenPath: String, _) in
             StandardStream.error.write(
-                "daybook serves \(url), with a console at /console/; "
-                    + "administrator's token: \(tokenPath)\n")
+                StandardStream.error.isTerminal
+                    ? greeting(url: url, tokenPath: tokenPath)
+                    : "daybook serves \(url), with a console at /console/; "
+                        + "administrator's token: \(tokenPath)\n")
         }
+    }
+
+    /// What `serve` says on a terminal. The administrator may have moved the token's file away.
+    private static func greeting(url: String, tokenPath: String) -> String {
+        let login: String = """
+            To log in as the administrator, paste the token from the file \(tokenPath)
+
+            For commands in another terminal, first run:
+              export DAYBOOK_TO=\(ShellWord.quoted(url)) DAYBOOK_TOKEN_FILE=\(ShellWord.quoted(tokenPath))
+
+            """
+        return "Daybook is running. Open \(url)/console/ in a browser.\n"
+            + (SmallFile.exists(tokenPath) ? login : "")
+            + "\nCtrl-C stops the server. Its data is kept.\n"
     }
 
     /// Runs what `serve` runs, until a signal or `stop` ends it. `ready` is called once the gateway

@@ -20,7 +20,7 @@ enum FirstStart {
             node \(node) of cluster \(cluster)
 
             Lets this host make the directory of its node, once. The first start removes this file. Never
-            restore it: an empty disk joins again as docs/guides/members.md explains.
+            restore it: a host with an empty disk has to join again, with `daybook member add`.
 
             """.utf8)
     }

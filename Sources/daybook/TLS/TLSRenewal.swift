@@ -31,8 +31,9 @@ enum TLSRenewal {
         }
         if known.end < renewal.limit {
             report.append(
-                "the authority itself runs out on \(date(known.end)): replace it as "
-                    + "docs/guides/tls.md says")
+                "the authority itself runs out on \(date(known.end)): make a new one with "
+                    + "`daybook tls make-ca`, and have all hosts trust both before you issue from it"
+            )
         }
         StandardStream.output.write(
             report.isEmpty

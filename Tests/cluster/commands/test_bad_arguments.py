@@ -1,4 +1,4 @@
-"""Extreme values in every operand and flag of `daybook help` never end a command by a signal or hang it."""
+"""Extreme values in every operand and flag of `daybook help all` never end a command by a signal or hang it."""
 
 import contextlib
 import re
@@ -71,10 +71,11 @@ def listed():
     """By command: its operands' placeholders, and its flags with theirs, as the help lists them."""
     found = {}
     with Sandbox() as box:
-        for name in re.findall(r"^  (\S+(?: \S+)?)  ", box.run("help").expect(0).output, re.MULTILINE):
+        commands = box.run("help", "all").expect(0).output
+        for name in re.findall(r"^  (\S+(?: \S+)?)  ", commands, re.MULTILINE):
             text = box.run(*name.split(), "--help").expect(0).output
             operands = re.search(rf"^usage: daybook {name}(.*) \[FLAGS\]", text, re.MULTILINE)[1]
-            flags = re.findall(r"^  (--\S+) (\S+)", text.split("\nexamples:")[0], re.MULTILINE)
+            flags = re.findall(r"^  (--\S+) (\S+?)(?:, -\w)?  ", text.split("\nexamples:")[0], re.MULTILINE)
             found[name] = [word.strip("[]") for word in operands.split()], dict(flags)
     assert len(found) > 60
     assert all(found[name][1] for name in SERVERS)

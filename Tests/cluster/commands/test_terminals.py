@@ -1,19 +1,14 @@
 """Users' text controls neither a terminal nor a log, and reaches files and pipes unchanged."""
 
-import contextlib
 import io
 import json
-import os
-import pty
 import re
-import select
-import signal
 import tarfile
-import tty
 
 import pytest
-from support.program import Daybook, daybook
-from support.sandbox import HANG_SECONDS, SERVE_FLAGS, Result
+from support.program import daybook
+from support.sandbox import SERVE_FLAGS
+from support.screen import run_on_terminal
 from support.wire import ask, event, json_lines
 
 MARK = "Zq"
@@ -30,22 +25,6 @@ CONTROL = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]|\r(?!\n)"
 )
 ERASE_LINE = "\r\x1b[K"
-
-
-def run_on_terminal(box, *words):
-    """Runs a command whose output and errors go to a pseudo-terminal. They must be UTF-8."""
-    master, slave = pty.openpty()
-    # Otherwise the kernel adds a CR to each LF.
-    tty.setraw(slave)
-    output = b""
-    with Daybook(*words, cwd=box.root, env=box.environment, stdout=slave, stderr=slave) as command:
-        os.close(slave)
-        # Reading fails with EIO once the command has closed its side.
-        with contextlib.suppress(OSError), open(master, "rb", buffering=0) as screen:
-            while select.select([screen], [], [], HANG_SECONDS)[0] and (piece := screen.read(65_536)):
-                output += piece
-            command.end(signal.SIGKILL)
-        return Result(words, command.wait(), output.decode())
 
 
 def run_on_pipe(box, *words):
@@ -97,6 +76,7 @@ READS = [
     ("search",),
     *(("report", what) for what in ("scripts", "hosts", "running")),
     ("hold", "list"),
+    ("hold", "show", ID),
     ("hold", "list", "--cases"),
     ("alert", "show"),
     ("monitor", "show", "monitor"),
@@ -173,7 +153,7 @@ class TestCommands:
         assert controls_in(results) == []
 
     def test_no_command_repeats_the_control_characters_of_an_unknown_flag(self, box):
-        names = re.findall(r"^  (\S+(?: \S+)?)  ", run_on_pipe(box, "help"), re.MULTILINE)
+        names = re.findall(r"^  (\S+(?: \S+)?)  ", run_on_pipe(box, "help", "all"), re.MULTILINE)
         assert "user create" in names
         results = [run_on_terminal(box, *name.split(), f"--{TEXT}").expect(2, MARK) for name in names]
         assert controls_in(results) == []

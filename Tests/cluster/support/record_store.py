@@ -87,7 +87,7 @@ def add_proofs(store: Cluster) -> None:
 
 
 def help_texts(store: Cluster) -> str:
-    commands = re.findall(r"^  ([a-z][a-z -]*?)  +\S", store.run("help").stdout, re.MULTILINE)
+    commands = re.findall(r"^  ([a-z][a-z -]*?)  +\S", store.run("help", "all").stdout, re.MULTILINE)
     return "".join(f"### {name}\n{store.run(*name.split(), '--help').stdout}" for name in commands)
 
 
