@@ -168,7 +168,7 @@ def test_a_link_from_before_the_language_still_has_a_literal_text(scene):
 def test_the_outcome_marks_rows_bars_and_sums_and_an_event_says_why(scene):
     page = scene.page
     scene.open("script_name:Billing")
-    expect(page.locator("#summary > *")).to_have_text(["2 failed", "median 30 s", "p95 1 min"])
+    expect(page.locator("#summary > *")).to_have_text(["2 failed", "median 30 s", "95% within 1 min"])
     expect(page.locator("tr.failed .notes")).to_have_text([re.compile("errorCode"), re.compile("… Fehler")])
     expect(page.locator(".bars .failed")).to_have_count(2)
     accessible(page, "failed runs")

@@ -108,10 +108,10 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
         (
             "Created a monitor",
             "nightly",
-            re.compile("query: script:Nightly.*Reports 2 failures in a row, of all runs as one job"),
+            re.compile("query: script:Nightly.*Alerts when a script fails 2 times in a row"),
         ),
-        ("Dismissed a problem", "Brüchig", "“Failed”"),
-        ("Undid a dismissal", "Brüchig", "“Failed”"),
+        ("Dismissed a problem", "Brüchig", "“Failing”"),
+        ("Undid a dismissal", "Brüchig", "“Failing”"),
     ):
         cells = page.get_by_role("row").filter(has_text=action).get_by_role("cell")
         expect(cells.nth(3)).to_have_text(subject)

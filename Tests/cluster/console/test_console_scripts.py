@@ -84,11 +84,10 @@ def day_label(day):
     return f"{day:%a} {day.day} {day:%b}"
 
 
-def runs_title(day, runs):
+def runs_title(day, runs, is_missed=False):
     failed = sum(1 for run in runs if run.error)
-    return f"{day_label(day)}: {len(runs)} run{'s' * (len(runs) != 1)}" + (
-        f", {failed} failed" if failed else ""
-    )
+    remarks = f", {failed} failed" * bool(failed) + ", did not run when due" * is_missed
+    return f"{day_label(day)}: {len(runs)} run{'s' * (len(runs) != 1)}{remarks}"
 
 
 def titles(bars):
@@ -144,8 +143,8 @@ class TestFirstScreen:
         page.get_by_label("Application").select_option("planoorder")
         expect(names).to_have_text([MANUAL.name])
         page.reload()
-        expect(page.locator("#no-problems")).to_contain_text("only where a schedule was seen")
-        expect(page.locator("#scripts td.schedule")).to_have_text(["no schedule seen"])
+        expect(page.locator("#no-problems")).to_contain_text("only if it knows the script's schedule")
+        expect(page.locator("#scripts td.schedule")).to_have_text(["none learned"])
 
     def test_a_problem_is_dismissed_and_brought_back_and_keys_open_a_script(self, site, page):
         site.open(page, "#/scripts")
@@ -169,13 +168,16 @@ def compare_overview(site, page, zone):
             ['td.total', 'td.failed'].map(cell => Number(row.querySelector(cell).textContent))])"""
     )
     assert {script_of(row[0]) for row in rows} == {run.script for run in site.runs}
+    stopped = max(run.start for run in site.runs if run.script == DEAD)
+    missed = {(stopped + timedelta(days=days)).astimezone(ZoneInfo(zone)).date() for days in range(1, 6)}
     for address, shown, sums in rows:
         days = by_day(site.runs, script_of(address), zone, now, 14)
-        assert shown == [runs_title(*day) for day in days.items()], f"the days of {address}"
+        expected = [runs_title(*day, script_of(address) == DEAD and day[0] in missed) for day in days.items()]
+        assert shown == expected, f"the days of {address}"
         runs = [run for day in days.values() for run in day]
         assert sums == [len(runs), sum(1 for run in runs if run.error)], f"the sums of {address}"
     dead = page.locator("#scripts tr", has_text=DEAD.name)
-    expect(dead.locator("td.median, td.p95")).to_have_text([re.compile(r"^9 min")] * 2)
+    expect(dead.locator("td.median")).to_have_text("9 min")
     last = max(run.start for run in site.runs if run.script == DEAD).astimezone(ZoneInfo(zone))
     expect(dead.locator(".last time")).to_contain_text(f"{last:%H:%M}")
 
@@ -185,7 +187,7 @@ def compare_script(site, page, zone):
     assert titles(page.locator("#runs-chart a")) == [runs_title(*day) for day in days.items()]
     for title, runs in zip(titles(page.locator("#duration-chart a")), days.values(), strict=True):
         lengths = [run.seconds or 0 for run in runs]
-        shown = [float(number) for number in re.findall(r"(?:median|p95) ([\d.]+) s", title)]
+        shown = [float(number) for number in re.findall(r"(?:median|within) ([\d.]+) s", title)]
         assert len(shown) == (2 if runs else 0), f"the figures in {title}"
         if runs:
             low, high = statistics.median_low(lengths), statistics.median_high(lengths)
@@ -265,9 +267,9 @@ def test_one_of_several_schedules_or_messages_is_marked_as_that(site):
     with site.page() as page:
         page.route(REPORT, with_variety)
         site.open(page, FAILING.address)
-        expect(page.locator(".key-figures")).to_contain_text("on fms-01, one of 2 schedules")
+        expect(page.locator("#alerts")).to_contain_text("2 hosts have a schedule")
         expect(page.locator("#failures td:first-child")).to_have_text(
-            [f"{LOCKED} and similar messages", MARKUP]
+            [f"{LOCKED} and similar", MARKUP]
         )
 
 
@@ -309,20 +311,25 @@ def create_monitor(site, page):
     page.get_by_role("button", name="Monitor this script").click()
     dialog = page.get_by_role("dialog")
     hour = max(run.start for run in site.runs if run.script == SLOWED).hour
-    expect(dialog.get_by_role("textbox", name="Cron expression")).to_have_value(f"0 {hour} * * *")
-    expect(dialog.locator("#preview-due li")).to_have_count(5)
+    expect(dialog.get_by_label("Expected runs")).to_have_value("daily")
+    expect(dialog.get_by_label("Start time")).to_have_value(f"{hour:02}:00")
+    expect(dialog.locator("#preview-due")).to_contain_text("The next run is due")
     expect(dialog.locator("#preview-count")).to_contain_text("of 1 script")
-    expect(dialog).to_contain_text("nobody is told")
+    expect(dialog).to_contain_text("tells nobody")
     dialog.get_by_label("Target pager", exact=True).select_option("json")
     site.review(page, "monitor-form", "light", "dark")
+    dialog.get_by_label("Expected runs").select_option("cron")
     dialog.get_by_role("textbox", name="Cron expression").fill("0 25 * * *")
     expect(dialog.locator("#monitor-cause")).to_contain_text("hour")
     dialog.get_by_role("button", name="Create").click()
     expect(dialog.get_by_role("alert")).to_contain_text("hour")
     site.review(page, "monitor-refused", "light")
     dialog.get_by_role("textbox", name="Cron expression").fill(f"0 {hour} * * *")
-    dialog.get_by_label("Report when runs get much slower").uncheck()
+    dialog.get_by_text("More options").click()
+    dialog.get_by_label("Alert when runs get much slower").uncheck()
     dialog.get_by_role("button", name="Create").click()
+    expect(page.locator("#alerts")).to_contain_text("Webhook (JSON): pager")
+    page.goto(f"{site.url}#/monitors")
     expect(page.locator("#monitors tbody tr")).to_contain_text("Webhook (JSON): pager")
 
 
@@ -343,6 +350,9 @@ class TestMonitors:
         expect(page.locator("main")).to_contain_text("There are no monitors")
         site.review(page, "monitors-empty")
         page.get_by_role("button", name="New monitor").click()
+        page.get_by_label("Which script?").select_option("other")
+        page.get_by_role("button", name="Next").click()
+        expect(page.get_by_label("Runs to watch")).to_be_visible()
         page.get_by_label("Expected runs").select_option("cron")
         expect(page.get_by_role("dialog").get_by_label("Time zone")).to_have_value("")
         page.get_by_role("button", name="Cancel").click()
@@ -354,6 +364,7 @@ class TestMonitors:
         record(site, "broken", LOCKED, "open")
         page.reload()
         expect(page.locator("#open-incidents tr")).to_contain_text([SLOWED.name])
+        expect(page.locator("#open-incidents")).to_contain_text(LOCKED)
         expect(page.get_by_role("link", name="Open the run")).to_have_attribute("href", "#/event/broken")
         record(site, "mended", "", "closed")
         page.reload()
@@ -363,15 +374,16 @@ class TestMonitors:
     def test_a_monitor_is_edited_muted_and_unmuted(self, site, page, row):
         before = site.server.call("GET", f"/v1/monitors/{MONITOR}")
         row.get_by_role("button", name="Edit").click()
+        page.get_by_text("More options").click()
         page.get_by_label("Failures in a row").fill("3")
         page.get_by_role("button", name="Save").click()
-        expect(row).to_contain_text("3 failures in a row")
+        expect(row).to_contain_text("fails 3 times in a row")
         after = site.server.call("GET", f"/v1/monitors/{MONITOR}")
         assert {key for key in before | after if before.get(key) != after.get(key)} - {"watches"} == {
             "failures",
             "changed_at",
         }
-        row.get_by_role("button", name="Mute").click()
+        row.get_by_role("button", name=f"Mute {MONITOR}").click()
         page.get_by_role("button", name="1 week").click()
         site.review(page, "monitor-mute")
         page.get_by_role("dialog").get_by_role("button", name="Mute").click()
@@ -383,12 +395,14 @@ class TestMonitors:
 
     def test_quiet_times_are_added_listed_and_removed(self, site, page, row):
         dialog = page.get_by_role("dialog")
-        row.get_by_role("button", name="Mute").click()
+        row.get_by_role("button", name=f"Mute {MONITOR}").click()
+        dialog.get_by_text("More options").click()
         dialog.get_by_label("Only this host").fill("<b>web1")
         dialog.get_by_role("button", name="Mute").click()
         expect(page.get_by_text('No run on the host "<b>web1" was found')).to_be_visible()
-        expect(row).to_contain_text("Host <b>web1 is quiet until")
-        row.get_by_role("button", name="Mute").click()
+        expect(row).to_contain_text("Host <b>web1 is muted until")
+        row.get_by_role("button", name=f"Mute {MONITOR}").click()
+        dialog.get_by_text("More options").click()
         dialog.get_by_label("Repeat").check()
         dialog.get_by_label("Begins at").fill("0 2 29 2")
         dialog.get_by_role("button", name="Mute").click()
@@ -396,21 +410,21 @@ class TestMonitors:
         dialog.get_by_label("Begins at").fill("0 2 29 2 *")
         site.review(page, "monitor-quiet-time")
         dialog.get_by_role("button", name="Mute").click()
-        expect(row).to_contain_text("Everything is quiet from")
+        expect(row).to_contain_text("Everything is muted from")
         site.review(page, "monitor-quiet-times")
         for left in (1, 0):
-            row.get_by_role("button", name="Remove quiet time").first.click()
+            row.get_by_role("button", name="Remove mute").first.click()
             expect(row.locator(".quiet-time")).to_have_count(left)
 
     def test_all_scripts_are_monitored_in_one_step_and_a_monitor_is_deleted(self, site, page, row):
         page.get_by_role("button", name="Monitor all scripts").click()
         expect(page.locator("#preview-count")).to_be_visible()
         page.get_by_label("Mail to").fill("ops@example.com")
-        expect(page.get_by_role("dialog")).to_contain_text("Mail is not set up")
+        expect(page.get_by_role("dialog")).to_contain_text("--smtp-server")
         site.review(page, "monitor-all")
         page.get_by_label("Mail to").fill("")
         page.get_by_role("button", name="Create").click()
-        expect(page.locator("#monitors tr", has_text="all-scripts")).to_contain_text("nobody is told")
+        expect(page.locator("#monitors tr", has_text="all-scripts")).to_contain_text("tells nobody")
         site.server.append([Run(FAILING, datetime.now(UTC), 0, "again", error=LOCKED).event()])
         until(lambda: site.server.call("GET", "/v1/incidents")["open"], 60, "an incident opens", 0.2)
         page.reload()
@@ -429,7 +443,7 @@ class TestMonitors:
 
         until(lambda: has("open", None), 60, "the incident opens", 0.2)
         page.reload()
-        page.get_by_role("button", name=f"Dismiss: {FAILING.name} (failed)").click()
+        page.get_by_role("button", name=f"Dismiss: {FAILING.name} (failing)").click()
         site.review(page, "incident-dismiss")
         page.get_by_role("dialog").get_by_role("button", name="Dismiss").click()
         expect(page.locator("#said")).to_contain_text("The problem was dismissed")
@@ -441,7 +455,7 @@ class TestMonitors:
             lambda route: route.fulfill(json=route.fetch().json() | {"evaluated": False}),
         )
         page.reload()
-        expect(page.locator("main")).to_contain_text("No gateway is evaluating monitors")
+        expect(page.locator("main")).to_contain_text("Daybook is not checking its monitors")
 
     def test_a_reader_sees_one_application_and_no_button_that_would_be_refused(self, site):
         def token(permission, **members):

@@ -9,7 +9,7 @@ from support.harness import until
 from support.ntfy import ntfy_server
 
 SECRET = "URL, or PagerDuty's routing key"
-ACCEPTED = "The receiver accepted the test message."
+ACCEPTED = "The test message was delivered."
 ALLOW_LOOPBACK = ("--sink-allow", "127.0.0.1")
 # These are only typed, and never stored or called.
 GUESSES = {
@@ -34,7 +34,7 @@ def fill_target(page, url):
     page.get_by_role("button", name="Add a target").last.click()
     dialog = page.get_by_role("dialog", name="Add a target")
     dialog.get_by_label(SECRET).fill(url)
-    dialog.get_by_label("Kind").select_option("ntfy")
+    dialog.get_by_label("Service").select_option("ntfy")
     return dialog
 
 
@@ -63,6 +63,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         press(page, "Monitor this script")
         page.get_by_label("ntfy: ntfy").check()
         page.get_by_label("Expected runs").select_option("interval")
+        page.get_by_text("More options").click()
         for label, seconds in (("A run at least every", "5"), ("A run may be late by", "1")):
             page.get_by_label(label, exact=True).fill(seconds)
             page.get_by_label(f"Unit of “{label}”").select_option("seconds")
@@ -71,6 +72,11 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         message = until(lambda: ntfy.messages("phone")[1:], 120, "the message arrives", 0.5)[0]
         assert "backup" in message["title"] and "db1" in message["message"], message
         page.reload()
+        expect(page.locator("#alerts")).to_contain_text("every 5 seconds on db1")
+        expect(page.locator("#alerts")).to_contain_text("ntfy: ntfyDelivered")
+        expect(page.locator("#runs-chart .day-bars .missed")).to_have_count(1)
+        visit.look_twice(page, "script-alerts")
+        page.goto(visit.address("#/monitors"))
         expect(page.locator("#open-incidents")).to_contain_text("Did not run", ignore_case=True)
         expect(page.locator("#targets")).to_contain_text("Delivered")
         visit.look_twice(page, "targets-incident")
@@ -119,12 +125,12 @@ class TestTargets:
         press(page, "Add a target")
         for secret, kind in GUESSES.items():
             page.get_by_label(SECRET).fill(secret)
-            expect(page.get_by_label("Kind")).to_have_value(kind)
+            expect(page.get_by_label("Service")).to_have_value(kind)
             expect(page.get_by_label("Name (a")).to_have_value(kind)
-        page.get_by_label("Kind").select_option("json")
+        page.get_by_label("Service").select_option("json")
         page.get_by_label("Name (a").fill("mine")
         page.get_by_label(SECRET).fill("https://ntfy.sh/topic")
-        expect(page.get_by_label("Kind")).to_have_value("json")
+        expect(page.get_by_label("Service")).to_have_value("json")
         expect(page.get_by_label("Name (a")).to_have_value("mine")
 
     def test_a_refusal_keeps_the_form_and_a_failed_test_shows_the_status(self, visit, page, ntfy):
@@ -155,13 +161,15 @@ class TestTargets:
     def test_a_file_is_tested_with_a_kind_and_cannot_be_changed(self, page, ntfy):
         expect(row_with(page, "filed").get_by_role("button")).to_have_text(["Test"])
         press(page, "Test the target filed")
-        page.get_by_label("Kind").select_option("ntfy")
+        page.get_by_label("Service").select_option("ntfy")
         press(page, "Send")
         close_test(page, ACCEPTED)
         assert len(ntfy.messages("filed")) == 1
 
     def test_the_monitor_form_adds_a_target_and_keeps_what_was_entered(self, visit, page, ntfy):
         press(page, "New monitor")
+        page.get_by_label("Expected runs").select_option("none")
+        page.get_by_text("More options").click()
         page.get_by_label("Name", exact=True).fill("all")
         page.get_by_label("ntfy: phone").check()
         page.get_by_label("Target filed", exact=True).select_option("json")

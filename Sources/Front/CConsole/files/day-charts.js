@@ -2,12 +2,13 @@
 
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
+import { missedDays } from "./missed-days.js";
 import { dayAddress } from "./script-links.js";
 import { duration } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ date: string, start: string, end: string, runs: number, failures: number, median_seconds?: number, p95_seconds?: number }} Day
+ * @typedef {{ date: string, start: string, end: string, runs: number, failures: number, median_seconds?: number, p95_seconds?: number, isMissed?: boolean }} Day
  * @typedef {{ top: number, labels: string[] }} Axis `labels` go from 0 to `top`, evenly spaced
  */
 
@@ -25,6 +26,15 @@ function dayLabel({ date }) { return `${WEEKDAY.format(new Date(date))} ${dateLa
 
 /** @param {number} runs @param {number} failures */
 export function runsText(runs, failures) { return `${plural(runs, "run")}${failures ? `, ${failures.toLocaleString("en")} failed` : ""}`; }
+
+/** @param {Day} day */
+function dayText({ runs, failures, isMissed }) { return `${runsText(runs, failures)}${isMissed ? ", did not run when due" : ""}`; }
+
+/** @param {Row} script @param {Day[]} days @param {string} now @param {string[]} [reported] @returns {Day[]} */
+function withMisses(script, days, now, reported) {
+  const missed = missedDays(script, days, now, reported);
+  return days.map((day, index) => ({ ...day, isMissed: missed[index] }));
+}
 
 /**
  * Draws a chart, or says why it could not.
@@ -46,46 +56,49 @@ function segment(kind, value, top) {
 }
 
 /** @param {Day} day @param {number} top */
-function runSegments({ runs, failures }, top) {
-  return [segment(runs ? "total" : "zero", runs, top), failures > 0 && segment("failures", failures, top)];
+function runSegments({ runs, failures, isMissed }, top) {
+  return [segment(runs ? "total" : "zero", runs, top), failures > 0 && segment("failures", failures, top), Boolean(isMissed) && segment("missed", 1, 1)];
 }
 
 /**
  * Small bars for a row of a table. Screen readers get the sums beside them, and the days on the script's page.
- * @param {Row} script @param {Row[]} calendar the report's `days`
+ * @param {Row} script @param {Row} report
  */
-export function smallBars(script, calendar) {
+export function smallBars(script, report) {
   const top = Math.max(...script.runs_by_day, 1);
-  return make("span", { class: "day-bars small", "aria-hidden": "true" }, calendar.map(({ date, start, end }, index) => {
-    const day = { date, start, end, runs: script.runs_by_day[index], failures: script.failures_by_day[index] };
-    return make("a", { href: dayAddress(script, day), tabindex: -1, title: `${dayLabel(day)}: ${runsText(day.runs, day.failures)}` }, runSegments(day, top));
-  }));
+  const days = report.days.map((/** @type {Row} */ day, /** @type {number} */ index) => ({ ...day, runs: script.runs_by_day[index], failures: script.failures_by_day[index] }));
+  return make("span", { class: "day-bars small", "aria-hidden": "true" }, withMisses(script, days, report.as_of).map((day) => (
+    make("a", { href: dayAddress(script, day), tabindex: -1, title: `${dayLabel(day)}: ${dayText(day)}` }, runSegments(day, top)))));
 }
 
-/** @param {Row} script @param {Day[]} days */
-export function runsChart(script, days) {
+export function runsLegend() { return legends(legend("total", "runs"), legend("failures", "failed"), legend("missed", "did not run")); }
+
+/** @param {Row} report of one script @param {string[]} reported due times that monitors have reported as missed */
+export function runsChart(report, reported) {
+  const { script } = report;
+  const days = withMisses(script, report.days, report.as_of, reported);
   const axis = countAxis(Math.max(...days.map((day) => day.runs), 1), 1, "");
-  const bars = days.map((day) => bar(script, day, "runs", runsText(day.runs, day.failures), runSegments(day, axis.top)));
+  const bars = days.map((day) => bar(script, day, "runs", dayText(day), runSegments(day, axis.top)));
   const sum = (/** @type {"runs" | "failures"} */ name) => days.reduce((total, day) => total + day[name], 0);
   return chart("runs-chart", "Runs by day", `${runsText(sum("runs"), sum("failures"))} in ${plural(days.length, "day")}`,
-    [legend("total", "runs"), legend("failures", "failed")], axis, days, bars);
+    runsLegend(), axis, days, bars);
 }
 
 /** @param {Row} script @param {Day[]} days */
 export function durationChart(script, days) {
   const measured = days.filter((day) => day.median_seconds !== undefined);
-  if (!measured.length) return make("section", { id: "duration-chart" }, make("h2", null, "Duration by day"), make("p", { class: "soft" }, "No run of these days has a duration."));
+  if (!measured.length) return make("section", { id: "duration-chart" }, make("h2", null, "Duration by day"), make("p", { class: "soft" }, "No run in these days has reported how long it took."));
   const axis = durationAxis(highestShown(measured));
   const isCut = (/** @type {Day} */ day) => (day.p95_seconds ?? 0) > axis.top;
   const bars = days.map((day) => {
     const { median_seconds: median, p95_seconds: p95 = 0 } = day;
-    if (median === undefined) return bar(script, day, "duration", day.runs ? "no run with a duration" : "0 runs", [segment("zero", 0, 1)]);
-    return bar(script, day, "duration", `median ${duration(median)}, p95 ${duration(p95)}`,
+    if (median === undefined) return bar(script, day, "duration", day.runs ? "duration unknown" : "0 runs", [segment("zero", 0, 1)]);
+    return bar(script, day, "duration", `median ${duration(median)}, 95% within ${duration(p95)}`,
       [segment("p95", p95, axis.top), segment("median", median, axis.top), isCut(day) && make("b", { class: "cut" }, "▲")]);
   });
   const latest = measured[measured.length - 1];
   return chart("duration-chart", "Duration by day", `median ${duration(latest.median_seconds ?? 0)} on ${dateLabel(latest.date)}`,
-    [legend("median", "median"), legend("p95", "p95"), measured.some(isCut) && make("span", null, "▲ above the axis")], axis, days, bars);
+    legends(legend("median", "median"), legend("p95", "95% of the runs"), measured.some(isCut) && make("span", null, "▲ longer than shown")), axis, days, bars);
 }
 
 /**
@@ -133,11 +146,14 @@ function bar(script, day, chartName, text, segments) {
 /** @param {string} kind @param {string} text */
 function legend(kind, text) { return make("span", null, make("i", { class: kind }), text); }
 
+/** @param {(HTMLElement | false)[]} parts */
+function legends(...parts) { return make("span", { class: "legend", "aria-hidden": "true" }, parts); }
+
 /**
- * @param {string} id @param {string} title @param {string} summary @param {(HTMLElement | false)[]} legends
+ * @param {string} id @param {string} title @param {string} summary @param {HTMLElement} key
  * @param {Axis} axis @param {Day[]} days @param {HTMLElement[]} bars
  */
-function chart(id, title, summary, legends, axis, days, bars) {
+function chart(id, title, summary, key, axis, days, bars) {
   const readout = make("span", { class: "soft readout" }, summary);
   const read = (/** @type {Event} */ event) => { readout.textContent = /** @type {Element} */ (event.target).closest("a")?.title ?? summary; };
   const reset = () => { readout.textContent = summary; };
@@ -149,7 +165,7 @@ function chart(id, title, summary, legends, axis, days, bars) {
   // Every second week, counted back from today.
   const dates = days.map((day, index) => make("span", null, (days.length - 1 - index) % 14 === 0 && make("span", null, dateLabel(day.date))));
   return make("section", { id, class: "day-chart" },
-    make("div", { class: "chart-head" }, make("h2", null, title), readout, make("span", { class: "legend", "aria-hidden": "true" }, legends)),
+    make("div", { class: "chart-head" }, make("h2", null, title), readout, key),
     make("div", { class: "plot" }, make("div", { class: "axis", "aria-hidden": "true" }, axis.labels.map((label) => make("div", null, make("span", null, label)))),
       make("div", { class: "day-bars", role: "group", "aria-label": title, onpointerover: read, onfocusin: read, onpointerleave: reset, onfocusout: reset, onkeydown: move }, bars)),
     make("div", { class: "dates", "aria-hidden": "true" }, dates));

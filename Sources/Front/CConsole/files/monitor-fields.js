@@ -2,15 +2,21 @@
 
 import { make } from "./dom.js";
 import { checkbox, showFields } from "./forms.js";
+import { EVERY_DAY, WEEKDAYS, WORKDAYS, dailyCron, readDailyTime } from "./monitor-schedule.js";
 import { TARGET_KINDS } from "./targets.js";
+import { currentZone } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 /** @type {Record<string, string>} */
-const GROUPINGS = { host: "Each script on each host", script: "Each script, on any host" };
-const SCHEDULES = { none: "Do not look for missed runs", observed: "The schedule that Daybook observes", cron: "A cron expression", interval: "A fixed interval" };
+const GROUPINGS = { host: "Every host that has run it", script: "The hosts that run it regularly" };
+const SCHEDULES = {
+  daily: "Every day", workdays: "Monday to Friday", weekly: "Once a week", interval: "Every few minutes, hours or days",
+  observed: "As Daybook learns from earlier runs", cron: "By a cron expression", none: "At no fixed time",
+};
 /** By their seconds. */
 const UNITS = { 1: "seconds", 60: "minutes", 3600: "hours", 86400: "days" };
+const LATE_KINDS = "daily workdays weekly interval observed cron";
 const CHAT_PREFIX = "chat:";
 
 /** @param {string} label @param {HTMLElement} control @param {string} [hint] @param {Child} [beside] */
@@ -35,35 +41,55 @@ function lengthField(name, label, seconds, placeholder) {
   return labelled(label, input(name, count, { type: "number", min: 1, placeholder, required: !placeholder }), "", select(`${name}_unit`, UNITS, String(unit), `Unit of “${label}”`));
 }
 
-/** @param {Row} monitor */
-function scheduleKind(monitor) { return monitor.cron ? "cron" : monitor.interval_seconds ? "interval" : monitor.observed_schedule ? "observed" : "none"; }
+/** @param {Row} monitor @param {boolean} isNew @returns {string} "" if the user has to choose */
+function scheduleKind(monitor, isNew) {
+  const days = readDailyTime(monitor.cron)?.days;
+  if (days) return days === EVERY_DAY ? "daily" : days === WORKDAYS ? "workdays" : "weekly";
+  return monitor.cron ? "cron" : monitor.interval_seconds ? "interval" : monitor.observed_schedule ? "observed" : isNew ? "" : "none";
+}
 
 /** @param {string} kinds of schedules, with spaces between them @param {Child[]} fields */
-function onlyFor(kinds, ...fields) { return make("div", { class: "fields-pair", "data-schedules": kinds }, fields); }
+function onlyFor(kinds, ...fields) { return make("div", { "data-schedules": kinds }, fields); }
 
-/** @param {Row} monitor @param {boolean} isNew */
-export function nameField(monitor, isNew) {
-  return isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+" }), "Lower-case letters, digits and hyphens.");
+/** @param {Row} monitor */
+export function queryField(monitor) {
+  return labelled("Runs to watch", input("query", monitor.query, { class: "mono", placeholder: "all runs" }), "A search as in Events, such as script:Import* host:fm1");
 }
 
 /**
- * What the monitor looks for.
- * @param {Row} monitor
+ * When runs are expected.
+ * @param {Row} monitor @param {boolean} isNew
  */
-export function ruleFields(monitor) {
+export function scheduleFields(monitor, isNew) {
+  const [kind, daily] = [scheduleKind(monitor, isNew), readDailyTime(monitor.cron)];
+  const choice = select("schedule", kind ? SCHEDULES : { "": "Choose …", ...SCHEDULES }, kind);
+  choice.toggleAttribute("required", true);
+  return make("div", { class: "fields-pair" }, labelled("Expected runs", choice),
+    onlyFor("weekly", labelled("Day of the week", select("weekday", Object.fromEntries(WEEKDAYS.entries()), kind === "weekly" ? daily?.days ?? "" : "1"))),
+    onlyFor("daily workdays weekly", labelled("Start time", input("time", daily?.time, { type: "time", required: true }))),
+    onlyFor("cron", labelled("Cron expression", input("cron", monitor.cron, { class: "mono", required: true, placeholder: "30 2 * * 1-5" }), "Minute, hour, day, month, weekday.")),
+    onlyFor("daily workdays weekly cron", labelled("Time zone", input("time_zone", monitor.time_zone, { list: "monitor-zones" }), "",
+      make("datalist", { id: "monitor-zones" }, [...new Set([currentZone(), "UTC"])].map((value) => make("option", { value }))))),
+    onlyFor("interval", lengthField("interval_seconds", "A run at least every", monitor.interval_seconds, "")));
+}
+
+/**
+ * The fields that are folded away.
+ * @param {Row} monitor @param {boolean} isNew
+ */
+export function furtherFields(monitor, isNew) {
   return [
-    labelled("Runs to watch", input("query", monitor.query, { class: "mono", placeholder: "all runs" }), "A query, such as script:Import* host:fm1"),
-    make("div", { class: "fields-pair" }, labelled("Watch", select("per", monitor.per === "all" ? { all: "All these runs as one job", ...GROUPINGS } : GROUPINGS, monitor.per), "On any host: one host's good run can end another's problem."),
-      labelled("Expected runs", select("schedule", SCHEDULES, scheduleKind(monitor)))),
-    onlyFor("cron", labelled("Cron expression", input("cron", monitor.cron, { class: "mono", required: true, placeholder: "30 2 * * 1-5" }), "Minute, hour, day, month, weekday."),
-      labelled("Time zone", input("time_zone", monitor.time_zone, { placeholder: "the application's" }))),
-    onlyFor("interval", lengthField("interval_seconds", "A run at least every", monitor.interval_seconds, "")),
-    onlyFor("observed cron interval", lengthField("grace_seconds", "A run may be late by", monitor.grace_seconds, "default"),
-      labelled("Missed runs in a row", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),
-    make("div", { class: "fields-pair" }, lengthField("max_duration_seconds", "A run may take at most", monitor.max_duration_seconds, "no limit"),
-      labelled("Failures in a row", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "0 ignores failures.")),
-    checkbox("hung", "Report runs that are open for much longer than usual", monitor.hung), checkbox("slower", "Report when runs get much slower", monitor.slower),
-    labelled("What counts as failed", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" })),
+    make("div", { class: "fields-pair" },
+      isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+" }), "Lower-case letters, digits and hyphens."),
+      labelled("Where it must run", select("per", monitor.per === "all" ? { all: "Anywhere; all runs count as one script", ...GROUPINGS } : GROUPINGS, monitor.per)),
+      onlyFor(LATE_KINDS, lengthField("grace_seconds", "A run may be late by", monitor.grace_seconds, "automatic")),
+      onlyFor(LATE_KINDS, labelled("Missed runs in a row before an alert", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),
+      lengthField("max_duration_seconds", "A run may take at most", monitor.max_duration_seconds, "no limit"),
+      labelled("Failures in a row before an alert", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "Enter 0 to ignore failures."),
+      lengthField("reminder_seconds", "Repeat an open alert every", monitor.reminder_seconds, "never"),
+      labelled("Search that finds failed runs", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
+    checkbox("hung", "Alert when a run hangs", monitor.hung), checkbox("slower", "Alert when runs get much slower", monitor.slower),
+    checkbox("include_notes", "Put the run's notes into the message", monitor.include_notes),
   ];
 }
 
@@ -78,36 +104,38 @@ export function targetFields(chosen, available, add) {
     if (kind && (used.get(name) ?? kind) === kind) return checkbox(`${CHAT_PREFIX}${name}`, `${TARGET_KINDS[kind] ?? kind}: ${name}`, used.has(name), { value: kind });
     return make("label", null, make("span", { class: "mono" }, name), select(`${CHAT_PREFIX}${name}`, { "": "Not used", ...TARGET_KINDS }, used.get(name) ?? "", `Target ${name}`));
   });
-  const none = !available ? "The targets could not be listed." : `There are no targets for a phone or a chat${available.can_change ? " yet" : "; a cluster administrator can add one"}.`;
-  return [choices.length ? make("fieldset", { class: "chats" }, make("legend", null, "Targets"), choices) : make("p", { class: "soft hint" }, none),
-    Boolean(available?.can_change) && make("button", { type: "button", class: "add-target", "data-key": "add target", onclick: add }, "Add a target")];
+  const hint = !available ? "The targets could not be read." : `A target sends to Slack, Teams, PagerDuty or your phone (ntfy).${available.can_change ? "" : " An administrator of the whole server can add one."}`;
+  return [choices.length > 0 && make("div", { class: "chats" }, choices),
+    make("p", { class: "add-target" }, Boolean(available?.can_change) && make("button", { type: "button", "data-key": "add target", onclick: add }, "Add a target"), make("small", null, hint))];
 }
 
 /**
- * Who gets mail, and what all messages have.
+ * Who gets mail. The sender is shown only beside a recipient.
  * @param {Row} monitor @param {Row | null} available the response of /v1/targets
  */
-export function deliveryFields(monitor, available) {
+export function mailFields(monitor, available) {
   /** @type {string[]} */
   const targets = monitor.targets ?? [];
-  return [
-    make("div", { class: "fields-pair" }, labelled("Mail to", input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" })),
-      labelled("Mail from", input("from", monitor.from, { placeholder: available?.from }))),
-    make("div", { class: "fields-pair" }, lengthField("reminder_seconds", "Remind every", monitor.reminder_seconds, "never"), checkbox("include_notes", "Include the run's notes", monitor.include_notes)),
-  ];
+  const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
+  addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
+  return make("div", { class: "fields-pair" },
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Enter an address to see how." : ""),
+    make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }), "The sender's address.")));
 }
 
 /** @param {string} target no mail address has a colon */
 export function isChatTarget(target) { return target.includes(":"); }
 
 /**
- * Shows the fields of the chosen kind of schedule. The others are disabled, so they are neither checked nor read.
+ * Shows the fields that the chosen schedule and recipients need. The others are disabled, so they are neither checked nor read.
  * @param {HTMLFormElement} form
  */
-export function showScheduleFields(form) {
-  const kind = String(new FormData(form).get("schedule"));
+export function showNeededFields(form) {
+  const data = new FormData(form);
+  const kind = String(data.get("schedule"));
   for (const group of form.querySelectorAll("div")) {
     if (group.dataset.schedules) showFields(group, group.dataset.schedules.split(" ").includes(kind));
+    if (group.dataset.mail !== undefined) showFields(group, Boolean(String(data.get("targets")).trim()));
   }
 }
 
@@ -120,15 +148,16 @@ export function readFields(form) {
   const text = (/** @type {string} */ name) => String(data.get(name) ?? "").trim();
   const seconds = (/** @type {string} */ name) => Math.round(Number(text(name)) * Number(text(`${name}_unit`)));
   const chats = [...data].filter(([name, kind]) => name.startsWith(CHAT_PREFIX) && kind).map(([name, kind]) => `${kind}:${name.slice(CHAT_PREFIX.length)}`);
+  const days = text("weekday") || (text("schedule") === "workdays" ? WORKDAYS : EVERY_DAY);
   return {
     name: text("name"),
     rule: {
-      query: text("query"), failed_query: text("failed_query"), per: text("per"), cron: text("cron"), time_zone: text("time_zone"),
+      query: text("query"), failed_query: text("failed_query"), per: text("per"), cron: text("cron") || dailyCron({ time: text("time"), days }), time_zone: text("time_zone"),
       interval_seconds: seconds("interval_seconds"), observed_schedule: text("schedule") === "observed", grace_seconds: seconds("grace_seconds"),
       max_duration_seconds: seconds("max_duration_seconds"), failures: Number(text("failures")), misses: Number(text("misses")) || 1, hung: data.has("hung"), slower: data.has("slower"),
     },
     delivery: {
-      targets: [...new Set([...text("targets").split(/[\s,;]+/).filter(Boolean), ...chats])], from: text("from"),
+      targets: [...new Set([...text("targets").split(/[\s,;]+/).filter((target) => target && !target.includes("://")), ...chats])], from: text("from"),
       reminder_seconds: seconds("reminder_seconds"), include_notes: data.has("include_notes"),
     },
   };

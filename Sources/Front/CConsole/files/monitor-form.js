@@ -3,14 +3,14 @@
 import { Refusal, ask } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, say } from "./dom.js";
-import { changeError } from "./forms.js";
-import { deliveryFields, nameField, readFields, ruleFields, showScheduleFields, targetFields } from "./monitor-fields.js";
+import { changeError, pause } from "./forms.js";
+import { furtherFields, isChatTarget, mailFields, queryField, readFields, scheduleFields, showNeededFields, targetFields } from "./monitor-fields.js";
 import { deliveryWarnings, previewParts, ruleText } from "./monitor-text.js";
 import { newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { slugOf } from "./script-links.js";
 import { may, who } from "./session.js";
 import { quote, readTerms } from "./syntax.js";
-import { addTarget } from "./targets.js";
+import { addTarget, freeName } from "./targets.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -18,17 +18,23 @@ import { addTarget } from "./targets.js";
  */
 
 /** Every script, by what is usual for it. */
-export const ALL_SCRIPTS = { name: "all-scripts", per: "script", observed_schedule: true, failures: 1, hung: true, slower: true };
+export const ALL_SCRIPTS = { title: "Monitor all scripts", name: "all-scripts", per: "script", observed_schedule: true, failures: 1, hung: true, slower: true };
 const TYPING_MILLISECONDS = 400;
+/** The wait after a test is queued, so that the page can show how it went. */
+const DELIVERY_MILLISECONDS = 2000;
 
 /**
- * A monitor for one script, in which no host hides another's problem. One fixed schedule may not fit several hosts,
- * so each of them keeps its observed one.
+ * A monitor for one script. Hosts with a schedule are jobs of their own, so a run by hand elsewhere is not expected again.
+ * Without any schedule every host is a job, so that none hides another's problem. One fixed schedule may not fit several
+ * hosts, so each of them keeps its observed one.
  * @param {Row} script @returns {Row}
  */
 export function monitorOfScript({ script_name: name, file_name: file, application, schedule, host_count: hosts }) {
   const term = (/** @type {string} */ field, /** @type {string} */ value) => (value ? `${field}:${quote(value)}` : `${field}:("" OR NOT *)`);
-  const monitor = { ...ALL_SCRIPTS, per: "host", name: slugOf(name, "script"), query: [term("script", name), term("file", file), term("application", application)].join(" ") };
+  const monitor = {
+    ...ALL_SCRIPTS, per: schedule ? "script" : "host", observed_schedule: Boolean(schedule), title: `Monitor ${name}`, name: slugOf(name, "script"),
+    query: [term("script", name), term("file", file), term("application", application)].join(" "),
+  };
   if (hosts > 1 || !(schedule?.cron || schedule?.interval_seconds)) return monitor;
   const fixed = schedule.cron ? { cron: schedule.cron, time_zone: schedule.time_zone } : { interval_seconds: schedule.interval_seconds };
   return { ...monitor, ...fixed, observed_schedule: false, grace_seconds: schedule.grace_seconds };
@@ -41,13 +47,15 @@ export function monitorPath({ name }) { return `/v1/monitors/${encodeURIComponen
 export async function readTargets(signal) { return may("monitors/index") ? ask("/v1/targets", { signal }).catch(() => null) : null; }
 
 /**
- * @param {Row} template what the fields begin with
+ * @param {Row} template what the fields begin with. Without a `title`, the form asks which runs to watch.
  * @returns {Promise<boolean>} whether a monitor was created
  */
-export function createMonitor(template) {
-  return openForm(template === ALL_SCRIPTS ? "Monitor all scripts" : "New monitor", template, true, async ({ name, rule, delivery }) => {
+export async function createMonitor(template) {
+  const { monitors } = may("monitors/index") ? await ask("/v1/monitors") : { monitors: [] };
+  const free = freeName(template.name, monitors.map((/** @type {Row} */ monitor) => monitor.name));
+  return openForm(template.title ?? "New monitor", { ...template, name: free }, true, async ({ name, rule, delivery }) => {
     await ask("/v1/monitors", { body: { name, ...withoutEmpty(rule), ...withoutEmpty(delivery) } });
-    say(`${name} was created`);
+    say(`The monitor ${name} was created`);
   });
 }
 
@@ -56,12 +64,19 @@ export function createMonitor(template) {
  * @param {Row} monitor @returns {Promise<boolean>} whether the form was saved
  */
 export function editMonitor(monitor) {
-  return openForm(`Edit ${monitor.name}`, monitor, false, async (fields, initial) => {
+  return openForm(`Edit the monitor ${monitor.name}`, monitor, false, async (fields, initial) => {
     const before = { ...initial.rule, ...initial.delivery };
     const changes = Object.entries({ ...fields.rule, ...fields.delivery }).filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(before[name]));
     if (changes.length) await ask(`${monitorPath(monitor)}/update`, { body: Object.fromEntries(changes) });
     say(changes.length ? `${monitor.name} was changed` : "Nothing was changed");
   });
+}
+
+/** @param {Row} monitor */
+export async function testMonitor(monitor) {
+  await ask(`${monitorPath(monitor)}/test`, { body: {} });
+  say(`A test message is waiting to be sent.${monitor.targets.every(isChatTarget) ? "" : " Look for it in the mailbox."}`);
+  await pause(DELIVERY_MILLISECONDS, new AbortController().signal);
 }
 
 /** @param {Row} members 0 failures means never, and stays */
@@ -92,7 +107,7 @@ async function openForm(title, monitor, isNew, save) {
   const applications = await listAll("applications").catch(() => []);
   let available = await readTargets();
   if (document.querySelector("dialog.monitor")) return false;
-  const [sentence, warnings, preview] = [make("p"), make("div", { class: "warn", role: "status" }), make("div", { id: "preview", "aria-live": "polite" })];
+  const [sentence, warnings, preview] = [make("p"), make("div", { role: "status" }), make("div", { id: "preview", "aria-live": "polite" })];
   const failure = make("p", { class: "bad", role: "alert" });
   const submit = make("button", { class: "main" }, isNew ? "Create" : "Save");
   const add = async () => {
@@ -103,10 +118,11 @@ async function openForm(title, monitor, isNew, save) {
     update();
   };
   const chats = make("div", null, targetFields(monitor.targets ?? [], available, add));
-  const rules = make("details", { open: monitor !== ALL_SCRIPTS }, make("summary", null, "What to look for"), ruleFields(monitor));
-  const form = /** @type {HTMLFormElement} */ (make("form", null,
-    make("div", null, nameField(monitor, isNew), make("h2", null, "Whom to tell"), chats, deliveryFields(monitor, available), warnings, rules),
-    make("section", { class: "preview" }, make("h2", null, "Preview"), sentence, preview),
+  const asksForRuns = isNew && !monitor.title;
+  const more = make("details", null, make("summary", null, "More options"), !asksForRuns && queryField(monitor), furtherFields(monitor, isNew));
+  const form = /** @type {HTMLFormElement} */ (make("form", null, asksForRuns && queryField(monitor),
+    make("h2", null, "Who should be told?"), chats, mailFields(monitor, available), warnings,
+    make("h2", null, "When should it run?"), scheduleFields(monitor, isNew), more, make("div", { class: "preview" }, sentence, preview),
     make("div", { class: "actions" }, submit, make("button", { type: "button", onclick: () => dialog.close() }, "Cancel"), failure)));
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { class: "monitor", "aria-labelledby": "monitor-title" }, make("h1", { id: "monitor-title" }, title), form));
   const closed = new AbortController();
@@ -118,16 +134,17 @@ async function openForm(title, monitor, isNew, save) {
     return { ...fields, zone: zone.name };
   };
   const update = () => {
-    showScheduleFields(form);
+    showNeededFields(form);
     const { rule, delivery, zone } = read();
     form.querySelector("[name=time_zone]")?.setAttribute("placeholder", zone ?? "the application's");
     sentence.textContent = ruleText({ ...rule, time_zone_in_effect: zone });
-    warnings.textContent = deliveryWarnings(delivery.targets, available).join(" ");
+    warnings.replaceChildren(...deliveryWarnings(delivery.targets, available));
     failure.textContent = "";
     updatePreview(rule);
   };
   form.oninput = update;
-  form.addEventListener("invalid", () => rules.setAttribute("open", ""), true);
+  if (isNew) dropSuggestedGrace(form);
+  form.addEventListener("invalid", (event) => /** @type {Element} */ (event.target).closest("details")?.setAttribute("open", ""), true);
   update();
   const initial = read();
   form.onsubmit = async (event) => {
@@ -150,25 +167,36 @@ async function openForm(title, monitor, isNew, save) {
 }
 
 /**
+ * The suggested grace belongs to the learned schedule. It is folded away, so it must not outlast that schedule unseen.
+ * @param {HTMLFormElement} form
+ */
+function dropSuggestedGrace(form) {
+  const grace = /** @type {HTMLInputElement} */ (form.elements.namedItem("grace_seconds"));
+  form.querySelector("[name=schedule]")?.addEventListener("input", () => { if (grace.value === grace.defaultValue) grace.value = ""; });
+}
+
+/**
  * Returns a function that previews a rule, once the typing pauses.
  * @param {HTMLFormElement} form @param {HTMLElement} preview @param {Row} monitor @param {AbortSignal} signal
  */
 function previewer(form, preview, monitor, signal) {
-  let [wanted, typing] = ["", 0];
+  let [wanted, wantedKind, typing] = ["", "", 0];
   const read = newestOnly((own) => ask("/v1/monitor-previews", { body: { application: monitor.application || undefined, ...JSON.parse(wanted) }, signal: own }), signal);
   const load = async () => {
     const asked = wanted;
-    const isIncomplete = [...form.querySelectorAll("details input")].some((field) => field.matches(":invalid"));
-    const result = isIncomplete ? new Error("a field is empty or not valid.") : await read().catch((error) => error);
+    const isIncomplete = [...form.querySelectorAll(":is(input, select):invalid")].some((field) => !field.matches("[name=from], [name=name], [name=targets]"));
+    const result = isIncomplete ? new Error("Fill in the fields above to see a preview.") : await read().catch((error) => error);
     if (!result || asked !== wanted) return;
     markField(form, result);
     preview.classList.remove("old");
-    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, `No preview: ${result.message}`) : previewParts(result));
+    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, result.message) : previewParts(result));
   };
   preview.append(make("p", { class: "soft" }, "Reading the runs …"));
   return (/** @type {Row} */ rule) => {
     const text = JSON.stringify(withoutEmpty(rule));
-    if (text === wanted) return;
+    const kind = String(new FormData(form).get("schedule"));
+    if (text === wanted && kind === wantedKind) return;
+    wantedKind = kind;
     clearTimeout(typing);
     typing = setTimeout(load, wanted ? TYPING_MILLISECONDS : 0);
     preview.classList.toggle("old", wanted !== "");

@@ -1,16 +1,17 @@
-// Open incidents, the monitors with what can be done to them, and closed incidents.
+// The tab Alerts: open incidents, monitors, targets and closed incidents. The console calls an incident an alert.
 
 import { ask } from "./api.js";
 import { find, make, plural, say } from "./dom.js";
-import { incidentTable } from "./incidents.js";
+import { formDialog, select } from "./forms.js";
+import { addReasons, incidentTable } from "./incidents.js";
 import { agreed } from "./lists.js";
-import { ALL_SCRIPTS, createMonitor, editMonitor, monitorPath, readTargets } from "./monitor-form.js";
-import { coverageText, deliveryWarnings, ruleText, targetText } from "./monitor-text.js";
+import { ALL_SCRIPTS, createMonitor, editMonitor, monitorOfScript, monitorPath, readTargets, testMonitor } from "./monitor-form.js";
+import { NOT_EVALUATED, coverageText, recipients, ruleText } from "./monitor-text.js";
 import { mute, quietText, removeQuietTime, unmute } from "./mute.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
-import { explainOlderRelease, hasSeveralApplications, notice } from "./script-data.js";
+import { explainOlderRelease, hasSeveralApplications, notice, readReport } from "./script-data.js";
 import { may } from "./session.js";
 import { targetSection } from "./targets.js";
 
@@ -25,7 +26,7 @@ const MONITORS_AT_ONCE = 100;
 
 /** @param {URLSearchParams} _ @param {AbortSignal} signal */
 export async function showMonitors(_, signal) {
-  document.title = "Monitors – Daybook";
+  document.title = "Alerts – Daybook";
   const lengths = { open: INCIDENTS_AT_ONCE, closed: INCIDENTS_AT_ONCE, monitors: MONITORS_AT_ONCE };
   const read = newestOnly((own) => readPage(lengths, own), signal);
   const [head, body] = [make("div", { class: "page-head" }), make("div")];
@@ -40,18 +41,18 @@ export async function showMonitors(_, signal) {
     const runs = [...open.incidents, ...closed.incidents].map((incident) => incident.run).filter(Boolean);
     const page = { namesApplications: hasSeveralApplications(runs), reload, signal };
     const hasAll = monitors.some((/** @type {Row} */ monitor) => monitor.name === ALL_SCRIPTS.name);
-    replaceKeepingFocus(head, make("h1", null, "Monitors"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open incident")}`),
-      make("p", { class: "actions" }, button("monitors/create", "New monitor", () => createMonitor({ per: "host" })),
+    replaceKeepingFocus(head, make("h1", null, "Alerts"), make("p", { class: "soft", id: "checked" }, `${plural(monitors.length, "monitor")}, ${plural(open.total, "open alert")}`),
+      make("p", { class: "actions" }, button("monitors/create", "New monitor", () => newMonitor(signal)),
         !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
     replaceKeepingFocus(body,
-      monitors.length > 0 && !evaluated && notice("No gateway is evaluating monitors right now. Until one does, no incident opens or closes."),
-      (monitors.length > 0 || open.total > 0) && [title("Open incidents"), open.incidents.length ? incidentTable("open-incidents", "Open incidents", open.incidents, page) : make("p", { class: "empty" }, "No incident is open."),
+      monitors.length > 0 && !evaluated && notice(NOT_EVALUATED),
+      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : make("p", { class: "empty" }, "No alert is open."),
         open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
       targetSection(available, reload),
-      closed.incidents.length > 0 && [title("Closed incidents"), incidentTable("closed-incidents", "Closed incidents", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
+      closed.incidents.length > 0 && [title("Closed alerts"), incidentTable("closed-incidents", "Closed alerts", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
-  const first = await read().catch((error) => explainOlderRelease(error, "Monitors"));
+  const first = await read().catch((error) => explainOlderRelease(error, "Alerts"));
   if (!first) return;
   draw(first);
   find("main").replaceChildren(head, keepFresh(reload, signal), body);
@@ -61,6 +62,7 @@ export async function showMonitors(_, signal) {
 async function readPage(lengths, signal) {
   const [list, available, open, closed] = await Promise.all([
     ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
+  await addReasons(open.incidents, signal);
   return { ...list, available, open, closed };
 }
 
@@ -86,14 +88,14 @@ function primary(button) {
 }
 
 function introduction() {
-  return make("div", { class: "empty" }, make("p", null, "There are no monitors, so none sends a message about a script's problems."),
-    make("p", null, "A monitor sends one message when a script fails, does not run, hangs or gets slower, and one when it recovers."));
+  return make("div", { class: "empty" }, make("p", null, "There are no monitors yet, so nobody is told when a script does not run."),
+    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower. It also tells you when the script works again."));
 }
 
 /** @param {Row[]} monitors @param {Row | null} available @param {ButtonMaker} button */
 function monitorTable(monitors, available, button) {
   return make("table", { id: "monitors", class: "dense" },
-    make("thead", null, make("tr", null, [["who", "Monitor"], ["what", "Rule"], ["targets", "Targets"]].map(([kind, text]) => make("th", { class: kind }, text)), make("td", { class: "act" }))),
+    make("thead", null, make("tr", null, [["who", "Monitor"], ["what", "What it watches"], ["targets", "Who is told"]].map(([kind, text]) => make("th", { class: kind }, text)), make("td", { class: "act" }))),
     make("tbody", null, monitors.map((monitor) => monitorRow(monitor, available, button))));
 }
 
@@ -103,33 +105,44 @@ function monitorRow(monitor, available, button) {
   const runs = address({ text: monitor.query ?? "", filters: monitor.application ? [`application:${monitor.application}`] : [] });
   return make("tr", null,
     make("td", { class: "who" }, make("b", null, monitor.name),
-      make("small", { class: monitor.open_incidents ? "bad" : null }, monitor.open_incidents ? plural(monitor.open_incidents, "open incident") : "no open incident"),
+      make("small", { class: monitor.open_incidents ? "bad" : null }, monitor.open_incidents ? plural(monitor.open_incidents, "open alert") : "no open alert"),
       isMuted && make("small", { class: "warn" }, "muted until ", timeElement(monitor.muted_until))),
     make("td", { class: "what" }, ruleText(monitor),
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
       coverageText(monitor),
-      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "After a start or an outage, missed and hanging runs can wait until ", timeElement(monitor.watches.waits_until)),
-      monitor.next_due?.length > 0 && make("small", null, "Next due ", timeElement(monitor.next_due[0])),
+      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "Daybook was just started or unavailable. Alerts about missed and hanging runs may wait until ", timeElement(monitor.watches.waits_until)),
+      monitor.next_due?.length > 0 && make("small", null, "The next run is due ", timeElement(monitor.next_due[0])),
       (monitor.quiet_times ?? []).map((/** @type {Row} */ quiet) => make("small", { class: quiet.active ? "quiet-time warn" : "quiet-time" }, quietText(quiet), " ",
-        button("monitors/mute", "Remove", () => removeQuietTime(monitor, quiet), { name: `quiet time ${quiet.id} of ${monitor.name}` }))),
+        button("monitors/mute", "Remove", () => removeQuietTime(monitor, quiet), { name: `mute ${quiet.id} of ${monitor.name}` }))),
       monitor.hint && make("p", { class: "warn" }, `Hint: ${monitor.hint}`),
-      monitor.error && make("p", { class: "bad" }, `It may not be evaluated: ${monitor.error}.`)),
-    make("td", { class: "targets" }, monitor.targets.map((/** @type {string} */ target) => make("div", null, targetText(target))),
-      deliveryWarnings(monitor.targets, available).map((text) => make("small", { class: "warn" }, text))),
+      monitor.error && make("p", { class: "bad" }, `This monitor may not work: ${monitor.error}.`)),
+    make("td", { class: "targets" }, recipients(monitor, available)),
     make("td", { class: "act" }, button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
       isMuted ? button("monitors/mute", "Unmute", () => unmute(monitor), monitor) : button("monitors/mute", "Mute", () => mute(monitor), monitor),
-      monitor.targets.length > 0 && button("monitors/update", "Test", () => test(monitor), monitor), button("monitors/delete", "Delete", () => remove(monitor), monitor)));
+      monitor.targets.length > 0 && button("monitors/update", "Test", () => testMonitor(monitor), monitor), button("monitors/delete", "Delete", () => remove(monitor), monitor)));
 }
 
-/** @param {Row} monitor */
-async function test(monitor) {
-  const { queued } = await ask(`${monitorPath(monitor)}/test`, { body: {} });
-  say(`A test message was queued for ${plural(queued.length, "target")}. Failed deliveries appear under Notifications.`);
+/**
+ * Asks for the script first, so that nobody has to write a query.
+ * @param {AbortSignal} signal
+ */
+async function newMonitor(signal) {
+  /** @type {Row[]} */
+  const scripts = may("audit_events_fmp/index") ? (await readReport("/v1/scripts", { days: "1", limit: "1000" }, signal)).scripts : [];
+  scripts.sort((one, other) => one.script_name.localeCompare(other.script_name));
+  const namesApplications = hasSeveralApplications(scripts);
+  const label = (/** @type {Row} */ script) => `${script.script_name} (${[namesApplications && script.application, script.file_name].filter(Boolean).join(", ") || "no file"})`;
+  const choice = select("script", "Which script?", [["", "Choose …"],
+    ...scripts.map((script, index) => /** @type {[string, string]} */ ([String(index), label(script)])), ["other", "Several scripts, or one that has not run yet"]]);
+  choice.lastElementChild?.toggleAttribute("required", true);
+  let chosen = NaN;
+  if (scripts.length && !await formDialog("New monitor", "Next", [choice], () => "", async (given) => { chosen = Number(given.get("script")); })) return;
+  await createMonitor(scripts[chosen] ? monitorOfScript(scripts[chosen]) : { name: "monitor", per: "host" });
 }
 
 /** @param {Row} monitor */
 async function remove(monitor) {
-  const closing = monitor.open_incidents ? ` This closes its ${plural(monitor.open_incidents, "open incident")}.` : "";
+  const closing = monitor.open_incidents ? ` This closes its ${plural(monitor.open_incidents, "open alert")}.` : "";
   if (!await agreed(`Delete the monitor ${monitor.name}?${closing}`, "Delete")) return;
   await ask(monitorPath(monitor), { method: "DELETE" });
   say(`${monitor.name} was deleted`);

@@ -4,6 +4,7 @@ import { ask } from "./api.js";
 import { make, say } from "./dom.js";
 import { checkbox, field, formDialog, showFields } from "./forms.js";
 import { monitorPath } from "./monitor-form.js";
+import { cronText } from "./monitor-schedule.js";
 import { currentZone, fromField, lengthText, moment, toField } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -16,7 +17,7 @@ const inputOf = (label) => /** @type {HTMLInputElement} */ (label.querySelector(
 /** @param {Row} monitor @returns {Promise<boolean>} */
 export function mute(monitor) {
   const plain = { autocomplete: "off", spellcheck: "false" };
-  const from = field("from", "From (empty: now)", "", { type: "datetime-local" });
+  const from = field("from", "From (leave empty for now)", "", { type: "datetime-local" });
   const after = (/** @type {number} */ hours) => {
     const start = inputOf(from).value ? Date.parse(fromField(inputOf(from).value)) : Date.now();
     return toField(new Date(start + hours * HOUR).toISOString()).slice(0, 16);
@@ -28,19 +29,20 @@ export function mute(monitor) {
   const once = make("div", null, make("div", { class: "fields-pair" }, from, until),
     make("div", { class: "actions presets" }, preset("1 hour", 1), preset("1 day", 24), preset("1 week", 168)));
   const repeated = make("div", { class: "fields-pair" },
-    field("cron", `Begins at (cron, ${currentZone()})`, "", { ...plain, required: true, placeholder: "0 2 * * 0", class: "mono" }),
+    field("cron", `Begins at (a cron expression, ${currentZone()})`, "", { ...plain, required: true, placeholder: "0 2 * * 0", class: "mono" }),
     field("minutes", "Lasts (minutes)", "60", { type: "number", min: 1, required: true }));
   const names = make("div", { class: "fields-pair" },
     field("host_name", "Only this host", "", { ...plain, placeholder: "all hosts" }), field("script_name", "Only this script", "", { ...plain, placeholder: "all scripts" }));
+  const more = make("details", null, make("summary", null, "More options"), names, checkbox("repeats", "Repeat on a schedule"));
   const describe = (/** @type {FormData} */ given) => {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
-    return "In that time, only the ends of reported problems are sent. What is still open afterwards is reported then.";
+    return "No new alerts are sent in that time. Problems that remain are sent afterwards.";
   };
-  return formDialog(`Mute ${monitor.name}`, "Mute", [names, checkbox("repeats", "Repeat"), once, repeated], describe, async (given) => {
+  return formDialog(`Mute ${monitor.name}`, "Mute", [once, repeated, more], describe, async (given) => {
     const body = readFields(given);
     const { warning } = await ask(`${monitorPath(monitor)}/mute`, { body });
-    say(warning ?? (Object.keys(body).length > 1 ? `${monitor.name} has a new quiet time` : `${monitor.name} is muted until ${moment(body.until)}`));
+    say(warning ?? (Object.keys(body).length > 1 ? `The mute was added to ${monitor.name}` : `${monitor.name} is muted until ${moment(body.until)}`));
   });
 }
 
@@ -65,17 +67,17 @@ export async function unmute(monitor) {
 /** @param {Row} monitor @param {Row} quiet */
 export async function removeQuietTime(monitor, quiet) {
   await ask(`${monitorPath(monitor)}/remove-quiet-time`, { body: { id: quiet.id } });
-  say("The quiet time was removed");
+  say("The mute was removed");
 }
 
 /**
- * Such as "Host web1 is quiet until 04:00".
+ * Such as "Host web1 is muted until 04:00".
  * @param {Row} quiet
  */
 export function quietText(quiet) {
   const host = quiet.host_name && `${quiet.script_name ? "on" : "Host"} ${quiet.host_name}`;
   const who = [quiet.script_name && `Script ${quiet.script_name}`, host].filter(Boolean).join(" ") || "Everything";
-  const when = quiet.ends_at ? `is quiet ${quiet.active ? "" : `from ${moment(quiet.begins_at)} `}until ${moment(quiet.ends_at)}` : "is not quiet again";
+  const when = quiet.ends_at ? `is muted ${quiet.active ? "" : `from ${moment(quiet.begins_at)} `}until ${moment(quiet.ends_at)}` : "will not be muted again";
   const end = quiet.until ? `, until ${moment(quiet.until)}` : "";
-  return `${who} ${when}${quiet.cron ? `. Repeats for ${lengthText(quiet.duration_seconds)} at “${quiet.cron}” (${quiet.time_zone})${end}` : ""}.`;
+  return `${who} ${when}${quiet.cron ? `. Repeats for ${lengthText(quiet.duration_seconds)} ${cronText(quiet.cron)} (${quiet.time_zone})${end}` : ""}.`;
 }

@@ -42,7 +42,7 @@ export class Overview {
       const isSmall = found.rows[0].sequence < SMALL_LOG;
       const entries = from && !isSmall ? await volume(this.#query, this.#signal).catch(() => null) : null;
       this.#showsVolume = Boolean(entries);
-      if (entries) this.figure.replaceChildren(draw(entries, "log entry", "by recording time, including revisions, changes and removed events", this.#zoom("recorded_")));
+      if (entries) this.figure.replaceChildren(draw(entries, "log entry", "by the time they arrived. Updates, changes to settings and deleted events count too", this.#zoom("recorded_")));
       const since = from ? await timeOf(from, this.#signal) : undefined;
       this.#draw(await count(this.#query, found, 20, this.#signal, since), found);
       if (!since || entries || !(isSmall || this.#query.filters.some(isEdge))) return;
@@ -76,7 +76,7 @@ export class Overview {
     } }, "Count all");
     this.#results.setTotal(sums.count, isWhole);
     this.summary.replaceChildren(part && make("span", null, `Of ${part}:`), ...figures(this.#query, sums), sums.since ? countAll : "");
-    const notes = [part && `In ${part}.`, sums.too_many_values && "There are too many different values to count. These lists may lack frequent ones; add a filter."];
+    const notes = [part && `In ${part}.`, sums.too_many_values && "These lists may be incomplete, because there are too many different values. Add a filter."];
     this.facets.draw(sums.values, sums.others ?? {}, notes.filter(Boolean).join(" "));
     if (isWhole || !this.#showsVolume) this.figure.replaceChildren(this.#chart(sums, isWhole));
   }
@@ -84,7 +84,7 @@ export class Overview {
   /** @param {Sums} sums @param {boolean} isWhole */
   #chart({ bars, first_start_time: first, last_start_time: last }, isWhole) {
     // One bar says nothing.
-    if (bars.length > 1) return draw(bars, "event", isWhole ? "by start time" : "by start time. Not all were counted, so a bar may open more.", this.#zoom(""));
+    if (bars.length > 1) return draw(bars, "event", isWhole ? "by start time" : "by start time. Only some were counted, so the bars may be too low.", this.#zoom(""));
     if (bars.length || !first) return "";
     return make("p", { id: "no-chart", class: "soft" }, `The period is too long for a chart: these events started between ${day(first)} and ${day(last)}. Choose a shorter one.`);
   }
@@ -99,6 +99,6 @@ function figures(query, { failed, median_seconds: median, p95_seconds: p95 }) {
   return [
     failed ? make("a", { class: "bad", href: address(adding(query, "outcome:failed")) }, `${failed.toLocaleString("en")} failed`) : make("span", null, "None failed"),
     median === undefined ? "" : make("span", { title: "Half of the finished runs took at most this long" }, "median ", make("b", null, duration(median))),
-    p95 === undefined ? "" : make("span", { title: "95% of the finished runs took at most this long" }, "p95 ", make("b", null, duration(p95))),
+    p95 === undefined ? "" : make("span", { title: "95% of the finished runs took at most this long" }, "95% within ", make("b", null, duration(p95))),
   ];
 }

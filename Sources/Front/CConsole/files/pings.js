@@ -16,8 +16,8 @@ const TOOLS = [
     steps: "Paste the line into `crontab -e`. Replace the time and `/usr/local/bin/backup` with your job's. It reports the start, the exit code and the end of the output." },
   { value: "powershell", title: "PowerShell", hint: "Windows' Task Scheduler", text: powerShellScript,
     steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. It reports the start, the exit code and the end of the output." },
-  { value: "borgmatic", title: "borgmatic", hint: "Its own hook", text: borgmaticSettings,
-    steps: "Add this to borgmatic's configuration, below its own `hooks:` if it has one. From version 1.8 on, leave out the first line and one indent. It reports the start, success or failure, and its log." },
+  { value: "borgmatic", title: "borgmatic", hint: "The backup program", text: borgmaticSettings,
+    steps: "Add this to borgmatic's configuration. From version 1.8 on, leave out the line `hooks:` and move the other lines two spaces to the left. It reports the start, success or failure, and its log." },
 ];
 
 /**
@@ -39,10 +39,10 @@ export async function pingParts(signal) {
     made.replaceChildren(make("p", null, make("b", null, `The key of ${host}`), " is filled in below. Copy it now: nobody can see it again."), copyBlock(key, "Ping key", "ping-key"));
     draw();
   }) : make("p", null, "An administrator can make a ping key for your host.");
-  const next = make("p", null, "After its first ping the job is on the page ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
-    ", which opens in a new tab. Choose “Monitor this script” there to say when it is due, and whom to tell.");
-  const more = /** @type {HTMLElement} */ (notes(["All jobs of a host share its key. For a further job, change the name in the URL, after the key.",
-    "Pings have the format of Healthchecks, so tools that report there need only this URL."]));
+  const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
+    " (opens in a new tab). Open it there and choose “Monitor this script” to be told when it fails or does not run.");
+  const more = /** @type {HTMLElement} */ (notes(["One key serves all jobs on a host. For another job, change the job's name above and copy the text again.",
+    "Programs that can report to Healthchecks.io can use this URL too."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");
     draw();
@@ -69,7 +69,7 @@ async function keyForm(signal, onMade) {
   form.oninput = () => {
     const { name, application } = read(new FormData(form));
     remark.textContent = keys.some((key) => key.name === name && key.application === application)
-      ? `${name} has a key already, which goes on working. Runs with a second key count for the same host.` : "";
+      ? `${name} has a key already. You can make a second one, and both will work.` : "";
   };
   return form;
 }

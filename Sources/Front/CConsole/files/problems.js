@@ -6,7 +6,7 @@ import { eventAddress } from "./rows.js";
 import { linkedRow, nameOf, placeOf } from "./script-data.js";
 import { identity, runsAddress, scriptAddress, scriptKey } from "./script-links.js";
 import { may } from "./session.js";
-import { clock, day, moment, whole } from "./time.js";
+import { clock, day, fromField, moment, today, whole } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -15,9 +15,9 @@ import { clock, day, moment, whole } from "./time.js";
 
 /** @type {Record<string, { label: string, tone: string, meaning: string }>} */
 export const PROBLEMS = {
-  failing: { label: "Failed", tone: "bad", meaning: "a host's last finished run failed" },
+  failing: { label: "Failing", tone: "bad", meaning: "the last run on a host failed" },
   overdue: { label: "Did not run", tone: "bad", meaning: "an expected run is missing" },
-  hung: { label: "Hanging", tone: "warn", meaning: "a run is open for much longer than usual" },
+  hung: { label: "Hanging", tone: "warn", meaning: "a run should have finished long ago" },
   slower: { label: "Slower", tone: "warn", meaning: "runs take much longer than before" },
 };
 /** Hosts or open runs of one problem that a list of all scripts shows. The script's page has the others. */
@@ -34,7 +34,10 @@ export function problemBadge(problem) {
 export function timeElement(time) { return make("time", { datetime: time, title: whole(time) }, timeText(time)); }
 
 /** @param {string} time today's is named so, because a bare clock time beside durations reads as one */
-export function timeText(time) { return day(time) === day(new Date()) ? `today, ${clock(time).slice(0, 5)}` : moment(time); }
+export function timeText(time) {
+  const name = day(time) === day(new Date()) ? "today" : day(time) === day(new Date(Date.parse(fromField(`${today()}T00:00`)) - 1)) && "yesterday";
+  return name ? `${name}, ${clock(time).slice(0, 5)}` : moment(time);
+}
 
 /**
  * @param {Row[]} scripts @param {"details" | "dismissed"} member @param {string} [only] a problem
@@ -62,7 +65,7 @@ export async function dismissDetails(script, details) {
  */
 export function dismissalEffect(details) {
   const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
-  if (retired.length) return `It is no longer watched on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again, unless a monitor states its schedule.`;
+  if (retired.length) return `Daybook stops expecting it on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A schedule that you set in a monitor still applies.`;
   const [{ problem }] = details;
   return problem === "slower" ? "It stays hidden for 28 days." : problem === "overdue" ? "The next missed run is reported again." : "It is shown again if a later run has this problem.";
 }
@@ -114,7 +117,7 @@ export class ProblemList {
         hidden > 0 && make("a", { href: target }, `and ${isCut ? "at least " : ""}${hidden.toLocaleString("en")} more`),
         !hidden && isCut && make("p", { class: "soft" }, `These are the newest ${DETAILS_OF_SERVER}. There may be more.`)),
       make("td", { class: "act" }, may("scripts/dismiss") && make("button", {
-        class: "quiet", "data-key": `${verb} ${key}`, "aria-label": `${verb}: ${describe(finding)}`,
+        class: "quiet", "data-key": `${verb} ${key}`, "aria-label": `${verb}: ${describe(finding)}`, title: isDismissed ? null : "Hide this problem for everybody",
         onclick: () => (isDismissed ? this.#undo(finding) : this.#dismiss(finding)),
       }, verb)));
   }
@@ -124,7 +127,7 @@ export class ProblemList {
     await dismissDetails(finding.script, finding.details);
     const undo = make("button", { onclick: () => this.#undo(finding) }, "Undo");
     this.undoBanner.replaceChildren(make("span", null, "Dismissed for everybody: ", make("bdi", null, describe(finding)), ". ",
-      dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` These were the newest ${DETAILS_OF_SERVER}; any others are listed now.`), undo);
+      dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` Only the newest ${DETAILS_OF_SERVER} were dismissed.`), undo);
     this.undoBanner.hidden = false;
     undo.focus();
     await this.#reload();

@@ -25,7 +25,7 @@ export function explainOlderRelease(error, title) {
   if (!isUnfinished && !error.isFromOlderRelease && error.status !== 404) throw error;
   find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, `${title} cannot be shown yet`),
     make("p", null, isUnfinished ? ["This page works once the upgrade is finished with ", make("code", null, "daybook upgrade finish"), "."]
-      : "A server runs an older release. This page works once all nodes and gateways are upgraded."),
+      : "This page works once Daybook is upgraded on all its servers."),
     make("p", { class: "actions" }, make("a", { class: "button", href: "#/events" }, "Show the events"))));
 }
 
@@ -38,8 +38,8 @@ export function notice(text) { return make("p", { class: "banner notice" }, text
  */
 export function gapNotices(report) {
   return [
-    !report.complete && notice("Not all runs could be read. Numbers may be too low, and problems may be missing or mistaken."),
-    report.expired && make("p", { class: "soft expired" }, `Events recorded through ${whole(report.expired.recorded_through)} may have expired, and are then not counted.`),
+    !report.complete && notice("Not all runs could be read, so the numbers and problems on this page may be wrong."),
+    report.expired && make("p", { class: "soft expired" }, `Runs recorded up to ${whole(report.expired.recorded_through)} may have expired. Expired runs are not counted.`),
   ];
 }
 
@@ -49,8 +49,19 @@ export function gapNotices(report) {
  */
 export function nameOf(name) { return name?.trim() ? make("bdi", null, name) : make("i", null, name ? "(blank)" : "(none)"); }
 
-/** The period of a script's median and p95. */
-export const USUAL_PERIOD = { short: "35+ days", long: "Median and p95 are of the last 35 days, or of the last 40 runs if those days have fewer." };
+/** @param {Row} run */
+export function outcomeWord({ outcome }) { return outcome === "running" ? "not finished" : outcome; }
+
+/**
+ * Says why a script is failing although its last run did not fail.
+ * @param {Row} script
+ */
+export function lastRunRemark({ last_run: last, details }) {
+  const hosts = details.filter((/** @type {Row} */ detail) => detail.problem === "failing").map((/** @type {Row} */ detail) => detail.host_name);
+  if (!hosts.length || last.outcome === "failed") return null;
+  const others = hosts.filter((/** @type {string} */ host) => host !== last.host_name);
+  return make("small", { class: "bad" }, others.length ? ["but failing on ", others.length > 1 ? "other hosts" : nameOf(others[0])] : "but an earlier run failed");
+}
 
 /** @param {Row[]} scripts or runs */
 export function hasSeveralApplications(scripts) { return new Set(scripts.map((script) => script.application ?? "")).size > 1; }
@@ -68,7 +79,7 @@ export function placeOf(script, namesApplication) {
  * @param {Row} script
  */
 export function scheduleSource({ schedule, host_count: hosts, schedule_count: count }) {
-  return Boolean(schedule) && hosts > 1 && make("small", { class: "soft" }, "on ", nameOf(schedule.host_name), count > 1 && `, one of ${count.toLocaleString("en")} schedules`);
+  return Boolean(schedule) && hosts > 1 && make("small", { class: "soft" }, "on ", nameOf(schedule.host_name), count > 1 && ` (${count.toLocaleString("en")} hosts have a schedule)`);
 }
 
 /**
@@ -76,9 +87,9 @@ export function scheduleSource({ schedule, host_count: hosts, schedule_count: co
  * @param {Row | undefined} schedule
  */
 export function scheduleText(schedule) {
-  if (!schedule) return make("span", { class: "soft" }, "no schedule seen");
+  if (!schedule) return make("span", { class: "soft" }, "none learned");
   const needsZone = /\d:\d\d/.test(schedule.summary) && schedule.time_zone !== currentZone();
-  return make("span", null, schedule.retired ? make("span", { class: "warn" }, "not watched; was ") : null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
+  return make("span", null, schedule.retired ? make("span", { class: "warn" }, "no longer expected; was ") : null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
 }
 
 /**

@@ -1,14 +1,15 @@
-// The start page: what failed, did not run, hangs or got slower, and then every script.
+// The start page: the problems of now, the recent failures, and then every script.
 
 import { call } from "./api.js";
-import { dateLabel, guarded, smallBars } from "./day-charts.js";
+import { dateLabel, guarded, runsLegend, smallBars } from "./day-charts.js";
 import { find, make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
 import { PROBLEMS, ProblemList, findings, problemBadge, timeElement } from "./problems.js";
+import { failureReader, failureSection, failuresAddress } from "./recent-failures.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { eventAddress } from "./rows.js";
 import {
-  USUAL_PERIOD, explainOlderRelease, gapNotices, hasSeveralApplications, linkedRow, nameOf, notice, placeOf, readReport, scheduleSource, scheduleText,
+  explainOlderRelease, gapNotices, hasSeveralApplications, lastRunRemark, linkedRow, nameOf, notice, outcomeWord, placeOf, readReport, scheduleSource, scheduleText,
 } from "./script-data.js";
 import { scriptAddress, scriptKey } from "./script-links.js";
 import { may, who } from "./session.js";
@@ -31,7 +32,11 @@ const applications = new Set();
 export async function showScripts(parameters, signal) {
   document.title = "Scripts – Daybook";
   const filter = readFilter(parameters);
-  const read = newestOnly((own) => readReport("/v1/scripts", { ...given(filter), limit: String(PAGE_SIZE) }, own), signal);
+  const readFailures = failureReader();
+  const read = newestOnly(async (own) => {
+    const report = await readReport("/v1/scripts", { ...given(filter), limit: String(PAGE_SIZE) }, own);
+    return Object.assign(report, { failures: await readFailures(report, given({ ...filter, problem: "", offset: "" }), own) });
+  }, signal);
   const status = make("p", { id: "checked", class: "soft" });
   const results = make("div");
   const draw = (/** @type {Row} */ report) => {
@@ -103,7 +108,7 @@ function filterForm(filter, report, apply, signal) {
 /** @param {Row} report @param {Filter} filter @param {ProblemList} problems */
 function overview(report, filter, problems) {
   if (isEmptyStore(report, filter)) {
-    return [make("div", { class: "empty" }, make("p", null, "There are no script runs to show."),
+    return [make("div", { class: "empty" }, make("p", null, "There are no runs to show yet."),
       make("p", { class: "actions" }, make("a", { class: "button", href: "#/welcome" }, "Record the first run"), make("a", { class: "button", href: "#/events" }, "Show the events")))];
   }
   const kinds = Object.keys(PROBLEMS);
@@ -111,16 +116,27 @@ function overview(report, filter, problems) {
     : kinds.flatMap((problem) => findings(report.scripts, "details", problem).slice(0, PROBLEMS_OF_A_KIND));
   const further = filter.problem || filter.offset ? [] : kinds.filter((problem) => report.counts[problem] > shown.filter((finding) => finding.problem === problem).length);
   return [
-    make("div", { class: "answers" }, kinds.map((problem) => answer(problem, report, filter))),
-    problems.table(shown),
-    report.other_incidents > 0 && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `${plural(report.other_incidents, "open incident")} without a run to show, such as of a job that has never run`)),
+    make("div", { class: "answers" }, failureCount(report.failures, filter), kinds.map((problem) => answer(problem, report, filter))),
+    shown.length > 0 && make("div", { class: "title" }, make("h2", null, "Problems now")), problems.table(shown),
+    report.other_incidents > 0 && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `See ${plural(report.other_incidents, "more open alert")} under Alerts`)),
     further.length > 0 && make("p", { class: "further" }, further.map((problem) => make("a", { href: filterAddress({ ...filter, problem }) },
       `${PROBLEMS[problem].label}: show all ${report.counts[problem].toLocaleString("en")}`))),
     report.complete && !report.other_incidents && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },
-      "None of these problems was found, apart from any that were dismissed. Missed runs are noticed only where a schedule was seen, and hanging or slower ones only with enough earlier runs."),
+      "No open problems. Daybook notices a missed run only if it knows the script's schedule."),
     problems.dismissed(findings(report.scripts, "dismissed", filter.problem)),
+    !filter.problem && !filter.offset && failureSection(report.failures, filter.application, problems.namesApplications),
     scriptList(report, filter, problems.namesApplications),
   ];
+}
+
+/**
+ * The count of failed runs. Unlike the other counts, it includes scripts that work again.
+ * @param {import("./recent-failures.js").Failures} failures @param {Filter} filter
+ */
+function failureCount(failures, filter) {
+  const { total, period, isComplete } = failures;
+  return make("a", { id: "count-failures", class: total ? "bad" : "clear", href: failuresAddress(failures, filter.application), "data-key": "count failures" },
+    make("b", null, total.toLocaleString("en")), " ", make("span", null, total === 1 ? "Failed run" : "Failed runs"), " ", make("small", null, period.text, !isComplete && ", maybe more"));
 }
 
 /**
@@ -132,7 +148,7 @@ function answer(problem, report, filter) {
   const count = report.counts[problem];
   const isChosen = filter.problem === problem;
   const names = findings(report.scripts, "details", problem).slice(0, PROBLEMS_OF_A_KIND).map(({ script }) => script.script_name);
-  const none = report.complete ? "none found" : "none in the runs read";
+  const none = report.complete ? "no script" : "none found so far";
   const text = names.length ? [...names.flatMap((name, index) => [index > 0 && ", ", nameOf(name)]), names.length < count && ", …"] : count ? meaning : none;
   return make("a", {
     id: `count-${problem}`, class: count ? tone : "clear", href: filterAddress({ ...filter, offset: "", problem: isChosen ? "" : problem }),
@@ -146,32 +162,31 @@ function scriptList(report, filter, namesApplications) {
   const head = make("div", { class: "title" }, make("h2", null, filter.problem ? `Scripts where ${PROBLEMS[filter.problem].meaning}` : filter.search || filter.application ? "Matching scripts" : "All scripts"),
     isFiltered && make("a", { href: "#/scripts" }, "Show all scripts"));
   if (!report.scripts.length) {
-    return make("section", null, head, make("p", { class: "empty" }, report.total ? "This page is past the end of the list." : report.complete ? "No script matches." : "No script matches in the runs that were read."));
+    return make("section", null, head, make("p", { class: "empty" }, report.total ? "This page is past the end of the list." : report.complete ? "No script matches." : "No matching script was found so far."));
   }
   const days = `${plural(report.days.length, "day")}`;
   const column = (/** @type {string} */ kind, /** @type {string} */ text, /** @type {string} */ period = "") => make("th", { class: kind }, text, period && make("small", null, period));
   return make("section", null, head, make("table", { id: "scripts", class: "dense" }, make("thead", null, make("tr", null,
     column("who", "Script"), column("last", "Last run"), column("days", `Last ${days}`, `from ${dateLabel(report.days[0].date)}`),
     column("number total", "Runs", days), column("number failed", "Failed", days),
-    column("number median", "Median", USUAL_PERIOD.short), column("number p95", "p95", USUAL_PERIOD.short), column("schedule", "Schedule"))),
-  make("tbody", null, report.scripts.map((/** @type {Row} */ script) => scriptRow(script, report.days, namesApplications)))),
-  make("p", { class: "soft footnote" }, USUAL_PERIOD.long), pager(report, filter));
+    column("number median", "Usually takes"), column("schedule", "Learned schedule"))),
+  make("tbody", null, report.scripts.map((/** @type {Row} */ script) => scriptRow(script, report, namesApplications)))),
+  make("p", { class: "footnote" }, runsLegend()), pager(report, filter));
 }
 
-/** @param {Row} script @param {Row[]} days @param {boolean} namesApplication */
-function scriptRow(script, days, namesApplication) {
+/** @param {Row} script @param {Row} report @param {boolean} namesApplication */
+function scriptRow(script, report, namesApplication) {
   const { last_run: last, hosts, host_count: hostCount } = script;
   const where = [placeOf(script, namesApplication), " · ", hostCount > 1 ? plural(hostCount, "host") : nameOf(hosts[0])];
   return linkedRow(scriptKey(script), scriptAddress(script),
     make("td", { class: "who" }, make("div", null, make("a", { href: scriptAddress(script), title: script.script_name }, nameOf(script.script_name)), script.problems.map(problemBadge)),
       make("small", { title: hosts.join(", ") }, where)),
     make("td", { class: "last" }, last?.unique_id ? make("a", { href: eventAddress(last.unique_id), tabindex: -1 }, timeElement(last.start_time)) : last && timeElement(last.start_time),
-      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, last.outcome === "running" ? "no stop yet" : last.outcome, last.duration_seconds !== undefined && `, ${duration(last.duration_seconds)}`)),
-    make("td", { class: "days" }, guarded(() => smallBars(script, days))),
+      last && make("small", { class: last.outcome === "failed" ? "bad" : null }, outcomeWord(last), last.duration_seconds !== undefined && `, ${duration(last.duration_seconds)}`), lastRunRemark(script)),
+    make("td", { class: "days" }, guarded(() => smallBars(script, report))),
     make("td", { class: "number total", "data-title": script.runs === 1 ? "run" : "runs" }, script.runs.toLocaleString("en")),
     make("td", { class: `number failed ${script.failures ? "bad" : "soft"}`, "data-title": "failed" }, script.failures.toLocaleString("en")),
-    make("td", { class: "number median", "data-title": `median (${USUAL_PERIOD.short})` }, duration(script.median_seconds)),
-    make("td", { class: "number p95", "data-title": "p95" }, duration(script.p95_seconds)),
+    make("td", { class: "number median", "data-title": "usually" }, duration(script.median_seconds)),
     make("td", { class: "schedule" }, scheduleText(script.schedule), scheduleSource(script)));
 }
 

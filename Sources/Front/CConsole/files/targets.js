@@ -12,11 +12,11 @@ import { timeElement } from "./problems.js";
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "Paste the topic's URL, such as https://ntfy.sh/TOPIC. If the topic needs a token, add the line Authorization: Bearer TOKEN.",
-  pagerduty: "Paste the routing key of an Events API v2 integration. For another region than the US, add its URL as a second line.",
-  slack: "Paste the URL of an incoming webhook.",
-  teams: "Paste the URL of a workflow that a webhook request starts.",
-  json: "Paste the URL that gets the requests. Further lines are headers, such as Authorization: Bearer TOKEN.",
+  ntfy: "ntfy is an app that shows messages on your phone. Subscribe to a topic there, and paste its URL, such as https://ntfy.sh/TOPIC. If the topic needs a token, add the line Authorization: Bearer TOKEN.",
+  pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
+  slack: "In Slack, add an app with an Incoming Webhook for your channel, and paste the webhook's URL.",
+  teams: "In Teams, make a workflow that posts to your channel when a webhook request is received, and paste its URL.",
+  json: "Paste the URL that Daybook should post JSON to. You can add one header a line, such as Authorization: Bearer TOKEN.",
 };
 /** Hosts that leave no doubt about the kind. */
 const HOSTS = {
@@ -49,16 +49,16 @@ function guessKind(secret) {
  */
 function allowAdvice(error, host) {
   if (!error.includes("--sink-allow")) return [];
-  return withCode(`Daybook sends only by HTTPS and to public addresses, unless its operator allows the host. Restart each gateway, or \`daybook serve\`, with \`--sink-allow ${host || "HOST"}\`. Then test again.`);
+  return withCode(`Daybook sends only to public HTTPS addresses. To allow this one, restart Daybook with \`--sink-allow ${host || "HOST"}\`. Then test again.`);
 }
 
 const secretField = () => make("label", null, "URL, or PagerDuty's routing key",
   make("textarea", { name: "secret", class: "mono", rows: 3, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
-const kindField = () => select("kind", "Kind", [["", "Choose …"], ...Object.entries(TARGET_KINDS)]);
+const kindField = () => select("kind", "Service", [["", "Choose …"], ...Object.entries(TARGET_KINDS)]);
 const testField = () => checkbox("test", "Send a test message now", true);
 
 /** @param {string} kind */
-const secretHint = (kind) => `${HINTS[kind] ?? ""} What you paste is stored encrypted, and is never shown again.`.trim();
+const secretHint = (kind) => `${HINTS[kind] ?? "Choose a service to see where to get its URL."} What you paste is stored encrypted, and is never shown again.`.trim();
 
 /** @param {HTMLElement} label */
 const control = (label) => /** @type {HTMLInputElement} */ (label.lastElementChild);
@@ -85,17 +85,20 @@ export async function addTarget(taken) {
   return target;
 }
 
-/** @param {string} kind @param {string[]} taken */
-function freeName(kind, taken) {
-  let name = kind;
-  for (let number = 2; taken.includes(name); number += 1) name = `${kind}-${number}`;
+/**
+ * The wanted name, with a number if it is taken. The result keeps within the 64 characters of a name.
+ * @param {string} wanted @param {string[]} taken
+ */
+export function freeName(wanted, taken) {
+  let name = wanted;
+  for (let number = 2; taken.includes(name); number += 1) name = `${wanted.slice(0, 58)}-${number}`;
   return name;
 }
 
 /** @param {Row} target */
 async function replaceSecret(target) {
   const [secret, test] = [secretField(), testField()];
-  const isDone = await formDialog(`Change ${target.name}`, "Replace", [secret, test], () => `${secretHint(target.kind)} It replaces the old URL with its headers.${target.readable ? "" : " From then on the cluster uses this gateway's target key, so do this only if the old key is lost."}`,
+  const isDone = await formDialog(`Change ${target.name}`, "Replace", [secret, test], () => `${secretHint(target.kind)} It replaces the old URL and headers.${target.readable ? "" : " Do this only if the file genesis.target-key is lost: Daybook then changes to a new key."}`,
     (given) => send(targetPath(target), { method: "PUT", body: { secret: given.get("secret"), new_key: !target.readable } }));
   if (!isDone) return;
   say(`${target.name} was changed`);
@@ -110,7 +113,7 @@ async function testTarget(target) {
   if (target.kind) return showTest(target);
   const kind = kindField();
   control(kind).required = true;
-  const isChosen = await formDialog(`Test ${target.name}`, "Send", [kind], () => "This target is a file, which does not say what kind of service it is for.", async () => {});
+  const isChosen = await formDialog(`Test ${target.name}`, "Send", [kind], () => "This target was set up in a file on the server. Choose which service it sends to.", async () => {});
   return isChosen ? showTest({ ...target, kind: control(kind).value }) : undefined;
 }
 
@@ -119,13 +122,13 @@ async function testTarget(target) {
  * @param {Row} target @param {string} [host] of the URL that was just pasted
  */
 async function showTest(target, host) {
-  const result = make("div", { id: "test-result", role: "status" }, make("p", { class: "soft" }, "Waiting for the receiver …"));
+  const result = make("div", { id: "test-result", role: "status" }, make("p", { class: "soft" }, "Sending …"));
   const { dialog, closed } = openDialog(`Test of ${target.name}`, [result, make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))]);
   const report = (/** @type {string} */ verdict, /** @type {string} */ text, /** @type {boolean} */ isGood) => result.replaceChildren(
-    make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)), make("p", null, text), make("p", null, allowAdvice(text, host)));
+    make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)), make("p", null, !isGood && text), make("p", null, allowAdvice(text, host)));
   ask(`${targetPath(target)}/test`, { body: { kind: target.kind } }).then(
-    ({ ok, text }) => report(ok ? "The receiver accepted the test message." : "The test failed.", text, ok),
-    (error) => report("The test gave no result.", errorText(error), false));
+    ({ ok, text }) => report(ok ? "The test message was delivered." : "The test failed.", text, ok),
+    (error) => report("It is not known whether the test message arrived.", errorText(error), false));
   await closed;
 }
 
@@ -136,12 +139,15 @@ async function deleteTarget(target) {
   say(`${target.name} was deleted`);
 }
 
-/** @param {Row} target */
-function stateOf({ readable, source, last_delivery: last }) {
+/**
+ * How the last message to a target went.
+ * @param {Row} target
+ */
+export function deliveryText({ readable, source, last_delivery: last }) {
   if (!readable) {
-    return make("span", { class: "bad" }, source === "file" ? "This gateway cannot read the file." : "This gateway cannot read it. Give the gateway the target key. If that is lost, choose Change and paste the URL again.");
+    return make("span", { class: "bad" }, source === "file" ? "This server cannot read the target's file." : "This server cannot decrypt the URL. Put the file genesis.target-key back. If it is lost, choose Change under Targets and paste the URL again.");
   }
-  if (!last) return make("span", { class: "soft" }, "none on record");
+  if (!last) return make("span", { class: "soft" }, "No delivery on record");
   return make("span", null, make("span", { class: last.ok ? null : "bad" }, last.ok ? "Delivered " : "Failed ", timeElement(last.at)),
     !last.ok && [make("small", { class: "remark" }, last.text), make("small", { class: "remark" }, allowAdvice(last.text))]);
 }
@@ -157,11 +163,11 @@ export function targetSection(available, reload) {
     "aria-label": target && `${text} the target ${target.name}`, "data-key": `${text} target ${target?.name}`, onclick: async () => { await act(); await reload(); },
   }, text);
   const rows = available.details.map((/** @type {Row} */ target) => [
-    make("b", null, target.name), target.source === "file" ? "a file of the gateway" : TARGET_KINDS[target.kind] ?? target.kind,
-    target.used_by.join(", ") || make("span", { class: "soft" }, available.can_change ? "nothing" : "not shown"), stateOf(target),
+    make("b", null, target.name), target.source === "file" ? "set up in a file on the server" : TARGET_KINDS[target.kind] ?? target.kind,
+    target.used_by.join(", ") || make("span", { class: "soft" }, available.can_change ? "nothing" : "not shown"), deliveryText(target),
     make("span", { class: "actions" }, button("Test", () => testTarget(target), target), target.source === "stored" && [
       button("Change", () => replaceSecret(target), target), !target.used_by.length && button("Delete", () => deleteTarget(target), target)])]);
   return [sectionHead("Targets", button("Add a target", () => addTarget(available.targets))),
-    make("div", { id: "targets" }, table(["Name", "Kind", "Used by", "Last delivery", ""], rows,
-      `A target takes messages to a phone or a chat: ntfy, PagerDuty, Slack, Teams or a webhook. There are none${available.can_change ? "" : "; a cluster administrator can add one"}.`))];
+    make("div", { id: "targets" }, table(["Name", "Service", "Used by", "Last message", "Actions"], rows,
+      `There are no targets yet. A target sends alerts to Slack, Teams, PagerDuty, your phone (ntfy) or a webhook.${available.can_change ? "" : " An administrator of the whole server can add one."}`))];
 }
