@@ -220,8 +220,8 @@ package struct ClusterExamination {
                     problem:
                         "\(title(node)) has lost entries that it had acknowledged: its disk was "
                         + "replaced or rolled back.",
-                    meaning: "Its vote does not count. Remove it, add it again and promote it, as "
-                        + "docs/guides/members.md shows.",
+                    meaning: "Its vote does not count. Remove it, add it again and promote it. "
+                        + "`daybook member --help` has the commands.",
                     command: daybook("member remove \(id(node))")))
         } else if let state, state.isCutOff {
             findings.append(cutOff(state, node))

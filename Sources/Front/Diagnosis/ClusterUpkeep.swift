@@ -133,8 +133,8 @@ extension ClusterExamination {
                 .diskFills, node: id(node),
                 problem: "The disk of \(name(node)) will be full in "
                     + "\(Counted.text(days, "day")) at its recent rate.",
-                meaning: "The node will then accept no more events. Check how much a "
-                    + "compaction would free.",
+                meaning: "It will then accept no more events. Enlarge the disk, or check "
+                    + "how much a clean-up would free.",
                 command: daybook("compact --dry-run")))
     }
 
@@ -148,7 +148,7 @@ extension ClusterExamination {
             let remedy =
                 isExternal
                 ? "Get a new one from its issuer, \"\(answer.text("external_issuer", row))\", and reload "
-                    + "the gateway. The command is for certbot; docs/guides/tls.md has the others."
+                    + "the gateway. The command applies if you use certbot."
                 : "Renew it on the machine that has the CA key."
             findings.append(
                 Finding(
@@ -379,9 +379,9 @@ extension ClusterExamination {
                     problem:
                         "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
                     meaning:
-                        "No gateway has delivered them, and they are dropped after 24 hours. The "
-                        + "gateways' logs say why. At least one gateway needs a mail server or "
-                        + "a Mandrill key; a chat target needs `daybook target create`.",
+                        "They are dropped after 24 hours. Daybook's log says why they wait. For "
+                        + "mail, Daybook must be started with a mail server or a Mandrill key; "
+                        + "a chat target needs `daybook target create`.",
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
             )
         }
@@ -392,8 +392,7 @@ extension ClusterExamination {
                     .notificationsUnread,
                     problem:
                         "\(Counted.text(unread, "notification has", "notifications have")) not been read.",
-                    meaning: "They report problems with mail, sinks or settings that need "
-                        + "attention.",
+                    meaning: "They say what Daybook could not send, or which settings look wrong.",
                     command: daybook("notification list --unread")))
         }
     }
@@ -430,14 +429,14 @@ extension ClusterExamination {
         switch state {
         case "paused":
             return (
-                "Nothing is delivered. Events that a compaction removes before it is resumed are "
-                    + "never delivered.",
+                "Nothing is forwarded to it. Events that are removed before you resume it "
+                    + "will never reach it.",
                 nil, daybook("sink resume \(name)")
             )
         case "failing":
             return (
-                "Events wait in the log, except those that a compaction removes first. The command "
-                    + "sends the sink a test event.",
+                "The events are forwarded when it works again, unless they are removed first. "
+                    + "The command sends it a test event.",
                 nil, daybook("sink test \(name)")
             )
         default:

@@ -30,7 +30,7 @@ extension ClusterExamination {
                     + "knows \(newestRules)."
                     + (obstacles.isEmpty ? "" : " " + obstacles.joined(separator: " ")),
                 meaning: "Until it is finished, you can roll back to the older release, and "
-                    + "new features are unavailable. Read docs/guides/upgrading.md first.",
+                    + "new features are unavailable. Make a backup first: finishing cannot be undone.",
                 command: daybook(obstacles.isEmpty ? "upgrade finish" : "upgrade status")))
     }
 

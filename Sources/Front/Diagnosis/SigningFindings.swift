@@ -33,8 +33,8 @@ struct SigningFindings {
             !nodes.isEmpty
         else { return [] }
         return [
-            "No node has the log's key (tlog-key), so there are no checkpoints and no proofs "
-                + "(docs/guides/proofs.md)."
+            "No node has the log's key (tlog-key), so there are no checkpoints and no proofs. "
+                + "`daybook tlog create-key --help` says how to make one."
         ]
     }
 
@@ -107,8 +107,8 @@ struct SigningFindings {
                         + "\(answer.text("conflict_events", witness)) events, which this log does "
                         + "not continue.",
                     meaning: "The log was rolled back or changed, or its key signed another log. "
-                        + "Signed events may be missing. Keep all backups, and see "
-                        + "docs/guides/runbooks.md.",
+                        + "Signed events may be missing. Keep all backups, and ask the "
+                        + "witness's operator for the signed checkpoint.",
                     host: gateway?.host, command: command)
             }
             let failures: UInt64 = examination.number("failures", witness)
