@@ -26,7 +26,9 @@ def walk(browsing, url, token, store, screens):
             page.goto("about:blank")
             page.goto(f"{url}/console/#/{screen}")
             expect(page.locator("main")).not_to_be_empty()
-            page.wait_for_load_state("networkidle")
+            # The first steps keep a request open while they wait for an event.
+            if screen != "welcome":
+                page.wait_for_load_state("networkidle")
             for look, (width, scheme) in LOOKS.items():
                 name = f"{store}-{re.split('[/?]', screen)[0]}-{look}"
                 page.set_viewport_size({"width": width, "height": 800})
