@@ -16,6 +16,8 @@ package struct EventExport: Sendable {
     private let includesRemoved: Bool
     /// Whether a table has the column `outcome`.
     private let includesOutcome: Bool
+    /// Whether a table has the column `reason`.
+    private let includesReason: Bool
     private let rowLimit: UInt64
     private var sheet: EventSheet
     private var hasBegun = false
@@ -39,16 +41,18 @@ package struct EventExport: Sendable {
 
     package init(
         _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
-        includesOutcome: Bool = false, rowLimit: UInt64? = nil
+        includesOutcome: Bool = false, includesReason: Bool = false, rowLimit: UInt64? = nil
     ) {
         self.includesOutcome = includesOutcome
+        self.includesReason = includesReason
         self.includesRemoved = includesRemoved
         self.format = format
         self.ofAdministration = ofAdministration
         self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
         sheet = EventSheet(
             ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, guardsInnerSigns: true)
+            includesOutcome: includesOutcome, includesReason: includesReason, guardsInnerSigns: true
+        )
     }
 
     /// A table inside a tar. Verifiers, also released ones, rebuild it and compare the bytes, so its
@@ -64,7 +68,7 @@ package struct EventExport: Sendable {
     package var following: EventExport {
         EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, rowLimit: rowLimit)
+            includesOutcome: includesOutcome, includesReason: includesReason, rowLimit: rowLimit)
     }
 
     package var contentType: StaticString {

@@ -9,6 +9,8 @@ struct EventSheet {
         case long
         /// What took the event away.
         case removal
+        /// Why the run failed.
+        case reason
     }
 
     private typealias Column = (name: StaticString, member: StaticString, content: Content)
@@ -42,15 +44,16 @@ struct EventSheet {
 
     /// The table of events always has the column `removed`. That of administrative events has it
     /// last and only with `includesRemoved`, because tars are verified against the one without.
-    /// `includesOutcome` adds a last column to the table of events.
+    /// `includesOutcome` and `includesReason` each add a last column to the table of events.
     init(
         ofAdministration: Bool, includesRemoved: Bool, includesOutcome: Bool = false,
-        guardsInnerSigns: Bool
+        includesReason: Bool = false, guardsInnerSigns: Bool
     ) {
         cells = SheetCells(guardsInnerSigns: guardsInnerSigns)
         let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
         let outcome: [Column] = includesOutcome ? [("outcome", "outcome", .text)] : []
-        columns = ofAdministration ? Self.administration + removed : Self.events + outcome
+        let reason: [Column] = includesReason ? [("reason", "", .reason)] : []
+        columns = ofAdministration ? Self.administration + removed : Self.events + outcome + reason
         members = MemberFinder(columns.map(\.member))
     }
 
@@ -104,6 +107,10 @@ struct EventSheet {
             }
             return
         }
+        if column.content == .reason, let reason = FailureReason.text(of: document, row) {
+            cells.append(text: Array(reason.utf8), to: &output)
+            return
+        }
         guard let node else {
             if column.content == .long { output.append(UInt8(ascii: ",")) }
             return
@@ -116,7 +123,7 @@ struct EventSheet {
             let isCut: Bool = append(text: node, row, to: &output)
             guard column.content == .long else { return }
             JSONWriter.appendRaw(isCut ? ",1" : ",", to: &output)
-        case .removal: break
+        case .removal, .reason: break
         }
     }
 

@@ -50,7 +50,7 @@ class TestLogin:
             expect(page.get_by_role("alert")).not_to_be_empty()
             page.get_by_label("Password").fill("a-good-password")
             page.get_by_role("button", name="Log in").click()
-            expect(page.get_by_role("link", name="No stop yet")).to_be_visible()
+            expect(page.get_by_role("link", name="Not finished")).to_be_visible()
             held = page.evaluate("sessionStorage.token")
             answer = ask(
                 console.cluster.port,
@@ -75,7 +75,7 @@ class TestLogin:
             page.get_by_role("button", name="Use a token").click()
             page.get_by_label("Token").fill(console.cluster.admin_token)
             page.get_by_role("button", name="Log in").click()
-            expect(page.get_by_role("link", name="No stop yet")).to_be_visible()
+            expect(page.get_by_role("link", name="Not finished")).to_be_visible()
 
 
 @pytest.mark.usefixtures("sample_runs")
@@ -108,12 +108,12 @@ class TestEvents:
         with console.page(console.cluster.token) as page:
             page.goto(f"{console.url}#/events")
             page.get_by_role("button", name="+ Filter").click()
-            page.get_by_label("Events by", exact=True).select_option("Started")
+            page.get_by_label("Filter by", exact=True).select_option("When it started")
             page.get_by_label("From").fill("2026-11-12T00:00")
             page.get_by_label("Before").fill("2026-11-14T00:00")
             page.get_by_role("button", name="Add").click()
             expect(page.locator("tbody tr")).to_have_count(48)
-            page.get_by_role("link", name="Export these").click()
+            page.locator("#export").click()
             expect(page.get_by_label("Rows")).to_have_value("newest")
             console.take(page, "export-of-search")
             with page.expect_download() as download:
@@ -145,13 +145,13 @@ class TestEvents:
         with console.page(console.cluster.token) as page:
             page.goto(f"{console.url}#/event/run-100")
             expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
-            expect(page.locator("#lead")).to_contain_text("finished runs took")
+            expect(page.locator("#lead")).to_contain_text("finished runs before it took")
             expect(page.locator(".runs li")).to_have_count(17)
             expect(page.locator(".around [aria-current]")).to_have_count(1)
-            expect(page.locator(".revisions thead th")).to_have_count(3)
+            expect(page.locator(".history tbody tr")).to_have_count(2)
             console.take(page, "event")
-            page.get_by_role("button", name="Check its proof").click()
-            expect(page.locator("#proof")).to_contain_text("Its leaf hash is in the signed log of")
+            page.get_by_role("button", name="Check the signature").click()
+            expect(page.locator("#proof")).to_contain_text("is in the log that this server signed")
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the proof").click()
             assert saved.value.path().read_text().startswith("c2sp.org/tlog-proof@v1"), "the saved proof"
@@ -283,13 +283,13 @@ class TestOutage:
         cluster.kill(second)
         expect(page.locator("#outage")).to_contain_text("cannot record events now")
         console.take(page, "no-majority-while-open")
-        page.get_by_role("link", name="No stop yet").click()
+        page.get_by_role("link", name="Not finished").click()
         heading = page.get_by_role("heading", name="Daybook cannot record events now")
         expect(heading).to_be_visible()
         console.take(page, "no-majority")
         page.get_by_role("button", name="Show the events of one server").click()
         expect(page.locator("#outage")).to_contain_text("may be missing")
-        expect(page.locator("tbody")).to_contain_text("no stop")
+        expect(page.locator("tbody")).to_contain_text("unfinished")
         expect(page.locator("tbody")).not_to_contain_text("3 min")
         page.get_by_role("link", name="Events", exact=True).click()
         expect(page.locator("tbody tr[tabindex]").first).to_be_visible()

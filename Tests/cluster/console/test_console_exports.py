@@ -1,15 +1,20 @@
 """The console's exports: their rows and period, who is offered what, and what the page says of them."""
 
-from datetime import datetime, timedelta
+import re
+from datetime import UTC, datetime, timedelta
 from urllib.parse import urlencode
+from zoneinfo import ZoneInfo
 
 import pytest
 from playwright.sync_api import expect
+from support.console_accessibility import accessible
 from support.console_browser import download
 from support.tar_exports import expect_strict, lines
 from support.wire import ask, bearer, event
 
 pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
+
+VIENNA = ZoneInfo("Europe/Vienna")
 
 
 @pytest.mark.usefixtures("sample_runs")
@@ -33,9 +38,9 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert any(line.get("unique_id") == "started-long-ago" for line in found), found
-            expect(page.locator("#proves")).to_contain_text("It does not prove that none is missing")
-            expect(page.locator("#proves")).to_contain_text("not by when they started")
-            expect(page.locator(".chip")).to_contain_text("recorded")
+            expect(page.locator("#about")).to_contain_text("It does not prove that none is missing")
+            expect(page.locator("#about")).to_contain_text("not by when they started")
+            expect(page.locator("form [role=status]")).to_contain_text("daybook-recorded-")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             expect_strict(download(page, "complete"), key)
             console.take(page, "export-complete")
@@ -63,9 +68,8 @@ class TestRows:
             page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
             status = page.locator("form [role=status]")
             for choice, promise, rows in (
-                ("newest", "2 events, one row each", 2),
-                ("history", "2 events with all their revisions", 3),
-                ("all", "even if its event no longer does", 7),
+                ("newest", "will have 2 events.", 2),
+                ("history", "2 events, with their earlier versions", 3),
             ):
                 page.get_by_label("Rows").select_option(choice)
                 expect(status).to_contain_text(promise)
@@ -73,7 +77,7 @@ class TestRows:
                 assert len(download(page, "ndjson").read_text().splitlines()) == rows + 1, (
                     f"the lines of {choice}"
                 )
-                expect(status).to_contain_text(f"is saved: {rows} rows")
+                expect(status).to_contain_text(f"is saved: {rows} ")
 
     def test_the_page_says_what_a_file_lacks(self, console, cluster):
         with console.page(cluster.admin_token) as page:
@@ -81,9 +85,29 @@ class TestRows:
             page.goto(f"{console.url}#/export?f=running&f=host_name:promised")
             for kind in ("json", "csv"):
                 download(page, kind)
-                expect(page.locator("form [role=status]")).to_contain_text(f"{kind} is saved: 1 row.")
-                expect(page.locator("#missing")).to_contain_text("erased revision")
+                expect(page.locator("form [role=status]")).to_contain_text(f"{kind} is saved: 1 event.")
+                expect(page.locator("#missing")).to_contain_text(" erased)")
             console.take(page, "export-incomplete")
             page.route("**/v1/export*", lambda route: route.fulfill(body="sequence\r\n1\r\n"))
             page.get_by_role("button", name="Export").click()
             expect(page.locator("form [role=status]")).to_contain_text("no file was saved")
+
+
+class TestMonth:
+    def test_a_month_goes_by_start_times_in_the_shown_zone_and_names_the_file(self, console, cluster):
+        year = datetime.now(UTC).year - 1
+        starts = ("02-28T12:00:00", "03-01T00:00:00", "03-31T23:59:59", "04-01T00:00:00")
+        times = [datetime.fromisoformat(f"{year}-{start}").replace(tzinfo=VIENNA) for start in starts]
+        console.append(*(event(f"month-{time:%m-%d}", start_time=time.isoformat()) for time in times))
+        with console.page(cluster.admin_token, bypass_csp=True) as page:
+            page.goto(f"{console.url}#/events")
+            page.locator("#export").click()
+            status = page.locator("form.export [role=status]")
+            expect(status).to_have_text("The file will have 4 events.")
+            page.get_by_label("Time", exact=True).select_option(f"March {year}")
+            expect(status).to_have_text("The file will have 2 events.")
+            accessible(page, "the export")
+            assert re.findall("month-[0-9-]+", download(page, "csv").read_text()) == ["month-03-01", "month-03-31"]
+            expect(status).to_have_text(f"daybook-{year}-03.csv is saved: 2 events.")
+            page.get_by_label("Format").select_option("complete")
+            expect(status).to_contain_text("No matching event was recorded then")

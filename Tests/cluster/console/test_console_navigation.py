@@ -191,7 +191,7 @@ def use_every_page(page, server):
     go_live(page)
     server.append([event("through-proxy", script_name="Odd")])
     expect(page.locator(ROWS)).to_have_count(2)
-    page.get_by_role("link", name="Export these").click()
+    page.locator("#export").click()
     rows = [json.loads(line) for line in download(page, "ndjson").read_text().splitlines()[:-1]]
     assert [row["unique_id"] for row in rows] == [ODD_ID, "through-proxy"], "the exported events"
     page.go_back()

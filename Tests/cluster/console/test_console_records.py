@@ -34,14 +34,13 @@ def test_numbers_keep_their_digits(scene):
     page = scene.page
     page.add_init_script("delete JSON.rawJSON")
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    compact = NUMBERS.replace(" ", "")
+    members = {"id": "1234567890123456789", "parcel": "9400111899223197428490", "price": "19.90"}
+    members |= {"7[1]": "1E400", "7[2]": "-0", "7[3]": "{}", "7[4]": "[]"}
     scene.open("script_name:numbers")
-    expect(scene.row("numbers").locator(".notes")).to_have_text(compact)
+    expect(scene.row("numbers").locator(".notes")).to_have_text(" · ".join(map(": ".join, members.items())))
     scene.row("numbers").click()
-    expect(page.locator("dl pre")).to_be_visible()
-    assert re.sub(r"\s", "", page.locator("dl pre").inner_text()) == compact
-    cells = page.locator(".revisions tr", has_text="Notes").locator("td:not(.same)")
-    expect(cells).to_contain_text(['"id": 1234567890123456788', '"id": 1234567890123456789'])
+    expect(page.locator(".members .value")).to_have_text(list(members.values()))
+    expect(page.locator(".history .what").first).to_have_text("id 1234567890123456788 → 1234567890123456789")
     scene.take("digits")
     page.get_by_role("button", name="Copy JSON").click()
     expect(page.locator("#said")).to_have_text("JSON copied")
@@ -53,12 +52,12 @@ def test_numbers_keep_their_digits(scene):
 
 def test_notes_are_decoded_in_lists_and_keep_their_line_breaks_on_the_event_page(scene):
     scene.open("script_name:escapes")
-    expected = 'C:\\new\\temp line 2 ]" · {"name":"Müller 山"} · {"city":"Köln"}'
+    expected = 'C:\\new\\temp line 2 ]" · name: Müller 山 · city: Köln'
     expect(scene.row("escapes").locator(".notes")).to_have_text(expected)
     scene.row("escapes").click()
-    expect(scene.page.locator("dl pre")).to_have_count(3)
-    notes = ['C:\\new\\temp\nline 2 ]"', '{\n  "name": "Müller 山"\n}', '{"city": "K\\u00f6ln"}']
-    assert scene.page.locator("dl pre").all_text_contents() == notes
+    expect(scene.page.locator(".members .value")).to_have_count(3)
+    notes = ['C:\\new\\temp\nline 2 ]"', "Müller 山", "Köln"]
+    assert scene.page.locator(".members .value").all_text_contents() == notes
 
 
 def test_a_run_is_compared_with_the_earlier_runs_of_its_own_script_only(scene):
@@ -75,13 +74,13 @@ def test_a_run_is_compared_with_the_earlier_runs_of_its_own_script_only(scene):
             events.append(event(f"{file}-{day}", script_name="Slow & steady", file_name=file, **times))
     scene.server.append(events)
     scene.open(path="event/Sales-9")
-    expect(page.locator("#lead")).to_contain_text("Before it, 9 finished runs took 20 s each.")
+    expect(page.locator("#lead")).to_contain_text("The 9 finished runs before it took 20 s each.")
     expect(page.locator(".runs li")).to_have_count(10)
     scene.open(path="event/Sales-59")
-    expect(page.locator("#lead")).to_contain_text("Before it, 29 finished runs took 20 s to 3 min 20 s.")
+    expect(page.locator("#lead")).to_contain_text("The 29 finished runs before it took 20 s to 3 min 20 s.")
     expect(page.locator("main")).not_to_contain_text("usual")
     scene.take("slowdown")
-    page.get_by_role("link", name="History and trend of this script").click()
+    page.get_by_role("link", name="All runs of this script").click()
     expect(page).to_have_url(re.compile(r"#/script\?application=&file=Sales&script=Slow\+%26\+steady$"))
     expect(page.get_by_role("heading", level=1)).to_contain_text("Slow & steady")
 
@@ -150,10 +149,9 @@ def test_a_compacted_event_says_when_and_why_it_went(scene):
     )
     until(lambda: first_revision().get("compacted"), 60, "the first revision is removed")
     scene.open(path="event/twice")
-    expect(page.locator("#removed-revisions")).to_have_text(
-        "A compaction removed the content of 1 earlier revision."
+    expect(page.locator(".history tbody tr")).to_contain_text(
+        ["Oldest version available", "1 earlier version was removed to save space."]
     )
-    expect(page.locator(".revisions")).to_have_count(0)
 
     # No event is a day old here. The stub and the removal record are real, with the times of a run by age.
     stub = {**first_revision(), "recorded_at": "2025-01-10T12:00:00.000000Z"}

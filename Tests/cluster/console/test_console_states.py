@@ -72,7 +72,7 @@ class TestSearching:
 
         page.route(SEARCH, answer)
         page.goto(f"{console.url}#/events?query=line")
-        expect(page.locator(".bar")).to_contain_text("0 events so far, searched 50% of the log")
+        expect(page.locator(".bar")).to_contain_text("0 events so far, searched 50% of all events")
         expect(page.get_by_text("Nothing matches")).to_have_count(0)
         console.take(page, "partial")
         page.get_by_role("button", name="Search further").click()
@@ -161,7 +161,7 @@ class TestBrowsing:
 
     def test_neighbours_of_a_hit_are_shown_in_place_and_esc_restores_the_filters(self, page, console):
         page.goto(f"{console.url}#/events?query=Error 500")
-        page.locator(ROWS, has_text="Error 500").get_by_label("Neighbours").click()
+        page.locator(ROWS, has_text="Error 500").get_by_text("Nearby").click()
         expect(page.locator(ROWS)).to_have_count(21)
         expect(page.locator("tr[aria-current]")).to_contain_text("Error 500")
         console.take(page, "neighbours")
@@ -176,7 +176,7 @@ class TestBrowsing:
 
     def test_the_export_of_a_search_gets_no_period_that_the_search_did_not_have(self, page, console):
         page.goto(f"{console.url}#/export?query=line")
-        expect(page.get_by_label("Recorded from")).to_have_value("")
+        expect(page.get_by_label("Time", exact=True)).to_have_value("")
         with page.expect_download() as download:
             page.get_by_role("button", name="Export").click()
         assert download.value.path().read_text().count("at line 12") == 12

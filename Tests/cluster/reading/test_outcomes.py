@@ -82,7 +82,10 @@ class TestCases:
         wanted = [[*row, cell] for row, cell in zip(plain, cells, strict=True)]
         assert table(server.ask("GET", "/v1/export?columns=outcome").body.decode()) == wanted
         assert table(server.run("export", "--columns", "outcome").stdout) == wanted
-        for query in ("host", "outcome&format=tar", "outcome&format=json", "outcome&resource=administration"):
+        with_reasons = table(server.ask("GET", "/v1/export?columns=outcome,reason").body.decode())
+        assert [row[:-1] for row in with_reasons] == wanted
+        assert [bool(row[-1]) for row in with_reasons[1:]] == [cell == "failed" for cell in cells[1:]]
+        for query in ("host", "reason", "outcome&format=tar", "outcome&format=json", "outcome&resource=administration"):
             refused = server.ask("GET", f"/v1/export?columns={query}")
             assert refused.status >= 400, query
             assert b"columns" in refused.body, query

@@ -125,7 +125,7 @@ def look_for(page: Page, text: str) -> None:
 
 def download(page: Page, kind: str) -> Path:
     """Exports from the page of exports."""
-    page.get_by_label("As", exact=True).select_option(kind)
+    page.get_by_label("Format", exact=True).select_option(kind)
     with page.expect_download() as offered:
         page.get_by_role("button", name="Export").click()
     return offered.value.path()

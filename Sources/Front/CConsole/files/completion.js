@@ -18,9 +18,9 @@ const CACHE_MILLISECONDS = 60000;
 
 /** @type {Record<string, string>} */
 const HINTS = {
-  script: "whole name; * is a wildcard", host: "whole name; * is a wildcard", file: "whole name; * is a wildcard", outcome: "ok, failed or running",
-  duration: "such as >10m", started: "such as >-24h", recorded: "such as >-24h", notes: "text; notes.order:48213 for a member",
-  updated_in: "whole value", application: "whole name", id: "unique ID",
+  script: "its name, or Import* for a beginning", host: "the computer's name", file: "the file's name", outcome: "ok, failed or running",
+  duration: ">10m is over 10 minutes", started: ">-24h is the last day", recorded: "when Daybook received it", notes: "any text, or notes.order:48213",
+  updated_in: "where the change was made", application: "its short name", id: "the event's ID",
 };
 const TIMES = [[">-1h", "the last hour"], [">-24h", "the last day"], [">-7d", "the last week"]];
 /**

@@ -4,7 +4,7 @@ import { search, session } from "./api.js";
 import { make, plural } from "./dom.js";
 import { readOneNode } from "./outage.js";
 import { isFailed, lacksOutcome } from "./outcome.js";
-import { eventAddress, took } from "./rows.js";
+import { eventAddress, hasEnded, took } from "./rows.js";
 import { duration, moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -37,7 +37,7 @@ export function compareWithEarlier(row, earlier) {
   const seconds = durations(earlier);
   const [shortest, longest] = [duration(Math.min(...seconds)), duration(Math.max(...seconds))];
   const range = shortest !== longest ? `${shortest} to ${longest}` : seconds.length > 1 ? `${shortest} each` : shortest;
-  return [...failureStreak([...earlier, row]), seconds.length ? ` Before it, ${plural(seconds.length, "finished run")} took ${range}.` : ""];
+  return [...failureStreak([...earlier, row]), seconds.length ? ` The ${seconds.length > 1 ? `${seconds.length} finished runs` : "finished run"} before it took ${range}.` : ""];
 }
 
 /** @param {Row[]} runs that end with the event's own */
@@ -47,21 +47,21 @@ function failureStreak(runs) {
   const count = runs.length - first;
   if (!count) return [];
   if (count === 1) return [" It ", make("b", null, "failed"), first ? "; the run before did not." : "."];
-  return [" It ", make("b", null, "failed"), `, like each run since ${moment(runs[first].start_time_utc)}: ${first ? "" : "at least "}${count} in a row.`];
+  return [" It ", make("b", null, "failed"), `, as has every run since ${moment(runs[first].start_time_utc)} (${first ? "" : "at least "}${count} in a row).`];
 }
 
 /** @param {Row} row @param {Row[]} earlier */
 export function runBars(row, earlier) {
   const runs = [...earlier, row];
   const longest = Math.max(...durations(runs), 0);
-  const [failures, open] = [runs.filter(isFailed).length, runs.filter((run) => !run.stop_time).length];
+  const [failures, open] = [runs.filter(isFailed).length, runs.filter((run) => !hasEnded(run)).length];
   const bars = runs.map((run) => {
     const text = `${moment(run.start_time_utc)}: ${took(run)}${isFailed(run) ? ", failed" : ""}`;
-    const bar = make("a", { href: eventAddress(run.unique_id), class: !run.stop_time ? "open" : isFailed(run) ? "failed" : "", title: text, "aria-label": text, "aria-current": run === row && "true" });
-    if (run.stop_time) bar.style.height = `${longest ? Math.round((Math.max(run.duration_seconds ?? 0, 0) / longest) * 100) : 0}%`;
+    const bar = make("a", { href: eventAddress(run.unique_id), class: !hasEnded(run) ? "open" : isFailed(run) ? "failed" : "", title: text, "aria-label": text, "aria-current": run === row && "true" });
+    if (hasEnded(run)) bar.style.height = `${longest ? Math.round((Math.max(run.duration_seconds ?? 0, 0) / longest) * 100) : 0}%`;
     return make("li", null, bar);
   });
-  const outcomes = [runs.some(lacksOutcome) ? "Outcomes unknown" : failures ? `${failures} failed` : "None failed", open && `${open} without a stop`];
+  const outcomes = [runs.some(lacksOutcome) ? "Outcomes unknown" : failures ? `${failures} failed` : "None failed", open && `${open} not finished`];
   return make("figure", { class: "runs" }, make("ol", { "aria-label": "Durations of this run and earlier ones" }, bars), make("figcaption", null,
     make("span", null, `Durations of this run and ${plural(earlier.length, "earlier run")} on ${row.host_name}`), make("span", null, outcomes.filter(Boolean).join(", "))));
 }

@@ -19,14 +19,17 @@ import { requestReturn } from "./visits.js";
 
 /** @type {[string, Query][]} */
 const READY_MADE = [
-  ["Failed", { text: "outcome:failed", filters: [] }], ["No stop yet", { text: "", filters: ["running"] }],
-  ["No stop after 1 h", { text: "started:<-1h", filters: ["running"] }], ["Over 10 min", { text: "", filters: ["longer_than:600"] }],
+  ["Failed", { text: "outcome:failed", filters: [] }], ["Not finished", { text: "", filters: ["running"] }],
+  ["Unfinished after 1 hour", { text: "started:<-1h", filters: ["running"] }], ["Took over 10 minutes", { text: "", filters: ["longer_than:600"] }],
 ];
 
 let lastAddress = "#/events";
 
 /** A link to the search that was shown last, as it was left. */
 export function backToEvents() { return make("a", { href: lastAddress, onclick: requestReturn }, "← Events"); }
+
+/** The search that was shown last. */
+export function lastSearch() { return readQuery(new URLSearchParams(lastAddress.replace(/^[^?]*/, ""))); }
 
 /** @param {URLSearchParams} parameters @param {AbortSignal} signal @returns {Promise<void>} */
 export async function showEvents(parameters, signal) {
@@ -39,12 +42,12 @@ export async function showEvents(parameters, signal) {
   } catch (error) {
     if (!(error instanceof Refusal) || signal.aborted) throw error;
     if (error.queryError) {
-      find("main").replaceChildren(form(query, false));
+      find("main").replaceChildren(...head(query, false));
       return find("main").append(syntaxError(error.queryError));
     }
     if (!error.isFromOlderRelease || !bodyParameters(query).q) throw error;
     const { query: simple, phrase, dropped } = withoutLanguage(query);
-    return showHits(query, simple, `It does not know the query language.${phrase && ` “${phrase}” was searched for as one text.`}${
+    return showHits(query, simple, `It can search only for plain text.${phrase && ` “${phrase}” was searched for as one text.`}${
       dropped.length ? ` The list below ignores “${dropped.join(" ")}”.` : ""}`, signal);
   }
 }
@@ -57,12 +60,12 @@ async function showHits(asked, query, warning, signal) {
   const results = new Results(query, signal);
   const overview = new Overview(query, results, signal);
   const live = may("events/replay") && !session.asksOneNode && liveButton(query, results, signal);
-  find("main").replaceChildren(form(asked, live), olderWarning(warning), results.remark, overview.figure, overview.summary,
+  find("main").replaceChildren(...head(asked, live), olderWarning(warning), results.remark, overview.figure, overview.summary,
     make("div", { class: "columns" }, overview.facets.element, results.element));
   await validate(query, signal);
   if (session.asksOneNode) {
     const rows = await results.loadFromOneNode(new Set());
-    if (rows.length) overview.facets.draw(valuesIn(rows), {}, `In the newest ${rows.length}.`);
+    if (rows.length) overview.facets.draw(valuesIn(rows), {}, `In the newest ${rows.length} events.`);
     return;
   }
   const found = await results.loadFirst();
@@ -76,7 +79,7 @@ async function showHits(asked, query, warning, signal) {
  */
 function olderWarning(text) {
   return make("p", { id: "older", class: "banner", role: "status", hidden: !text },
-    make("span", null, make("b", null, "A server runs an older release."), ` ${text} Failed runs may not be marked until it is upgraded.`));
+    make("span", null, make("b", null, "A server runs an older version of Daybook."), ` ${text} Failed runs may not be marked until it is upgraded.`));
 }
 
 /**
@@ -90,12 +93,15 @@ async function showNeighbours(query, sequence, signal) {
   body.querySelectorAll(".took").forEach((cell, index) => {
     if (rows[index].start_time && !rows[index].stop_time) cell.replaceChildren(make("span", { class: "soft" }, "started"));
   });
-  find("main").replaceChildren(form(query, false), make("p", { class: "banner" }, "What was recorded before and after, without the filters.",
-    make("a", { id: "restore", class: "button", href: address(query), onclick: requestReturn }, "Restore filters (Esc)")), eventTable(body, query));
+  find("main").replaceChildren(...head(query, false), make("p", { class: "banner" }, "All events just before and after the marked one, whether or not they match your search.",
+    make("a", { id: "restore", class: "button", href: address(query), onclick: requestReturn }, "Back to the search (Esc)")), eventTable(body, query));
   const hit = /** @type {HTMLElement | null} */ (body.querySelector(`[data-sequence="${sequence}"]`));
   hit?.setAttribute("aria-current", "true");
   hit?.focus();
 }
+
+/** @param {Query} query @param {HTMLElement | false} live */
+function head(query, live) { return [make("h1", { class: "unseen" }, "Events"), form(query, live)]; }
 
 /** @param {Query} query @param {HTMLElement | false} live */
 function form(query, live) {
@@ -112,5 +118,6 @@ function form(query, live) {
   return make("form", { class: "query events", role: "search", onsubmit: submit }, box.element,
     periodChoice(query), conditions.map((filter) => chip(query, filter)),
     make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"), make("span", { class: "grow" }), live,
-    make("div", { class: "shortcuts" }, READY_MADE.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges] }) }, name)), savedSearches(query)));
+    may("events/export") && make("a", { id: "export", class: "button", href: address(query, "export") }, "Export"),
+    make("div", { class: "shortcuts" }, READY_MADE.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges], columns: query.columns }) }, name)), savedSearches(query)));
 }

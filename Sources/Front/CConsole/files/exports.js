@@ -1,30 +1,29 @@
 // Exports: exactly what a search shows, as a file.
 
-import { Refusal, call, send } from "./api.js";
+import { Refusal, call, list, send } from "./api.js";
 import { find, make, offer, plural } from "./dom.js";
-import { isEdge, periodWords } from "./period.js";
-import { address, bodyParameters, chip, readQuery, replayParameters, validate } from "./query.js";
-import { who } from "./session.js";
-import { fromField, toField, zoneName } from "./time.js";
+import { errorText } from "./forms.js";
+import { isEdge, periodChoice, periodSlug } from "./period.js";
+import { address, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
+import { may, who } from "./session.js";
+import { zoneName } from "./time.js";
+
+/** @typedef {import("./query.js").Query} Query */
+/**
+ * `format` is that of the API, or "complete" for the tar that proves a period.
+ * @typedef {{ format: string, revisions: string }} Choice
+ */
 
 /**
  * What each kind of tar proves.
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "Proves that every event recorded in this period is in the file, unchanged, or was compacted, erased or expired on record. It includes administrative events. Check it with daybook verify --strict.",
-  tar: "Proves that the events in the file are unchanged. It does not prove that none is missing. Check it with daybook verify.",
+  complete: "It proves that no event of the period was changed or secretly left out. It also has the changes to users and settings. An auditor checks it with the command daybook verify --strict.",
+  tar: "It proves that the events in it were not changed. It does not prove that none is missing. An auditor checks it with the command daybook verify.",
 };
-
-/**
- * What a file will hold for each choice of `revisions`. Only events are counted in advance, not revisions.
- * @type {Record<string, (events: string, isNarrowed: boolean) => string>}
- */
-const PROMISES = {
-  newest: (events) => `${events}, one row each.`,
-  history: (events) => `${events} with all their revisions, one row for each revision.`,
-  all: (events, isNarrowed) => `One row for each revision that ${isNarrowed ? "matches by itself, even if its event no longer does" : "falls into the period"}. That can be far more than the search finds: ${events.toLowerCase()}.`,
-};
+/** @type {Record<string, string>} */
+const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
 /** Of a file's end: enough for its last line. */
 const END_BYTES = 1024;
 
@@ -37,107 +36,146 @@ function recordedEdges(edges) {
   return recorded.length ? recorded : edges.map((filter) => `recorded_${filter}`);
 }
 
+/** @param {Choice} choice */
+const isTar = ({ format }) => format in PROVES;
+
+/** @param {Query} query @returns {Query} */
+function byRecording(query) {
+  return { ...query, filters: [...query.filters.filter((filter) => !isEdge(filter)), ...recordedEdges(query.filters.filter(isEdge))] };
+}
+
+/**
+ * What the file is asked for with. Nothing proves a time to come, so this month's tar ends with what is signed.
+ * @param {Query} query @param {Choice} choice @returns {Query}
+ */
+function selection(query, choice) {
+  const isToCome = (/** @type {string} */ filter) => filter.startsWith("recorded_until:") && Date.parse(filter.slice("recorded_until:".length)) > Date.now();
+  return isTar(choice) ? { ...query, filters: byRecording(query).filters.filter((filter) => !isToCome(filter)) } : query;
+}
+
+/** @param {Query} query @param {Choice} choice */
+function fileName(query, choice) {
+  const edges = (isTar(choice) ? byRecording(query) : query).filters.filter(isEdge);
+  return `daybook-${periodSlug(edges)}${choice.format === "complete" ? "-complete" : ""}.${isTar(choice) ? "tar" : choice.format}`;
+}
+
+/**
+ * How many events the file will have. Only events are counted in advance, not revisions.
+ * @param {Query} query @param {Choice} choice @param {AbortSignal} signal
+ */
+async function promise(query, choice, signal) {
+  const chosen = selection(query, choice);
+  const { count, complete } = await call("audit_events_fmp/counts", { ...bodyParameters(chosen), "page.seconds": 20 }, signal);
+  // An export shows events as they were at the period's end. A search lacks those that were revised since.
+  const isPast = Date.parse(replayParameters(chosen).get("recorded_until") ?? "") < Date.now();
+  const isExact = complete && !isPast && !isTar(choice);
+  if (!count && isExact) return "No event matches, so the file would be empty.";
+  if (!count) {
+    const isEmpty = complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(chosen)}&newest=1`, signal)).length;
+    return isEmpty ? "No matching event was recorded then, so the file would have none." : "Daybook cannot tell in advance how many events the file will have.";
+  }
+  const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
+  return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
+}
+
+/**
+ * Downloads the file, and returns what its last line says; null for a tar.
+ * @param {Query} query @param {Choice} choice @param {(text: string) => void} tell @param {AbortSignal} signal
+ */
+async function save(query, choice, tell, signal) {
+  const asked = replayParameters(selection(query, choice));
+  const isComplete = choice.format === "complete";
+  asked.set("format", isTar(choice) ? "tar" : choice.format);
+  if (isComplete) asked.set("complete", "true");
+  if (choice.format === "csv") asked.set("columns", "outcome,reason");
+  if (isTar(choice)) tell("Waiting for Daybook to sign the newest events. This takes up to a minute."); else asked.set("revisions", choice.revisions);
+  const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
+  // Behind a load balancer, an older gateway may answer and ignore the parameter.
+  if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("A server runs an older version of Daybook, which cannot make this kind of file.");
+  const parts = await receive(response, (bytes) => tell(`${(bytes / 1e6).toFixed(1)} MB so far`));
+  const totals = isTar(choice) ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), choice.format);
+  const name = fileName(query, choice);
+  offer(name, parts);
+  const size = totals ? `: ${plural(totals.rows, choice.revisions === "newest" ? "event" : "row")}` : "";
+  tell(`${name} is saved${size}.${isTar(choice) && !asked.has("recorded_until") ? " Events of the last minute may not be in it yet." : ""}`);
+  return totals;
+}
+
+/** @param {Query} query @param {Choice} choice */
+function explain(query, choice) {
+  const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
+  if (!isTar(choice)) return `${choice.format === "csv" ? "Each row says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
+  return `${PROVES[choice.format]}${isByStart ? " An archive goes by when Daybook recorded the events, not by when they started. Events that were imported later are not in it." : ""}`;
+}
+
+/**
+ * The lists of formats and revisions. Choosing a period draws the page again, so they begin as the page before had them.
+ * @param {boolean} isNarrowed by more than a period
+ */
+function choiceLists(isNarrowed) {
+  const choices = (/** @type {string} */ id, /** @type {[string, string][]} */ options) => {
+    const previous = /** @type {HTMLSelectElement | null} */ (document.querySelector(`form.export #${id}`))?.value;
+    return /** @type {HTMLSelectElement} */ (make("select", { id }, options.filter(([value]) => value !== "complete" || who().may_export_complete).map(([value, text]) => {
+      const disabled = value === "complete" && isNarrowed;
+      return make("option", { value, disabled, selected: value === previous && !disabled }, text, disabled && " (not for a search)");
+    })));
+  };
+  return [
+    choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
+      ["tar", "Signed archive: nothing was changed"], ["complete", "Signed archive: nothing changed or missing"]]),
+    choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
+  ];
+}
+
 /** @param {URLSearchParams} parameters @param {AbortSignal} signal */
 export async function showExport(parameters, signal) {
   document.title = "Export – Daybook";
   const query = readQuery(parameters);
   await validate(query, signal);
-  const monthAgo = new Date(Date.now() - 30 * 86400000).toISOString();
-  const edges = query.filters.filter(isEdge);
-  const hasPeriod = edges.length > 0;
-  const conditions = query.filters.filter((filter) => !isEdge(filter));
-  const isNarrowed = Boolean(query.text) || conditions.length > 0;
-  // No period is added to what was on the screen.
-  const isOfSearch = String(parameters) !== "";
-  const from = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "from", value: isOfSearch ? "" : toField(monthAgo).slice(0, 16) }));
-  const until = /** @type {HTMLInputElement} */ (make("input", { type: "datetime-local", max: "9999-12-31T23:59", id: "until" }));
-  const format = /** @type {HTMLSelectElement} */ (make("select", { id: "format" },
-    make("option", { value: "csv" }, "Spreadsheet (CSV)"), make("option", { value: "ndjson" }, "JSON, one event per line"), make("option", { value: "json" }, "JSON, one document"),
-    make("option", { value: "tar" }, "With proof that they are unchanged (tar)"),
-    who().may_export_complete && make("option", { value: "complete", disabled: isNarrowed }, `With proof that none is missing (${isNarrowed ? "needs a search by time alone" : "tar"})`)));
-  const isTar = () => format.value in PROVES;
-  const period = make("span", null, hasPeriod && periodWords(edges));
-  const proves = make("p", { class: "wide", id: "proves", hidden: true });
-  const revisions = /** @type {HTMLSelectElement} */ (make("select", { id: "revisions" },
-    make("option", { value: "newest" }, "The newest revision of each event"), make("option", { value: "history" }, "All revisions of these events"),
-    make("option", { value: "all" }, "Every revision that matches by itself")));
+  const conditions = [query.text, ...query.filters.filter((filter) => !isEdge(filter)).map(words)].filter(Boolean);
+  const [format, revisions] = choiceLists(conditions.length > 0);
+  const choice = () => ({ format: format.value, revisions: revisions.value });
+  const rowsLabel = make("label", { for: "revisions" }, "Rows");
+  const about = make("p", { class: "wide soft", id: "about" });
   const missing = make("p", { class: "wide warn", id: "missing", role: "alert", hidden: true });
-  const status = make("p", { class: "wide soft", role: "status" });
+  const status = make("p", { class: "wide", role: "status" });
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main" }, "Export"));
-  const selection = () => {
-    const fields = [from.value && `recorded_since:${fromField(from.value)}`, until.value && `recorded_until:${fromField(until.value)}`].filter(Boolean);
-    // Nothing proves a time to come: this month's tar ends with what is signed.
-    const isToCome = (/** @type {string} */ filter) => filter.startsWith("recorded_until:") && Date.parse(filter.slice("recorded_until:".length)) > Date.now();
-    return { ...query, filters: isTar() ? [...conditions, ...recordedEdges(edges), ...fields].filter((filter) => !isToCome(filter)) : [...query.filters, ...fields] };
-  };
-  const chosen = () => replayParameters(selection());
   // A count that comes late must not replace what a newer count or an export has said.
   let turn = 0;
-  const estimate = async () => {
+  const update = async () => {
     const mine = ++turn;
     missing.hidden = true;
-    const { count, complete } = await call("audit_events_fmp/counts", { ...bodyParameters(selection()), "page.seconds": 20 }, signal);
-    // An export shows events as they were at the period's end. A search lacks those that were revised since.
-    const isPast = Date.parse(chosen().get("recorded_until") ?? "") < Date.now();
-    const events = `${complete && !isPast ? "" : "At least "}${plural(count, "event")}`;
-    const asOf = isPast && revisions.value !== "all" ? " Events appear as they were at the end of the period." : "";
-    if (mine === turn) status.textContent = PROMISES[revisions.value](events, isNarrowed) + asOf;
+    rowsLabel.hidden = revisions.hidden = isTar(choice());
+    about.textContent = explain(query, choice());
+    status.textContent = "Counting …";
+    const text = await promise(query, choice(), signal).catch((error) => {
+      if (error instanceof Refusal && error.status === 400) throw error;
+      return `The events could not be counted: ${errorText(error)}`;
+    });
+    if (mine === turn) status.textContent = text;
   };
-  from.onchange = until.onchange = revisions.onchange = () => { estimate().catch(() => {}); };
-  // A period is proven with all its revisions.
-  let preferred = revisions.value;
-  format.onchange = () => {
-    if (!revisions.disabled) preferred = revisions.value;
-    revisions.disabled = isTar();
-    revisions.value = isTar() ? "all" : preferred;
-    if (hasPeriod) period.textContent = periodWords(isTar() ? recordedEdges(edges) : edges);
-    const isByStart = edges.some((filter) => !filter.startsWith("recorded_"));
-    proves.hidden = !isTar();
-    proves.textContent = isTar() ? `${PROVES[format.value]}${isByStart ? " A tar goes by when events were recorded, not by when they started, so it can have other events than your search." : ""}` : "";
-    estimate().catch(() => {});
-  };
+  format.onchange = revisions.onchange = update;
   const run = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    button.disabled = true;
+    button.disabled = missing.hidden = true;
     turn += 1;
-    missing.hidden = true;
     try {
-      const asked = chosen();
-      const ending = isTar() ? "tar" : format.value;
-      const isComplete = format.value === "complete";
-      asked.set("format", ending);
-      if (isComplete) asked.set("complete", "true");
-      if (revisions.value !== "all") asked.set("revisions", revisions.value);
-      if (ending === "tar") status.textContent = "Waiting until the period is signed. This takes up to a minute.";
-      const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
-      // Behind a load balancer, an older gateway may answer and ignore the parameter.
-      if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("This gateway runs an older release, which makes no complete exports.");
-      const name = `daybook-${new Date().toISOString().slice(0, 10)}${isComplete ? "-complete" : ""}.${ending}`;
-      const parts = await receive(response, (bytes) => { status.textContent = `${(bytes / 1e6).toFixed(1)} MB so far`; });
-      const totals = ending === "tar" ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), ending);
-      offer(name, parts);
-      status.textContent = `${name} is saved${totals ? `: ${plural(totals.rows, "row")}` : ""}.${ending === "tar" && !asked.has("recorded_until") ? " It ends with the last signed event, up to a minute ago." : ""}`;
+      const totals = await save(query, choice(), (text) => { status.textContent = text; }, signal);
       missing.textContent = totals ? describeMissing(totals) : "";
       missing.hidden = !missing.textContent;
     } catch (error) {
-      if (!signal.aborted) status.textContent = error instanceof Error ? error.message : String(error);
+      if (!signal.aborted) status.textContent = errorText(error);
     } finally {
       button.disabled = false;
     }
   };
-  find("main").replaceChildren(make("h1", null, "Export"),
-    make("p", { class: "lead" }, `${query.text || query.filters.length ? "What this search finds" : "Everything that was recorded in a period"}, as a file. Each export is recorded in the log.`,
-      !query.text && !query.filters.length && [" To export only some events, search in ", make("a", { href: "#/events" }, "Events"), " and choose ", make("b", null, "Export these"), " there."]),
-    make("p", { class: "query" }, query.text && make("span", { class: "chip fixed" }, make("span", null, `query: ${query.text}`)),
-      hasPeriod && make("span", { class: "chip fixed" }, period), conditions.map((filter) => chip(query, filter)), (query.text || query.filters.length > 0) && make("a", { href: address(query) }, "Back to these events")),
-    make("form", { class: "fields", onsubmit: run }, !hasPeriod && [make("label", { for: "from" }, "Recorded from"), from, make("label", { for: "until" }, "Recorded before"), until],
-      make("label", { for: "format" }, "As"), format, proves,
-      make("label", { for: "revisions" }, "Rows"), revisions,
-      make("p", { class: "wide soft" }, `${hasPeriod ? "" : `The period is in the time zone ${zoneName()}. `}The file has times in UTC.`), status, missing, make("div", { class: "wide" }, button)));
-  await estimate().catch((error) => {
-    if (!(error instanceof Refusal) || !error.isFromOlderRelease) throw error;
-    status.textContent = error.message;
-  });
+  find("main").replaceChildren(make("p", { class: "crumbs" }, may("audit_events_fmp/index") && make("a", { href: address(query) }, "← Events")), make("h1", null, "Export events"),
+    make("p", { class: "lead" }, "Save these events as a file. Daybook keeps a record of who exported what."),
+    make("form", { class: "fields export", onsubmit: run }, make("span", null, "Events"),
+      make("span", { class: "found" }, conditions.length ? conditions.map((text) => make("span", { class: "chip fixed" }, make("span", null, text))) : "All"),
+      make("label", { for: "period" }, "Time", make("small", { class: "soft" }, zoneName().split(",")[0], " time")), periodChoice(query, "export"),
+      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, missing, make("div", { class: "wide" }, button)));
+  await update();
 }
 
 /** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, isCut?: boolean }} Totals */
@@ -152,7 +190,7 @@ function readTotals(end, format) {
   const json = format === "csv" ? null : /^(?:\{|\],)"export":(\{.*\})\}$/.exec(line);
   if (json) return JSON.parse(json[1]);
   const table = format === "csv" ? /^"(End of the export|To be continued): (\d+) row/.exec(line) : null;
-  if (!table) throw new Error("The export broke off, so no file was saved. Try again.");
+  if (!table) throw new Error("The download was interrupted, so no file was saved. Try again.");
   const [, compacted = 0, erased = 0, expired = 0] = /(\d+) compacted, (\d+) erased(?:, (\d+) expired)?/.exec(line) ?? [];
   const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
   return { rows: Number(table[2]), left_out: counts, expired: line.includes("may have expired"), isCut: table[1] === "To be continued" };
@@ -161,10 +199,10 @@ function readTotals(end, format) {
 /** @param {Totals} totals */
 function describeMissing({ left_out: counts, expired, isCut }) {
   if (isCut) return "The file is incomplete: it has reached the row limit of a spreadsheet. Export shorter periods, or as JSON.";
-  if (!counts) return "Servers of an older release made this file, and did not count removed revisions.";
-  const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => plural(count, `${kind} revision`));
-  if (expired && !kinds.length) return "The file may be incomplete: events of its period may have expired.";
-  return kinds.length ? `The file may be incomplete: it has no row for ${kinds.join(" and ")}, which can no longer be compared with your search.` : "";
+  if (!counts) return "A server runs an older version of Daybook, which cannot tell whether removed events are missing from the file.";
+  const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => `${count.toLocaleString("en")} ${REMOVALS[kind]}`);
+  if (expired && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";
+  return kinds.length ? `The file may be incomplete. Some events or earlier versions are no longer stored (${kinds.join(", ")}), so Daybook cannot tell whether they belong in it.` : "";
 }
 
 /**

@@ -7,10 +7,10 @@ import { fromField, today } from "./time.js";
 /** @typedef {import("./query.js").Query} Query */
 
 const KNOWN = { script_name: "Script", host_name: "Host", file_name: "File", application: "Application", updated_in: "Updated in",
-  "": "Started", recorded_: "Recorded", longer_than: "Took longer than (seconds)", running: "No stop yet", finished: "Finished" };
+  "": "When it started", recorded_: "When Daybook recorded it", longer_than: "Took longer than", running: "Not finished", finished: "Finished" };
 
-/** @param {Query} query @param {string} [kind] of `KNOWN` */
-export function askForFilter(query, kind = "script_name") {
+/** @param {Query} query @param {string} [kind] of `KNOWN` @param {string} [page] that shows the result */
+export function askForFilter(query, kind = "script_name", page = "events") {
   const name = /** @type {HTMLSelectElement} */ (make("select", { id: "filter-name" }, Object.entries(KNOWN).map(([value, text]) => make("option", { value }, text))));
   const place = make("div");
   const isPeriod = () => ["", "recorded_"].includes(name.value);
@@ -39,12 +39,12 @@ export function askForFilter(query, kind = "script_name") {
   };
   const add = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const target = address(chosen().reduce(adding, withTypedText(query)));
+    const target = address(chosen().reduce(adding, withTypedText(query)), page);
     dialog.close();
     location.hash = target;
   };
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "filter" }, make("form", { onsubmit: add },
-    make("h1", { id: "filter" }, "Add a filter"), make("label", { for: "filter-name" }, "Events by"), name, place,
+    make("h1", { id: "filter" }, "Add a filter"), make("label", { for: "filter-name" }, "Filter by"), name, place,
     make("div", { class: "actions" }, make("button", { class: "main" }, "Add"),
       make("button", { type: "button", onclick: () => dialog.close() }, "Cancel")))));
   dialog.onclose = () => dialog.remove();

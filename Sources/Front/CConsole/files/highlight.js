@@ -8,8 +8,8 @@ import { FIELDS, readTerms } from "./syntax.js";
 /** Characters of a text without a match, of which the table shows one line. */
 const LINE = 300;
 /** Characters of an excerpt around a match, and the most that stand before the match. */
-const EXCERPT = 64;
-const CONTEXT = 20;
+const EXCERPT = 160;
+const CONTEXT = 60;
 /** In one text. Later matches stay unmarked. */
 const MARKS = 50;
 
@@ -45,9 +45,10 @@ export function fold(text) {
 function spellings({ field, path, parts }) {
   if (!field) return [parts.join("*").replace(/^[*:]+|\*+$/g, "")];
   if (!path.length) return parts;
-  const name = `"${path[path.length - 1]}":`;
+  const name = path[path.length - 1];
   const value = /^[<>]/.test(parts[0]) ? "" : parts[0];
-  return value ? [`${name}${value}`, `${name}"${value}`, `${name}[`] : [name];
+  // As JSON, and as the list of events writes a member.
+  return value ? [`"${name}":${value}`, `"${name}":"${value}`, `"${name}":[`, `${name}: ${value}`] : [`"${name}":`, `${name}:`];
 }
 
 /** @type {WeakMap<Query, Record<string, string[]>>} */
@@ -114,13 +115,13 @@ function markRanges(text, ranges, from, until) {
 export function marked(text, wanted) { return markRanges(text, matches(text, wanted), 0, text.length); }
 
 /**
- * A part of a long text that shows its first match, or else starts at `fallback`.
- * @param {string} text @param {string[]} wanted @param {number} fallback
+ * A part of a long text that shows its first match, or else its beginning.
+ * @param {string} text @param {string[]} wanted
  */
-export function excerpt(text, wanted, fallback) {
+export function excerpt(text, wanted) {
   const ranges = matches(text, wanted);
   const [first] = ranges;
-  let from = first ? Math.max(0, first[0] - CONTEXT) : fallback;
+  let from = first ? Math.max(0, first[0] - CONTEXT) : 0;
   // At a word, if one begins before the match.
   if (first && from) from += text.slice(from, first[0]).indexOf(" ") + 1;
   // Not between the halves of a character.

@@ -75,8 +75,11 @@ export function noteLine(source) {
   return (text.match(TOKEN) ?? []).map((/** @type {string} */ token) => (token.startsWith('"') ? `"${JSON.parse(token)}"` : token)).join("");
 }
 
-/** @param {string} text */
-function isStructure(text) {
+/**
+ * Whether a text is a JSON object or array.
+ * @param {string} text
+ */
+export function isStructure(text) {
   try {
     return /^\s*[[{]/.test(text) && Boolean(JSON.parse(text));
   } catch {

@@ -42,7 +42,7 @@ export class Overview {
       const isSmall = found.rows[0].sequence < SMALL_LOG;
       const entries = from && !isSmall ? await volume(this.#query, this.#signal).catch(() => null) : null;
       this.#showsVolume = Boolean(entries);
-      if (entries) this.figure.replaceChildren(draw(entries, "log entry", "by the time they arrived. Updates, changes to settings and deleted events count too", this.#zoom("recorded_")));
+      if (entries) this.figure.replaceChildren(draw(entries, "saved change", "to events and settings, by when they were recorded", this.#zoom("recorded_")));
       const since = from ? await timeOf(from, this.#signal) : undefined;
       this.#draw(await count(this.#query, found, 20, this.#signal, since), found);
       if (!since || entries || !(isSmall || this.#query.filters.some(isEdge))) return;
@@ -98,7 +98,7 @@ function figures(query, { failed, median_seconds: median, p95_seconds: p95 }) {
   if (failed === undefined) return [];
   return [
     failed ? make("a", { class: "bad", href: address(adding(query, "outcome:failed")) }, `${failed.toLocaleString("en")} failed`) : make("span", null, "None failed"),
-    median === undefined ? "" : make("span", { title: "Half of the finished runs took at most this long" }, "median ", make("b", null, duration(median))),
-    p95 === undefined ? "" : make("span", { title: "95% of the finished runs took at most this long" }, "95% within ", make("b", null, duration(p95))),
+    median === undefined ? "" : make("span", null, "half finished within ", make("b", null, duration(median))),
+    p95 === undefined ? "" : make("span", null, "95% within ", make("b", null, duration(p95))),
   ];
 }

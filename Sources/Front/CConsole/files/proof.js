@@ -55,7 +55,7 @@ export async function check(proof, verifier, leafHash) {
   const leaf = await hash([0], bytes(extra.slice(6)));
   const hex = [...leaf].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   const found = await root(leaf, Number(index.slice(6)), Number(size), path.map(bytes));
-  if (hex !== leafHash || !found || !equal(found, bytes(digest))) throw new Error("The hashes do not lead to the signed root.");
-  if (!await isSigned(note, verifier)) throw new Error("The signature does not match the log's key.");
+  if (hex !== leafHash || !found || !equal(found, bytes(digest))) throw new Error("The check failed: this event does not match the signed log.");
+  if (!await isSigned(note, verifier)) throw new Error("The check failed: the log's signature is not valid.");
   return Number(size);
 }

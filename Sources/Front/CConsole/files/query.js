@@ -9,7 +9,8 @@ import { duration, moment } from "./time.js";
 /**
  * `text` is in the query language. `filters` are the chips: the API's filters, and `text:` for its `search.term`.
  * `time` is the moment from which relative times count, once a search has fixed it.
- * @typedef {{ text: string, filters: string[], time?: string }} Query
+ * `columns` are the list's extra ones, such as `notes.price`.
+ * @typedef {{ text: string, filters: string[], time?: string, columns?: string[] }} Query
  */
 
 const VALUE_FILTER = /^(not_)?(script_name|host_name|file_name|application|updated_in|unique_id|outcome):(.*)$/s;
@@ -26,7 +27,7 @@ const NAMES = {
 export function readQuery(parameters) {
   // Links from before the query language have a literal text in `q`.
   const filters = [...parameters.getAll("f"), ...(parameters.get("q") ? [`text:${parameters.get("q")}`] : [])];
-  return filters.reduce(adding, { text: parameters.get("query") ?? "", filters: [] });
+  return filters.reduce(adding, { text: parameters.get("query") ?? "", filters: [], columns: [...new Set(parameters.getAll("column"))] });
 }
 
 /** @param {Query} query @param {string} [page] */
@@ -34,6 +35,7 @@ export function address(query, page = "events") {
   const parameters = new URLSearchParams();
   if (query.text) parameters.set("query", query.text);
   for (const filter of query.filters) parameters.append("f", filter);
+  for (const column of query.columns ?? []) parameters.append("column", column);
   const text = parameters.toString();
   return `#/${page}${text ? `?${text}` : ""}`;
 }
@@ -48,7 +50,7 @@ export function adding(query, filter) {
   const isSingle = /(since|until|longer_than|shorter_than|text)$/.test(name);
   const opposite = name.startsWith("not_") ? name.slice(4) + rest : `not_${name}${rest}`;
   return {
-    text: query.text,
+    text: query.text, columns: query.columns,
     filters: [...query.filters.filter((other) => other !== filter && other !== opposite
       && !(isSingle && other.startsWith(`${name}:`))), filter],
   };
@@ -56,12 +58,12 @@ export function adding(query, filter) {
 
 /** @param {Query} query @param {string} filter @returns {Query} */
 export function removing(query, filter) {
-  return { text: query.text, filters: query.filters.filter((other) => other !== filter) };
+  return { text: query.text, columns: query.columns, filters: query.filters.filter((other) => other !== filter) };
 }
 
 /** @param {string} filter */
 export function words(filter) {
-  if (filter === "running") return "no stop yet";
+  if (filter === "running") return "not finished";
   if (filter === "finished") return "finished";
   const colon = filter.indexOf(":");
   if (colon < 0) return filter;
@@ -79,7 +81,7 @@ export function words(filter) {
  */
 export function withTypedText(query) {
   const box = document.getElementById("search");
-  return box instanceof HTMLInputElement ? { text: box.value.trim(), filters: query.filters } : query;
+  return box instanceof HTMLInputElement ? { text: box.value.trim(), filters: query.filters, columns: query.columns } : query;
 }
 
 /**
@@ -122,7 +124,7 @@ function translate({ filters: chips }) {
  * The query without the chips that become terms of the language.
  * @param {Query} query @returns {Query}
  */
-export function withoutTerms(query) { return { text: query.text, filters: translate(query).filters }; }
+export function withoutTerms(query) { return { text: query.text, columns: query.columns, filters: translate(query).filters }; }
 
 /**
  * As parameters of a search or a count.
@@ -174,7 +176,7 @@ export function withoutLanguage(query) {
   const words = readTerms(query.text);
   const isPlain = words.every((term) => !term.field && !term.isNegated) && !/\b(OR|AND)\b/.test(query.text) && !filters.some((filter) => filter.startsWith("text:"));
   const phrase = isPlain ? words.map((term) => term.parts.join("")).join(" ").trim() : "";
-  return { query: { text: "", filters: phrase ? [...filters, `text:${phrase}`] : filters }, phrase, dropped: [phrase ? "" : query.text, ...terms].filter(Boolean) };
+  return { query: { text: "", columns: query.columns, filters: phrase ? [...filters, `text:${phrase}`] : filters }, phrase, dropped: [phrase ? "" : query.text, ...terms].filter(Boolean) };
 }
 
 /**

@@ -1,6 +1,7 @@
 // The rows of a search, page by page, with the line above them that counts them.
 
 import { baseURL, search } from "./api.js";
+import { askForColumns } from "./columns.js";
 import { copy, make, plural } from "./dom.js";
 import { readOneNode } from "./outage.js";
 import { lacksOutcome } from "./outcome.js";
@@ -9,6 +10,7 @@ import { adding, address, bodyParameters, isByStart, removing, words } from "./q
 import { eventRow, eventTable } from "./rows.js";
 import { queryRemark } from "./searchbox.js";
 import { may, who } from "./session.js";
+import { quote } from "./syntax.js";
 import { whole } from "./time.js";
 import { currentVisit } from "./visits.js";
 
@@ -35,6 +37,11 @@ export class Results {
    * @type {Row}
    */
   #page = {};
+  /**
+   * The first rows, whose members are offered as columns.
+   * @type {Row[]}
+   */
+  #sample = [];
   #query;
   #signal;
 
@@ -42,7 +49,7 @@ export class Results {
   constructor(query, signal) {
     this.#query = query;
     this.#signal = signal;
-    this.element = make("section", null, this.status, eventTable(this.body, query), this.#more);
+    this.element = make("section", null, this.status, make("div", { class: "scroller" }, eventTable(this.body, query)), this.#more);
   }
 
   /** Loads the first rows; after Back, as many as were shown before. */
@@ -115,6 +122,7 @@ export class Results {
     this.body.inert = false;
     this.body.classList.remove("old");
     if (rows.some(lacksOutcome)) document.getElementById("older")?.removeAttribute("hidden");
+    this.#sample = [...this.#sample, ...rows].slice(0, NEXT_PAGE);
     this.body.append(...rows.map((row) => eventRow(row, this.#query)));
   }
 
@@ -122,13 +130,13 @@ export class Results {
   #drawStatus(query) {
     const { next, complete, searched, expired } = this.#page;
     const shown = this.body.children.length;
-    const progress = searched ? `, searched ${Math.floor((searched.events / searched.of) * 100)}% of the log` : "";
+    const progress = searched ? `, searched ${Math.floor((searched.events / searched.of) * 100)}% of all events` : "";
     this.#drawTotal();
     this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), this.#total, progress, this.#order),
       make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
-      shown && may("events/export") ? make("a", { href: this.#query.text || this.#query.filters.length ? address(this.#query, "export") : "#/export?all" }, "Export these") : "");
+      make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
-    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events recorded through ${whole(expired.recorded_through)} may have expired.`) : "");
+    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age.`) : "");
     if (!shown && !next) this.#drawEmpty();
   }
 
@@ -147,7 +155,7 @@ export class Results {
 
   #drawEmpty() {
     const query = this.#query;
-    this.body.append(make("tr", null, make("td", { colspan: 7 }, query.text || query.filters.length ? noMatch(query) : noEvents())));
+    this.body.append(make("tr", null, make("td", { colspan: 7 + (query.columns?.length ?? 0) }, query.text || query.filters.length ? noMatch(query) : noEvents())));
   }
 }
 
@@ -158,9 +166,11 @@ export class Results {
 function noMatch(query) {
   const [edges, others] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
   const link = (/** @type {string} */ text, /** @type {Query} */ wider) => make("a", { class: "button", href: address(wider) }, text);
+  // A word matches only a whole ID, so "48213" does not find the event "order-48213".
+  const isPlain = /^[\p{L}\p{N}][\p{L}\p{N}\s_.-]*$/u.test(query.text);
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
-    edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "Earlier revisions, removed events and administrative changes of this period are not listed."),
-    make("p", { class: "actions" }, query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
+    edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
+    make("p", { class: "actions" }, isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
     make("p", null, make("a", { href: "#/events" }, "Show all events")));
 }
@@ -171,6 +181,6 @@ function noEvents() {
   // An event that is posted with an administrator's token has no application, so colleagues would not see it.
   if (may("tokens/create")) return make("div", { class: "empty" }, title, make("p", { class: "actions" }, make("a", { class: "button", href: "#/welcome" }, "Connect a script")));
   const event = `{"unique_id":"first","script_name":"Hello","host_name":"me","file_name":"none","start_time":"${new Date().toISOString()}"}`;
-  return make("div", { class: "empty" }, title, make("p", null, "Post one with your application's token:"),
+  return make("div", { class: "empty" }, title, make("p", null, "To send a first one, put your application's token in DAYBOOK_TOKEN and run:"),
     make("pre", null, `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" -H 'Content-Type: application/json' \\\n  -d '${event}' \\\n  ${baseURL()}/api/v1/audit_events_fmp/create`));
 }

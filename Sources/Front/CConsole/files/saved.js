@@ -8,7 +8,7 @@ import { address, withTypedText, words } from "./query.js";
 /** @typedef {import("./query.js").Query} Query */
 /**
  * `period` names one that moves with time, such as "Last 7 days". A fixed one is in `filters`.
- * @typedef {{ name: string, text: string, filters: string[], period: string }} SavedSearch
+ * @typedef {{ name: string, text: string, filters: string[], period: string, columns?: string[] }} SavedSearch
  */
 
 /** Another one is refused. */
@@ -20,7 +20,8 @@ function load() {
   const isText = (/** @type {unknown} */ value) => typeof value === "string";
   try {
     return JSON.parse(localStorage.getItem(storageKey("searches")) ?? "[]")
-      .filter((/** @type {SavedSearch} */ search) => Array.isArray(search?.filters) && [search.name, search.text, search.period, ...search.filters].every(isText));
+      .filter((/** @type {SavedSearch} */ search) => Array.isArray(search?.filters) && Array.isArray(search.columns ?? [])
+        && [search.name, search.text, search.period, ...search.filters, ...search.columns ?? []].every(isText));
   } catch {
     return [];
   }
@@ -40,10 +41,10 @@ export function savedSearches(query) {
     say(`Deleted the saved search “${name}”`);
     draw();
   };
-  const draw = () => element.replaceChildren(...load().map(({ name, text, filters, period }) => make("span", { class: "saved" },
-    make("a", { href: address({ text, filters: [...filters, ...periodFilters(period)] }), title: name }, name),
+  const draw = () => element.replaceChildren(...load().map(({ name, text, filters, period, columns }) => make("span", { class: "saved" },
+    make("a", { href: address({ text, filters: [...filters, ...periodFilters(period)], columns }), title: name }, name),
     make("button", { type: "button", "aria-label": `Delete the saved search ${name}`, title: "Delete", onclick: () => remove(name) }, "×"))),
-  query.text || query.filters.length ? make("button", { type: "button", class: "link", onclick: () => askForName(withTypedText(query), draw) }, "Save this search") : "");
+  query.text || query.filters.length || query.columns?.length ? make("button", { type: "button", class: "link", onclick: () => askForName(withTypedText(query), draw) }, "Save this search") : "");
   draw();
   return element;
 }
@@ -64,7 +65,7 @@ function askForName(query, onSaved) {
     const others = load().filter((search) => search.name !== name);
     try {
       if (others.length >= MAXIMUM_SEARCHES) throw new Error(`There are ${MAXIMUM_SEARCHES} saved searches already. Delete one first.`);
-      store([...others, { name, text: query.text, filters: period ? conditions : query.filters, period }]);
+      store([...others, { name, text: query.text, filters: period ? conditions : query.filters, period, columns: query.columns }]);
       dialog.close();
       onSaved();
     } catch (cause) {
@@ -73,7 +74,7 @@ function askForName(query, onSaved) {
   };
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "save-search" }, make("form", { onsubmit: save },
     make("h1", { id: "save-search" }, "Save this search"), make("label", { for: "saved-name" }, "Name"), input,
-    make("p", { class: "soft hint" }, "It is kept in this browser, for everybody who uses it, and replaces a saved search of the same name.", period && ` “${period}” moves with the date.`), error,
+    make("p", { class: "soft hint" }, "It is saved in this browser only. A saved search with the same name is replaced.", period && ` “${period}” will count from the day you open it.`), error,
     make("div", { class: "actions" }, make("button", { class: "main" }, "Save"), make("button", { type: "button", onclick: () => dialog.close() }, "Cancel")))));
   dialog.onclose = () => dialog.remove();
   document.body.append(dialog);

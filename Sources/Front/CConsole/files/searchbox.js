@@ -103,7 +103,7 @@ export function syntaxError({ query, position, detail, suggestion }) {
   input.focus();
   if (position && input.value === query) input.setSelectionRange(before.length, before.length);
   const reason = suggestion ? detail.replace(`; try ${suggestion}`, "") : detail;
-  return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, "The query is not valid"), position ? ` ${reason}.` : `: ${reason}.`),
+  return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, "Daybook cannot read this search"), position ? ` ${reason}.` : `: ${reason}.`),
     position && make("pre", null, before, make("mark", null, wrong || " "), query.slice(before.length + wrong.length)),
     suggestion && make("p", null, "Try ", make("code", null, suggestion)));
 }
@@ -116,7 +116,7 @@ export function queryRemark({ read_as: readAs, hint }, query) {
   // The server has corrected the text together with the terms of the chips.
   const base = bodyParameters(query).q === query.text.trim() ? query : withoutTerms(query);
   return [
-    readAs && make("p", { class: "soft" }, "Read as ", make("code", null, readAs), ". To search for the text itself, put it in double quotes."),
+    readAs && make("p", { class: "soft" }, "Searched for ", make("code", null, readAs), ". To find exactly what you typed, put it in double quotes."),
     hint && make("p", { class: "banner" }, make("span", null, make("b", null, "Hint:"), ` ${hint.message}.`),
       hint.query && make("a", { href: address({ ...base, text: hint.query }) }, "Search for ", make("code", null, hint.query))),
   ].filter(Boolean);

@@ -50,7 +50,7 @@ class Tally {
 
 /** @param {Query} query @param {Results} results @param {AbortSignal} page */
 export function liveButton(query, results, page) {
-  const button = make("button", { type: "button", class: "live", disabled: true, "aria-pressed": "false" }, make("i", { class: "dot" }), "Live");
+  const button = make("button", { type: "button", class: "live", disabled: true, "aria-pressed": "false", title: "Show new events as they arrive" }, make("i", { class: "dot" }), "Live");
   /** @type {AbortController | null} */
   let stream = null;
   const stop = () => {

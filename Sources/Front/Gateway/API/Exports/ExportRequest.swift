@@ -42,7 +42,8 @@ struct ExportRequest {
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         var export = EventExport(
             file.format, ofAdministration: filter.resources == .administration,
-            includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome)
+            includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome,
+            includesReason: file.includesReason)
         export.countsErasures = filter.reach.acceptsErased
         export.query = requested
         var form = StreamForm(export)
@@ -118,6 +119,7 @@ private struct FileOptions {
     let revisions: ExportRun.Revisions
     let includesRemoved: Bool
     let includesOutcome: Bool
+    let includesReason: Bool
     let countFrom: Sequence?
 
     init(_ query: NativeQuery, resources: EventFilter.Resources, _ faults: inout [ParameterFault]) {
@@ -139,9 +141,10 @@ private struct FileOptions {
         self.revisions = revisions ?? .all
         includesRemoved = query.flag("include_removed", &faults)
         let columns: String? = query.word("columns")
-        includesOutcome = columns == "outcome"
+        includesReason = columns == "outcome,reason"
+        includesOutcome = columns == "outcome" || includesReason
         if columns != nil, !includesOutcome {
-            faults.append(ParameterFault("columns", .unrecognized, "outcome"))
+            faults.append(ParameterFault("columns", .unrecognized, "outcome or outcome,reason"))
         } else if includesOutcome, name != "csv" || resources == .administration {
             faults.append(ParameterFault("columns", .notAllowed, "only for audit events as csv"))
         }

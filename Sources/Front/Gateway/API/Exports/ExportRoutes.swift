@@ -46,7 +46,9 @@ enum ExportRoutes {
         .query(
             "complete", .flag,
             "with format=tar: everything of a period, and the proof that nothing is missing"),
-        .query("columns", .words(["outcome"]), "with format=csv: add this column at the end"),
+        .query(
+            "columns", .words(["outcome", "outcome,reason"]),
+            "with format=csv: add these columns at the end"),
         .query("omit_names", .flag, "leave out written_by_name, which no proof covers"),
     ]
 }
