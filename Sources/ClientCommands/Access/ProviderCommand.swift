@@ -229,9 +229,13 @@ package enum ProviderCommand {
     private static func delete(_ arguments: Arguments) throws -> ExitCode {
         let request = HTTPRequest(method: "DELETE", target: path, headers: [IdempotentRequest.key])
         // Listed first, because the deletion may end the caller's session.
-        let users =
-            (try? Unlinking.linkedUsers(arguments))
-            ?? "users whom `daybook user list` shows as linked need a password and roles\n"
+        let users: String
+        do {
+            users = try Unlinking.linkedUsers(arguments)
+        } catch  where arguments.isSet("confirm") {
+            // Deleting needs no permission to list users.
+            users = "users whom `daybook user list` shows as linked need a password and roles\n"
+        }
         guard users.isEmpty || arguments.isSet("confirm") else {
             StandardStream.error.write("Without the provider, " + users)
             throw CommandFailure(

@@ -40,8 +40,7 @@ enum Unlinking {
         var lines: [String] = []
         try DirectoryCall.pages("users", arguments) { answer, users in
             for user in users where answer.isTrue("linked", user) {
-                // A suspended user has no record, and is meant to stay out.
-                if answer.texts("records", user).isEmpty { continue }
+                if answer.isTrue("suspended", user) { continue }
                 let command =
                     roleCommand(answer, user, mapped: answer.texts("mapped_roles", user))
                     ?? "daybook user update \(answer.text("id", user))"

@@ -6,19 +6,21 @@ package enum UserCommand {
     package static let commands: [Command] = [
         Command(
             words: ["user", "create"], operands: "EMAIL", operandCount: 1,
-            summary: "create a user",
+            summary: "let a person log in",
             details: """
-                A user needs a --record to have any role. The records client, employee and liaison
-                grant the roles of the same names. To create the first administrator of a new
-                cluster, use the cluster's first token (admin-token).
+                Choose --access for one --application. A viewer reads and searches its events. An
+                editor also records and corrects them. An administrator also erases them, and manages
+                the application's tokens, roles and settings. Every Daybook begins with the
+                application planox2; `daybook application list` shows all.
+                Daybook sends no invitation: tell the person the password yourself.
                 """,
             flags: Flag.connection + userFlags,
             examples: [
-                "daybook user create ada@example.com --record employee "
-                    + "--role planox2/administrator --password-file password "
-                    + "--token-file admin-token",
-                "daybook user create bob@example.com --record client --first-name Bob",
-            ], run: { try change("create", by: "email", $0) }),
+                "daybook user create bob@example.com --access viewer --application planox2 "
+                    + "--password-file password",
+                "daybook user create ada@example.com --record employee --cluster-administrator "
+                    + "--password-file password --token-file admin-token",
+            ], run: create),
         Command(
             words: ["user", "list"], aliases: ["index"], summary: "list users",
             flags: Flag.connection + [
@@ -29,11 +31,11 @@ package enum UserCommand {
             run: list),
         Command(
             words: ["user", "update"], operands: "ID|EMAIL|NAME", operandCount: 1,
-            summary: "update a user",
+            summary: "change a user's access, password or name",
             details: """
-                Only the given fields change. A new password ends the user's sessions, and unlinks
-                a user of `daybook sso`. --record none suspends the user, and lists the tokens that
-                the user made.
+                Only what you name changes. --access replaces the access that the user had, in all
+                applications. --access none suspends the user, and lists the tokens that the user made.
+                A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
             flags: Flag.connection + [
                 .value("email", "ADDRESS", "new e-mail address"), RemainingTokens.flag,
@@ -42,7 +44,8 @@ package enum UserCommand {
             ] + userFlags,
             examples: [
                 "daybook user update ada@example.com --password-file new-password",
-                "daybook user update 0123456789abcdef --record employee --role none",
+                "daybook user update bob@example.com --access editor --application planox2",
+                "daybook user update bob@example.com --access none",
                 "daybook user update 0123456789abcdef --cluster-administrator=false",
             ], isDestructive: { _ in true }, run: update),
         Command(
@@ -50,7 +53,7 @@ package enum UserCommand {
             summary: "delete a user and end their sessions",
             details: """
                 If somebody has left, suspend them instead, which keeps their name in the history:
-                `daybook user update EMAIL --record none --revoke-tokens`. Delete to forget a person.
+                `daybook user update EMAIL --access none --revoke-tokens`. Delete to forget a person.
                 The e-mail address, names, phone number, company and password are removed from the
                 files of all nodes soon after, and so are the client addresses in the user's records.
                 Tokens that the user made are listed, and go on working without --revoke-tokens.
@@ -63,11 +66,15 @@ package enum UserCommand {
     ]
 
     private static let userFlags: [Flag] = [
+        .value("access", "LEVEL", "viewer, editor or administrator; none suspends the user"),
+        .value("application", "SLUG", "the application that --access is for, such as planox2"),
         .value("password-file", "FILE", "a file whose first line is the password"),
         .value("first-name", "NAME", "first name"), .value("last-name", "NAME", "last name"),
         .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
         .repeated(
-            "record", "KIND", "client, employee, liaison, or none to remove all; may be repeated"),
+            "record", "KIND",
+            "in place of --access, for every application: liaison (reads), client (records), "
+                + "employee (does both and corrects), or none; may be repeated"),
         .repeated("role", "APP/ROLE", "additional role, or none to remove all; may be repeated"),
         .toggle("remember-me", "the user's sessions do not expire"),
         .toggle(
@@ -103,9 +110,19 @@ package enum UserCommand {
         return .done
     }
 
+    private static func create(_ arguments: Arguments) throws -> ExitCode {
+        if try access(arguments) ?? "none" != "none", arguments.value("password-file") == nil {
+            throw UsageError("--password-file is missing: the user needs a password to log in")
+        }
+        return try change("create", by: "email", arguments)
+    }
+
     private static func update(_ arguments: Arguments) throws -> ExitCode {
-        guard !arguments.isSet("revoke-tokens") || arguments.all("record") == ["none"] else {
-            throw UsageError("--revoke-tokens needs --record none, which suspends the user")
+        let suspends: Bool =
+            arguments.all("record") == ["none"] || arguments.value("access") == "none"
+        guard !arguments.isSet("revoke-tokens") || suspends else {
+            throw UsageError(
+                "--revoke-tokens needs --access none or --record none, which suspend the user")
         }
         return try change(
             "update", by: "id", arguments.resolvingName(in: [.users], unlessItHas: "@"))
@@ -131,6 +148,15 @@ package enum UserCommand {
         let mapped = action == "update" ? Unlinking.rolesAtStake(arguments) : nil
         let answer = try DirectoryCall.call("users", action, body, arguments)
         let data = try DirectoryCall.data(answer)
+        // Releases without `access` ignore it, and do not know `suspended` either.
+        if arguments.value("access") != nil, answer.member("email", data) != nil,
+            answer.member("suspended", data) == nil
+        {
+            throw CommandFailure(
+                .refused,
+                "the user was saved without --access, because the server runs an older release: "
+                    + "use `daybook user update` with --record and --role")
+        }
         if arguments.isSet("json") {
             StandardStream.output.write(answer.raw(data) + "\n")
         } else {
@@ -166,6 +192,7 @@ package enum UserCommand {
         if let path = arguments.value("password-file") {
             object.member("password", try password(path), to: &body)
         }
+        if let access = try access(arguments) { object.member("access", access, to: &body) }
         let lists: [(flag: String, member: StaticString)] = [
             ("record", "records"), ("role", "roles"),
         ]
@@ -181,6 +208,36 @@ package enum UserCommand {
         }
         object.close(to: &body)
         return body
+    }
+
+    /// The member `access`. The gateway knows which records and roles it stands for.
+    private static func access(_ arguments: Arguments) throws(UsageError) -> String? {
+        let application: String? = arguments.value("application")
+        // DAYBOOK_APPLICATION may be set for other commands.
+        let namesApplication: Bool = arguments.origins["application"] == .flag
+        guard let level = arguments.value("access") else {
+            if namesApplication { throw UsageError("--application needs --access") }
+            return nil
+        }
+        guard ["viewer", "editor", "administrator", "none"].contains(level) else {
+            throw UsageError(
+                "--access must be viewer, editor, administrator or none, not \"\(level)\"")
+        }
+        let others: [String] = ["record", "role", "cluster-administrator", "assigned-roles-only"]
+        if let other = others.first(where: { !arguments.all($0).isEmpty }) {
+            throw UsageError("--access cannot be combined with --\(other)")
+        }
+        if level == "none" {
+            if namesApplication {
+                throw UsageError("--access none is for all applications: leave out --application")
+            }
+            return level
+        }
+        guard let application else {
+            throw UsageError(
+                "--application is missing, such as planox2: `daybook application list` shows all")
+        }
+        return "\(application)/\(level)"
     }
 
     /// The first line of a file: passwords are never in flags, where others can see them.

@@ -4,7 +4,7 @@ import JSON
 enum WideningLines {
     static let ofRecords: String =
         "note: a user's record (client, employee or liaison) gives the role of that name in every application that has "
-        + "one. To keep such users out, delete the role there, or create the application with --roles administrator,application"
+        + "one. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
 
     /// `data` is the application or role in the response.
     static func lines(_ answer: JSONAnswer, _ data: Int) -> [String] {

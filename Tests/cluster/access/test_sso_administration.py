@@ -12,7 +12,7 @@ import pytest
 from support.guides import guide, replaced
 from support.harness import BINARY, until
 from support.mock_provider import ADA, CLIENT_ID, CLIENT_SECRET, MockProvider, sign_in
-from support.program import with_variables
+from support.program import daybook, with_variables
 from support.restoring import restore
 from support.stored_files import holding
 from support.wire import sensitive
@@ -199,6 +199,21 @@ class TestWithoutTheProvider:
         for command in re.findall(r"(?m): (daybook .*)$", told):
             follow(server, command)
         assert log_in(server, ADA["email"])["status"] == "action-successful"
+
+    def test_deleting_reports_why_it_cannot_list_the_users(self, server):
+        body = {"kind": "admin", "permissions": ["cluster/settings"]}
+        token = server.call("POST", "/api/v1/tokens/create", body)["data"]["token"]
+        told = daybook("sso", "delete", "--to", server.url, environment={"DAYBOOK_TOKEN": token}, code=None).stderr
+        assert "users/index" in told and "Without the provider" not in told
+        assert settings(server)["configured"]
+
+    def test_deleting_names_a_linked_user_who_has_yet_to_register(self, server, provider):
+        server.run("user", "delete", ADA["email"])
+        server.call("POST", "/api/v1/users/create", {"email": ADA["email"], "password": PASSWORD})
+        sign_in(server, provider, password=PASSWORD)
+        assert ADA["email"] in server.run("sso", "delete", code=1).stderr
+        server.run("user", "update", ADA["email"], "--access", "none")
+        assert server.call("POST", "/api/v1/users/read", {"email": ADA["email"]})["data"]["suspended"]
 
     def test_deleting_names_who_needs_a_password(self, server, provider, scratch):
         server.run("user", "delete", ADA["email"])

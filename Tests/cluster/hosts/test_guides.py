@@ -185,12 +185,17 @@ def period(block, server):
 
 
 def test_the_commands_for_first_setup(terminal, server):
-    terminal.run(guide("user create", "first-setup"))
+    terminal.variables.pop("DAYBOOK_TOKEN", None)
+    setup = guide("export DAYBOOK_TOKEN_FILE", "first-setup")
+    terminal.link("daybook-data/admin-token", terminal.directory / "admin-token")
+    terminal.run(setup + guide("--cluster-administrator", "first-setup"))
+    terminal.run(setup + guide("--access viewer", "first-setup"), "audit_events_fmp/index")
+    terminal.run(setup + guide("--access none", "first-setup"))
     login = guide("sessions/create", "first-setup")
     terminal.run(login, "dbk_ses_")
-    terminal.run(guide("token create", "first-setup") + "cat filemaker-01.token", "dbk_app_")
+    terminal.run(setup + guide("token create", "first-setup") + "cat filemaker-01.token", "dbk_app_")
     terminal.write("password", "another long password\n")
-    terminal.run(guide("user update", "first-setup"))
+    terminal.run(setup + guide("user update ada", "first-setup"))
     assert terminal.exit_code(login) != 0, "the old password still works"
 
 

@@ -41,7 +41,7 @@ package enum CommandResponse {
         if case .user(let id) = reply, let user = state.directory?.user(id),
             shows(user, after: command.command, state)
         {
-            UserJSON.append(user, to: &output)
+            UserJSON.append(user, state, to: &output)
         } else if case .role(let name, let access) = reveal, let role = state.directory?.role(name)
         {
             RoleJSON.append(role, access, to: &output)

@@ -38,7 +38,7 @@ enum SessionJSON {
             let application = application.isEmpty ? session.application : application
             object.member("application", application, to: &output)
             object.name("user", to: &output)
-            UserJSON.append(user, to: &output)
+            UserJSON.append(user, state, to: &output)
             object.member("records", user.records.slugs, to: &output)
             let roles = state.directory?.roles(of: user, in: application).map(\.slug) ?? []
             object.member("roles", roles, to: &output)
@@ -62,10 +62,10 @@ enum UserJSON {
             .optional("updated_at", .time), .optional("last_used_on", .nullable(.text())),
             .optional("linked", .flag), .optional("mapped_roles", .array(.text())),
             .optional("assigned_roles_only", .flag), .optional("last_sign_in_at", .time),
-            MadeTokens.member,
+            .optional("suspended", .flag), MadeTokens.member,
         ]))
 
-    static func append(_ user: UserRow, to output: inout [UInt8]) {
+    static func append(_ user: UserRow, _ state: GatewayState, to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.member("id", user.id.description, to: &output)
         object.member("email", user.email, to: &output)
@@ -88,6 +88,7 @@ enum UserJSON {
             "mapped_roles", user.mappedRoles.map { "\($0.application)/\($0.role)" }, to: &output)
         object.member(
             "assigned_roles_only", user.standing.contains(.assignedRolesOnly), to: &output)
+        object.member("suspended", state.directory?.keepsOut(user) ?? false, to: &output)
         if let link = user.link {
             object.member("last_sign_in_at", RFC3339.text(link.signedInAt), to: &output)
         }

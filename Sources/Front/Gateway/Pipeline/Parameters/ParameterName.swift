@@ -2,7 +2,7 @@
 /// object: `{"page":{"size":10}}`.
 package enum ParameterName: UInt8, CaseIterable, Sendable {
     case issuer, clientID, clientSecret, redirectURI, scopes, claim, mapping, record, sessionHours
-    case passwords, label, authMethod, assignedRolesOnly
+    case passwords, label, authMethod, assignedRolesOnly, access
     case newlineFraming, secret, newKey
     case query, queryTime
     case uniqueID, scriptName, hostName, fileName, startTime, stopTime, notes, updatedIn, token
@@ -28,6 +28,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     private static let texts = [
         "issuer", "client_id", "client_secret", "redirect_uri", "scopes", "claim", "mapping",
         "record", "session_hours", "passwords", "label", "auth_method", "assigned_roles_only",
+        "access",
         "newline_framing", "secret", "new_key",
         "q", "query_time",
         "unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes",

@@ -7,7 +7,13 @@ import Records
 /// A request to log in. Its steps are `plan`, then `command` once the password is hashed, then
 /// `response` once the leader has recorded the session.
 package struct Login: Sendable {
+    /// In place of a slug: the gateway chooses an application in which the user has a role.
+    private static let anyApplication: String = "*"
+    /// Preferred for a user who has a role in several applications.
+    private static let usualApplication: String = "planox2"
+
     let email: String
+    /// Empty if the gateway is to choose.
     let application: String
     let remembersMe: Bool?
     let response: LoginResponse
@@ -20,11 +26,12 @@ package struct Login: Sendable {
     ) throws(Refusal) -> RequestPlan {
         if case .text(let range) = request.parameters.set[.application], !range.isEmpty {
             let slug = String(decoding: request.parameters.set.text[range], as: UTF8.self)
-            _ = try Authorization.application(slug, for: nil, state)
+            if slug != anyApplication { _ = try Authorization.application(slug, for: nil, state) }
         }
         let email: String = request.parameters.text(.email) ?? ""
         let password: String = request.parameters.text(.password) ?? ""
-        let application: String = request.parameters.text(.application) ?? ""
+        let named: String = request.parameters.text(.application) ?? ""
+        let application: String = named == anyApplication ? "" : named
         let redirect: String? = request.parameters.text(.redirectURL)
         if let redirect, !(redirect.hasPrefix("https://") || redirect.hasPrefix("http://")) {
             request.parameters.fault(
@@ -62,6 +69,7 @@ package struct Login: Sendable {
         // Only now, or anybody could find out who administers the cluster.
         if directory.refusesPassword(of: user) { throw .passwordsOff }
         if directory.keepsOut(user) { throw .keptOut }
+        let application: String = chosenApplication(for: user, directory)
         let administers: Bool = user.standing.contains(.administersCluster)
         if !user.records.isEmpty, !administers, directory.roles(of: user, in: application).isEmpty {
             throw Refusal(.userRequiresRole)
@@ -82,5 +90,14 @@ package struct Login: Sendable {
                 request: entropy.request, author: id,
                 change: .directory(.createSession(row, rehashed: rehashed))),
             record: record ?? [], reveal: .login(response, token: token), surface: .compatible)
+    }
+
+    private func chosenApplication(for user: UserRow, _ directory: Directory) -> String {
+        guard application.isEmpty else { return application }
+        let all: [String] = directory.applications.map(\.slug)
+        let withRole: [String] = all.filter { !directory.roles(of: user, in: $0).isEmpty }
+        let open: [String] =
+            withRole.isEmpty || user.standing.contains(.administersCluster) ? all : withRole
+        return open.first { $0 == Self.usualApplication } ?? open.first ?? ""
     }
 }

@@ -8,11 +8,12 @@ struct UserParameters {
         .optional(.password, .password), .optional(.firstName, .name), .optional(.lastName, .name),
         .optional(.phone, .slug), .optional(.companyName, .name), .optional(.records, .texts),
         .optional(.roles, .texts), .optional(.rememberMe, .flag),
-        .optional(.clusterAdministrator, .flag),
+        .optional(.clusterAdministrator, .flag), .optional(.access, .name),
     ]
 
     private(set) var change: UserChange
     let password: String?
+    private let hasAccess: Bool
 
     /// Reads them and the views. Their errors are collected in `parameters`.
     init(
@@ -31,6 +32,9 @@ struct UserParameters {
         if change.administersCluster != nil {
             AccessParameters.requireOwners(for: .clusterAdministrator, &parameters, state)
         }
+        let access: String? = parameters.text(.access)
+        if let access { Self.readAccess(access, into: &change, stored: stored, &parameters, state) }
+        hasAccess = access != nil
         parameters.readViews()
         self.change = change
     }
@@ -49,6 +53,7 @@ struct UserParameters {
             // An empty list of records keeps the user out on purpose.
             if change.records == nil { row.standing.insert(.mayRegister) }
             if change.administersCluster ?? false { row.standing.insert(.administersCluster) }
+            if change.hasAssignedRolesOnly ?? false { row.standing.insert(.assignedRolesOnly) }
         }
         return row
     }
@@ -107,10 +112,44 @@ struct UserParameters {
     /// Reads the parameter that only `users/update` has.
     mutating func readAssignedRolesOnly(_ parameters: inout ParameterReader, _ state: GatewayState)
     {
-        change.hasAssignedRolesOnly = parameters.flag(.assignedRolesOnly)
-        if change.hasAssignedRolesOnly != nil, state.logRules < .v5 {
+        guard let isOnly = parameters.flag(.assignedRolesOnly) else { return }
+        change.hasAssignedRolesOnly = isOnly
+        if state.logRules < .v5 {
             parameters.fault(.assignedRolesOnly, .notAllowed, "run `daybook upgrade finish` first")
+        } else if hasAccess {
+            parameters.fault(.assignedRolesOnly, .notAllowed, "it cannot be combined with access")
         }
+    }
+
+    /// Reads `application/level` or `none`, which stands for the records, the roles and the marks.
+    private static func readAccess(
+        _ text: String, into change: inout UserChange, stored: UserRow?,
+        _ parameters: inout ParameterReader, _ state: GatewayState
+    ) {
+        guard change.records == nil, change.roles == nil, change.administersCluster == nil else {
+            return parameters.fault(
+                .access, .notAllowed,
+                "it cannot be combined with records, roles or cluster_administrator")
+        }
+        guard text != "none" else { return change.records = [] }
+        let parts: [String] = text.split(separator: "/", omittingEmptySubsequences: false)
+            .map(String.init)
+        guard parts.count == 2, let level = AccessLevel(rawValue: parts[1]) else {
+            return parameters.fault(
+                .access, .unrecognized,
+                "APPLICATION/viewer, APPLICATION/editor, APPLICATION/administrator or none")
+        }
+        guard let directory = state.directory, directory.application(parts[0]) != nil else {
+            return parameters.fault(.access, .unknownID, "there is no application \(parts[0])")
+        }
+        guard state.logRules >= .v5 else {
+            return parameters.fault(.access, .notAllowed, "run `daybook upgrade finish` first")
+        }
+        if let obstacle = level.obstacle(in: parts[0], directory) {
+            return parameters.fault(.access, .notAllowed, obstacle)
+        }
+        change.limit(
+            to: RoleAssignment(application: parts[0], role: level.roleSlug), stored: stored)
     }
 
     private static func records(

@@ -1,0 +1,58 @@
+import Ledger
+import Records
+
+/// Viewer, editor or administrator of one application: a plain name for one of its first roles.
+enum AccessLevel: String, CaseIterable {
+    case viewer, editor, administrator
+
+    /// nil if the role is none of the three, or was changed to allow more than its level promises.
+    init?(_ role: RoleRow) {
+        guard let level = Self.allCases.first(where: { $0.roleSlug == role.slug }),
+            role.reach == .own, !level.allowsMore(role)
+        else { return nil }
+        self = level
+    }
+
+    var roleSlug: String {
+        switch self {
+        case .viewer: "liaison"
+        case .editor: "employee"
+        case .administrator: "administrator"
+        }
+    }
+
+    /// Why this level cannot be given in the application; nil if it can.
+    func obstacle(in application: String, _ directory: Directory) -> String? {
+        let name: String = "\(application)/\(roleSlug)"
+        guard let role = directory.role(RoleAssignment(application: application, role: roleSlug))
+        else { return "\(rawValue) stands for the role \(name), which does not exist" }
+        if role.reach == .all {
+            return "\(rawValue) stands for the role \(name), which reaches all applications. "
+                + "Limit it first: daybook role update \(name) --reach own"
+        }
+        guard allowsMore(role) else { return nil }
+        return "\(rawValue) stands for the role \(name), which was changed to allow more. "
+            + "If that is intended, assign the role itself"
+    }
+
+    /// An administrator may hold any permission, such as `monitors/*` by name.
+    private func allowsMore(_ role: RoleRow) -> Bool {
+        guard self != .administrator else { return false }
+        let first: RoleRow? = Directory.rolesWithReach(of: role.application)
+            .first { $0.slug == roleSlug }
+        return !Set(role.permissions).isSubset(of: first?.permissions ?? [])
+    }
+}
+
+extension UserChange {
+    /// Leaves the user with this role and no other rights but those that a provider maps.
+    ///
+    /// Members that are right already stay unset, because an application's administrator may change only roles.
+    mutating func limit(to role: RoleAssignment, stored: UserRow?) {
+        roles = [role]
+        // Any record lets the user log in. This one would give the least if the mark were removed.
+        if stored?.records.isEmpty ?? true { records = .liaison }
+        if stored?.standing.contains(.assignedRolesOnly) != true { hasAssignedRolesOnly = true }
+        if stored?.standing.contains(.administersCluster) == true { administersCluster = false }
+    }
+}
