@@ -190,22 +190,22 @@ class TestAdministration:
         page.get_by_role("button", name="Add a user").click()
         page.get_by_label("E-mail address").fill("ben@example.com")
         page.get_by_label("First name").fill("Ben")
-        page.get_by_label("First password").fill("a-good-password")
-        expect(page.get_by_role("dialog")).to_contain_text("Ben cannot log in without a record.")
+        page.get_by_role("radio", name="Custom").check()
+        expect(page.get_by_role("dialog")).to_contain_text("Ben cannot log in until you tick")
         page.get_by_label("employee", exact=True).check()
         page.get_by_label("planox2/administrator", exact=True).check()
         sentence = page.get_by_role("dialog").get_by_role("status")
-        expect(sentence).to_contain_text("the role employee in every application that has one: now plano")
-        expect(sentence).to_contain_text("Ben also has planox2/administrator.")
+        expect(sentence).to_have_text("Ben will be employee in every application and planox2/administrator.")
         console.take(page, "add-user")
         page.get_by_role("button", name="Add", exact=True).click()
-        expect(row).to_contain_text("planox2/administrator")
+        page.get_by_role("button", name="Done").click()
+        expect(row).to_contain_text("Administrator of planox2")
         row.get_by_role("button", name="Change").click()
         page.get_by_label("planox2/administrator", exact=True).uncheck()
         page.get_by_role("dialog").get_by_role("button", name="Change").click()
-        expect(row).not_to_contain_text("planox2/administrator")
+        expect(row).not_to_contain_text("Administrator of planox2")
         row.get_by_role("button", name="Delete").click()
-        expect(page.get_by_role("dialog")).to_contain_text("All open sessions end at once.")
+        expect(page.get_by_role("dialog")).to_contain_text("They are logged out at once.")
         page.get_by_role("dialog").get_by_role("button", name="Delete").click()
         expect(row).to_have_count(0)
 
@@ -219,7 +219,7 @@ class TestAdministration:
 
     def test_a_token_is_shown_once_and_works_until_it_is_revoked(self, console, page):
         page.get_by_role("button", name="Make a token").click()
-        page.get_by_label("Name, to know it by").fill("backup script")
+        page.get_by_label("Name of the token").fill("backup script")
         page.get_by_role("button", name="Make", exact=True).click()
         token = page.locator("#secret").inner_text()
         assert ask(console.cluster.port, "GET", "/v1/self", headers=bearer(token)).status == 200, (
@@ -235,6 +235,7 @@ class TestAdministration:
         )
 
     def test_a_role_is_added_with_permissions_and_changed(self, console, page):
+        page.get_by_role("heading", name="Roles").click()
         page.get_by_role("button", name="Add a role").click()
         page.get_by_label("Short name").fill("reader")
         page.get_by_label("events/replay", exact=True).check()

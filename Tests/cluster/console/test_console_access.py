@@ -11,7 +11,7 @@ pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"}
 
 # By label: what the dialog's sentence says, and the events that such a token reads.
 REACHES = {
-    "this application": ("all events of planoorder, whoever wrote them, and no others", ["order"]),
+    "this application": ("all events of planoorder, and no others", ["order"]),
     "all applications": (
         "the events of all applications, not only those of planoorder",
         ["order", "payroll"],
@@ -35,10 +35,10 @@ def test_tokens_and_roles_reach_what_their_dialog_says(page, browsing, server):
     for label, (sentence, readable) in REACHES.items():
         page.get_by_role("button", name="Make a token").click()
         page.get_by_role("radio", name="Read and search").check()
-        expect(page.get_by_label("Reaches").locator("option")).to_have_text(list(REACHES))
-        page.get_by_label("Name, to know it by").fill(f"reads {len(readable)}")
+        expect(page.get_by_label("Events of").locator("option")).to_have_text(list(REACHES))
+        page.get_by_label("Name of the token").fill(f"reads {len(readable)}")
         page.get_by_label("For the application").select_option("planoorder")
-        page.get_by_label("Reaches").select_option(label=label)
+        page.get_by_label("Events of").select_option(label=label)
         expect(page.get_by_role("dialog").get_by_role("status")).to_contain_text(sentence)
         browsing.take(page, f"token-{label.replace(' ', '-')}")
         page.get_by_role("button", name="Make", exact=True).click()
@@ -48,11 +48,12 @@ def test_tokens_and_roles_reach_what_their_dialog_says(page, browsing, server):
         expect(page.get_by_role("row").filter(has_text=f"reads {len(readable)}")).to_contain_text(label)
     browsing.take(page, "reaches")
 
+    page.get_by_role("heading", name="Roles").click()
     page.get_by_role("button", name="Add a role").click()
-    page.get_by_label("Of the application").select_option("planoorder")
-    expect(page.get_by_label("Reaches").locator("option")).to_have_text(list(REACHES))
+    page.get_by_label("For the application").select_option("planoorder")
+    expect(page.get_by_label("Events of").locator("option")).to_have_text(list(REACHES))
     for label, (sentence, _) in REACHES.items():
-        page.get_by_label("Reaches").select_option(label=label)
+        page.get_by_label("Events of").select_option(label=label)
         expect(page.get_by_role("dialog").get_by_role("status")).to_contain_text(sentence)
     browsing.take(page, "role-reach")
 

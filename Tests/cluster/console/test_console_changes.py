@@ -145,7 +145,7 @@ class TestPeople:
         press(row_with(page, email), action)
         dialog = page.get_by_role("dialog")
         if action == "Change":
-            dialog.get_by_label("employee", exact=True).uncheck()
+            dialog.get_by_role("radio", name="No access").check()
         press(dialog, action)
         expect(dialog.get_by_role("heading")).to_have_text(f"2 tokens that {email} made still work")
         expect(dialog.get_by_label(MARKUP)).to_be_checked()
@@ -162,8 +162,8 @@ class TestPeople:
         until(lambda: any(row["last_used_on"] for row in visit.rows("tokens")), 120, "a token's use")
         page.reload()
         uses = page.locator('td[data-title="Last used"]')
-        expect(row_with(page, "new@example.com").locator(uses)).to_have_text("not on record")
-        for name in ("eva@example.com", "yours now"):
+        expect(row_with(page, "new@example.com").locator(uses)).to_have_text("no use recorded")
+        for name in ("eva@example.com", "you are using it"):
             expect(row_with(page, name).locator(uses)).to_have_text(re.compile(r"^\d+ \w+ \d{4}$"))
         expect(page.get_by_text("made by a deleted user")).to_have_count(1)
         visit.look(page, "last-use")
@@ -172,14 +172,15 @@ class TestPeople:
         api(server, "roles/create", application="planoorder", slug="exporter", permissions=["events/export"])
         api(server, "users/update", id="eva@example.com", roles=["planoorder/exporter"])
         page.reload()
+        page.get_by_role("heading", name="Roles").click()
         press(
             page.get_by_role("row").filter(has=page.get_by_role("cell", name="exporter", exact=True)),
             "Change",
         )
         dialog = page.get_by_role("dialog")
-        dialog.get_by_label("Reaches").select_option("all")
+        dialog.get_by_label("Events of").select_option("all")
         press(dialog, "Change")
-        gain = "By the role exporter, 1 user gains for all applications: events/export"
+        gain = "1 user with the role exporter may now also use, in all applications: events/export"
         expect(dialog.get_by_role("listitem")).to_have_text([gain])
         visit.look(page, "role-gains")
         press(dialog, "Close")

@@ -16,7 +16,7 @@ from support.ports import allocate
 from support.program import daybook
 from support.wire import JSON_TYPE, ask, bearer, event
 
-ADDRESS = "The gateway's address"
+ADDRESS = "Daybook's address"
 DOWNLOADS = {
     "Download for macOS": ("daybook-paste.sh", "macos"),
     "Download for Windows": ("daybook-paste.ps1", "windows"),
@@ -46,7 +46,7 @@ def test_scripts_and_the_first_steps_lead_to_the_connect_page(scene):
     page.get_by_role("link", name="Connect a server or job").click()
     expect(page.get_by_label(ADDRESS)).to_have_value(scene.server.url)
     scene.open(path="welcome")
-    page.get_by_role("heading", name="Post the first event").click()
+    page.get_by_role("heading", name="Record the first event").click()
     with page.context.expect_page() as opened:
         page.get_by_role("link", name="Connect", exact=True).click()
     expect(opened.value.get_by_role("heading", level=1)).to_have_text("Connect a server or job")
@@ -108,7 +108,7 @@ def test_a_token_of_the_preset_for_the_collector_may_record_without_alerts(scene
     page = scene.page
     scene.open(path="people")
     page.get_by_role("button", name="Make a token").click()
-    page.get_by_label("Name, to know it by").fill("collector")
+    page.get_by_label("Name of the token").fill("collector")
     page.get_by_role("radio", name="Collect logs").check()
     page.get_by_role("button", name="Make", exact=True).click()
     headers = bearer(page.locator("#secret").inner_text()) + JSON_TYPE

@@ -21,7 +21,7 @@ def test_rights_that_stay_are_listed_and_changed_groups_are_the_providers(browsi
         expect(row_with(page, "mapped roles")).to_contain_text("The sign-in provider")
         page.goto(visit.address("#/people"))
         row_with(page, ADA["email"]).get_by_role("button", name="Change").click()
-        page.get_by_label("Records give no roles").check()
+        page.get_by_label("Assigned roles only").check()
         press(page.get_by_role("dialog"), "Change")
         expect(page.get_by_role("dialog")).to_have_count(0)
     assert server.call("POST", "/api/v1/users/read", {"email": ADA["email"]})["data"]["assigned_roles_only"]

@@ -40,6 +40,7 @@ class TestFirstVisit:
         """The first visit leads to a user, a zone, a token and an event that colleagues see."""
         server = visit.server
         with visit.page("", "") as page:
+            expect(page.get_by_role("dialog")).not_to_contain_text("no users")
             page.get_by_text("Forgot your password?").click()
             visit.look(page, "login")
             press(page, "Use a token")
@@ -67,16 +68,18 @@ class TestFirstVisit:
             assert [user["cluster_administrator"] for user in visit.rows("users")] == [True]
 
             page.reload()
+            page.get_by_label("Name of your application").fill("Orders")
             page.get_by_label("Order of dates").select_option("dmy")
             visit.look(page, "welcome-zone")
             press(page, "Save")
             press(page, "Make the token")
             expect(page.locator("#arrival")).to_contain_text("Waiting for an event of planox2")
             stored = server.call("POST", "/api/v1/applications/read", {"slug": "planox2"})["data"]
-            assert (stored["time_zone"], stored["date_order"]) == ("Europe/Vienna", "dmy")
+            assert (stored["name"], stored["time_zone"], stored["date_order"]) == ("Orders", "Europe/Vienna", "dmy")
+            expect(page.locator("#step-zone summary")).to_contain_text("Orders (planox2), Europe/Vienna")
 
             server.append([event("without-application")])
-            expect(page.locator("#arrival")).to_contain_text("an event without an application")
+            expect(page.locator("#arrival")).to_contain_text("belongs to no application")
             visit.look(page, "welcome-waiting")
             assert '"Recorded."' in run_command(page), "the command records no event"
             expect(page.locator("#arrival")).to_contain_text("An event of planox2 has arrived")
@@ -85,24 +88,21 @@ class TestFirstVisit:
         seen = visit.ask(visit.log_in("ben@example.com"), "/v1/events").lines
         assert [row["script_name"] for row in seen] == ["Test"], "what a colleague sees"
 
-    def test_a_login_names_its_application_and_says_if_it_is_wrong(self, visit):
+    def test_a_login_can_name_its_application_and_says_if_it_is_wrong(self, visit):
         with visit.page("", "#/cluster") as page:
-            expect(page.get_by_role("dialog")).to_contain_text("For the application planox2")
             expect(page.get_by_label("Application")).to_be_hidden()
-            press(page, "Choose another")
-            for slug, sentence in (("", "Enter the short name"), ("nope", 'There is no application "nope"')):
-                page.get_by_label("Application").fill(slug)
-                log_in(page, "ben@example.com")
-                expect(page.get_by_role("alert")).to_contain_text(sentence)
+            press(page, "I use several applications")
+            page.get_by_label("Application").fill("nope")
+            log_in(page, "ben@example.com")
+            expect(page.get_by_role("alert")).to_contain_text('There is no application "nope"')
             visit.look(page, "login-application")
             page.get_by_label("Application").fill("planoorder")
             press(page, "Log in")
-            page.locator("#user").click()
-            expect(page.get_by_role("dialog")).to_contain_text("for the application planoorder")
-            press(page, "Log out")
-            expect(page.get_by_role("dialog")).to_contain_text(
-                "For the application planoorder. Choose another"
-            )
+            for _ in ("typed", "remembered"):
+                page.locator("#user").click()
+                expect(page.get_by_role("dialog")).to_contain_text("for the application planoorder")
+                press(page, "Log out")
+                log_in(page, "ben@example.com")
 
     def test_only_a_demo_takes_a_token_from_a_link_and_no_history_keeps_it(self, visit):
         link = f"#/login?token={visit.server.admin_token}"
@@ -133,7 +133,7 @@ class TestFirstVisit:
             visit.look(page, "password")
             page.get_by_label("Current password").fill(PASSWORD)
             press(page, "Change")
-            expect(page.get_by_role("dialog")).to_contain_text("All your sessions have ended")
+            expect(page.get_by_role("dialog")).to_contain_text("Everywhere else, log in again")
             visit.look(page, "password-changed")
             tokens = (elsewhere, here, page.evaluate("sessionStorage.token"))
             assert [visit.ask(token, "/v1/self").status for token in tokens] == [401, 401, 200]
@@ -141,13 +141,8 @@ class TestFirstVisit:
 
 
 def test_a_user_without_a_password_cannot_log_in_and_forms_offer_only_what_is_allowed(visit):
+    visit.server.call("POST", "/api/v1/users/create", {"email": "cleo@example.com", "records": ["employee"]})
     with visit.page(visit.server.admin_token, "#/people") as page:
-        press(page, "Add a user")
-        page.get_by_label("E-mail address").fill("cleo@example.com")
-        page.get_by_label("employee", exact=True).check()
-        expect(page.get_by_role("dialog")).to_contain_text("cannot log in without a password")
-        visit.look(page, "user")
-        press(page, "Add")
         expect(row_with(page, "cleo@example.com")).to_contain_text("no password: cannot log in")
     visit.add_user("dan@example.com", roles=["planox2/administrator"])
     with visit.page(visit.log_in("dan@example.com"), "#/people") as page:
@@ -155,7 +150,7 @@ def test_a_user_without_a_password_cannot_log_in_and_forms_offer_only_what_is_al
         expect(page.get_by_label("New password")).to_have_count(0)
         page.get_by_label("planox2/liaison", exact=True).check()
         press(page.get_by_role("dialog"), "Change")
-        expect(row_with(page, "dan@example.com")).to_contain_text("planox2/liaison")
+        expect(row_with(page, "dan@example.com")).to_contain_text("Viewer of")
         press(page, "Make a token")
         expect(page.get_by_role("radio")).to_have_count(4)
         expect(page.get_by_label("Administer")).to_have_count(0)
@@ -183,7 +178,7 @@ def test_the_token_of_a_preset_does_what_its_name_says_and_its_command_works(vis
             press(page, "Make a token")
             expect(page.get_by_label("For the application")).to_have_value("planox2")
             expect(page.get_by_role("checkbox")).to_have_count(0)
-            page.get_by_label("Name, to know it by").fill(f"preset {number}")
+            page.get_by_label("Name of the token").fill(f"preset {number}")
             page.get_by_role("radio", name=preset).check()
             if number == 1:
                 visit.look(page, "token")
@@ -211,7 +206,7 @@ def test_tokens_expire_when_the_form_says_and_the_list_marks_them(visit):
     with visit.page(visit.server.admin_token, "#/people") as page:
         for name, lifetime in (("auditor", "On a date"), ("trial", "In 7 days")):
             press(page, "Make a token")
-            page.get_by_label("Name, to know it by").fill(name)
+            page.get_by_label("Name of the token").fill(name)
             page.get_by_label("Expires").select_option(label=lifetime)
             if name == "auditor":
                 page.get_by_label("Last day").fill("2090-07-31")

@@ -92,7 +92,7 @@ def test_a_login_begins_on_one_gateway_and_ends_on_another(browsing, start_clust
     with browsing.page(ignore_https_errors=True) as page:
         page.goto(f"{cluster.url}/console/")
         press(page, LOG_IN)
-        expect(page.get_by_role("alert")).to_contain_text(f"sends people back to {console}")
+        expect(page.get_by_role("alert")).to_contain_text(f"works only at {console}")
 
         with nginx(scratch, port, cluster.gateway_port("a"), under_sub_path=True):
             page.goto(f"{console}#/events?query=orders")
@@ -192,7 +192,7 @@ class TestAdministration:
         visit.look_twice(page, "sign-in-form")
         page.get_by_label("Issuer").fill(provider.issuer)
         press(page, "Save")
-        expect(page.locator("#provider")).to_contain_text("No value is mapped")
+        expect(page.locator("#provider")).to_contain_text("No group has a role")
         assert CLIENT_SECRET not in page.content()
 
     def test_a_test_login_shows_claims_and_roles_and_changes_nothing(self, visit, page):
@@ -203,18 +203,18 @@ class TestAdministration:
         expect(page.locator("#test-login p.bad:not([role])")).to_contain_text("role")
         visit.look_twice(page, "sign-in-test-no-role")
 
-        press(page, "Map a value")
+        press(page, "Add a group")
         proposed = page.locator("#claim-values option").evaluate_all("all => all.map((one) => one.value)")
         assert sorted(proposed) == sorted(["staff", MARKUP])
-        page.get_by_label("Value of the claim groups").fill("staff")
+        page.get_by_label("Group, as the provider").fill("staff")
         page.get_by_label("Gives the role").select_option("planox2/employee")
         visit.look_twice(page, "sign-in-mapping")
-        press(page, "Map")
+        press(page, "Add")
         expect(page.locator("#test-login")).to_contain_text("The settings have changed")
 
         press(page, "Test a login")
         go_on(page)
-        expect(page.locator("#test-login")).to_contain_text("The claims give planox2/employee.")
+        expect(page.locator("#test-login")).to_contain_text("You would get planox2/employee.")
         visit.look_twice(page, "sign-in-test")
         assert token_of(page) == visit.server.admin_token
         assert "ada@example.com" not in addresses(visit)
@@ -222,7 +222,7 @@ class TestAdministration:
     def test_a_change_keeps_the_secret_and_the_mapping(self, visit, page):
         press(page, "Change")
         page.get_by_text("More settings").click()
-        page.get_by_label("Hours that a session lasts").fill("8")
+        page.get_by_label("Hours that a login lasts").fill("8")
         press(page, "Save")
         expect(page.locator("#provider")).to_contain_text("8 hours")
         with opened(visit.browsing, visit.address("")) as own:
@@ -236,7 +236,7 @@ class TestAdministration:
     def test_somebody_without_a_mapped_group_is_told_so(self, visit):
         with opened(visit.browsing, visit.address("")) as own:
             log_in(own, "eve")
-            expect(own.get_by_role("dialog")).to_contain_text("no role in Daybook")
+            expect(own.get_by_role("dialog")).to_contain_text("no access to Daybook")
             assert token_of(own) == "" and "eve@example.com" not in addresses(visit)
 
     def test_an_existing_user_is_linked_only_with_the_password(self, visit):
@@ -260,7 +260,7 @@ class TestAdministration:
         visit.look_twice(page, "sign-in-passwords")
         assert visit.log_in("carl@example.com")
         press(page, "Turn off")
-        expect(page.locator("#provider")).to_contain_text("Off: only administrators")
+        expect(page.locator("#provider")).to_contain_text("Off: only people with full access")
         with opened(visit.browsing, visit.address("")) as own:
             press(own, "Use a password")
             own.get_by_label("Password", exact=True).fill(PASSWORD)
@@ -277,12 +277,12 @@ class TestAdministration:
     def test_people_shows_who_is_linked_and_what_is_mapped(self, visit, page):
         page.get_by_role("link", name="People").click()
         ada = row_with(page, "ada@example.com")
-        for text in ("logs in with Acme", "gives no role", "planox2/employee (mapped)"):
+        for text in ("logs in with Acme", "Editor of planox2, by single sign-on"):
             expect(ada).to_contain_text(text)
-        expect(row_with(page, "carl@example.com")).to_contain_text("not linked, and passwords are off")
+        expect(row_with(page, "carl@example.com")).to_contain_text("passwords are off")
         visit.look_twice(page, "sign-in-people")
         press(ada, "Change")
-        expect(page.get_by_role("dialog")).to_contain_text("and has planox2/employee.")
+        expect(page.get_by_role("dialog")).to_contain_text("will be planox2/employee.")
         visit.look_twice(page, "sign-in-user")
         press(page, "Cancel")
 
@@ -294,7 +294,7 @@ class TestAdministration:
         provider.set_groups("ada", ["guests"])
         with opened(visit.browsing, visit.address("")) as own:
             log_in(own, "ada")
-            expect(own.get_by_role("dialog")).to_contain_text("no role")
+            expect(own.get_by_role("dialog")).to_contain_text("no access")
         assert visit.ask(token, "/v1/self").status == 401
 
     def test_changes_has_words_for_it(self, visit, page):
@@ -311,7 +311,7 @@ class TestAdministration:
         page.goto(visit.address("#/sign-in"))
         press(page, "Remove the mapping of staff to planox2/employee")
         press(page.get_by_role("dialog"), "Remove")
-        expect(page.locator("#provider")).to_contain_text("No value is mapped")
+        expect(page.locator("#provider")).to_contain_text("No group has a role")
         press(page, "Remove the provider")
         press(page.get_by_role("dialog"), "Remove")
         expect(page.get_by_role("button", name="Set up a provider")).to_be_visible()

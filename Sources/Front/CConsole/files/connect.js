@@ -32,7 +32,7 @@ export async function showConnect(_, signal) {
   const [templates, pings] = await Promise.all([readTemplates(signal).catch(errorText), pingParts(signal)]);
   if (signal.aborted) return;
   const remark = make("p", { id: "address-remark", role: "status" });
-  const label = field("address", "The gateway's address, as the other machine reaches it", baseURL(),
+  const label = field("address", "Daybook's address, as the other machine reaches it", baseURL(),
     { autocomplete: "off", spellcheck: "false", inputmode: "url", "aria-describedby": remark.id });
   const input = /** @type {HTMLInputElement} */ (label.querySelector("input"));
   const ways = make("div");
@@ -40,7 +40,7 @@ export async function showConnect(_, signal) {
     try {
       const address = parseAddress(input.value.trim());
       Object.assign(remark, { textContent: address.warning, className: "warn" });
-      ways.replaceChildren(way("ping", "Ping from any job", "Records runs on Linux, macOS or Windows, with nothing to install. Each host gets a key of its own.", pings(address)),
+      ways.replaceChildren(way("ping", "Ping from any job", "The job calls a web address when it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
         tokenSource(), collectorWay(address), jobWay(address), scriptsWay(templates, address));
     } catch (error) {
       Object.assign(remark, { textContent: errorText(error), className: "bad" });
@@ -54,8 +54,8 @@ export async function showConnect(_, signal) {
 }
 
 function tokenSource() {
-  return make("p", { id: "token-source" }, "Each of the other ways needs an application's token that can post events. ", may("tokens/create") && may("users/index")
-    ? ["Make one on the page ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make one for you.");
+  return make("p", { id: "token-source" }, "The three ways below need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
+    ? ["Make one under ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make one for you.");
 }
 
 /** @param {string} id @param {string} title @param {string} summary @param {(Child | Child[])[]} parts */
@@ -73,27 +73,27 @@ function commandBlock(command, what, id) {
 }
 
 /** @param {Address} address */
-const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to || "https://GATEWAY:7400"} --token-file /etc/daybook/token`;
+const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to || "https://HOST:7400"} --token-file /etc/daybook/token`;
 
 /** @param {Address} address */
-const pathNote = ({ to }) => !to && make("p", { class: "warn" }, "This command cannot use an address with a path. Replace GATEWAY:7400 with the gateway's own host and port.");
+const pathNote = ({ to }) => !to && make("p", { class: "warn" }, "This command cannot use an address with a path. Replace HOST:7400 with the host and port on which Daybook itself listens.");
 
 /** @param {Address} address */
 function collectorWay(address) {
   return way("collector", "Read FileMaker Server's logs", "Records scheduled runs and their errors. No script has to change.",
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"), pathNote(address),
-    notes(["Run it on Linux. For a server on macOS or Windows, the manual has a recipe that copies the logs by SFTP.",
-      "Save the token in the file of `--token-file`. The token needs `audit_events_fmp/create` and `audit_events_fmp/read`; with `events/suppress_alerts`, old runs raise no alerts. The preset “Collect logs” has all three.",
-      "The file of `--state` keeps its place in the logs over a restart, so always give the same one.",
-      "To see first what it would record, use `--dry-run` in place of `--follow` and `--state`. The manual has more in `docs/guides/filemaker-logs.md`."]));
+    notes(["Run this on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
+      "Make a token of the kind “Collect logs”, and save it in `/etc/daybook/token`.",
+      "The file `collect.state` remembers how far the logs were read, so always start the command in the same folder.",
+      "To see first what it would record, use `--dry-run` in place of `--follow` and `--state`."]));
 }
 
 /** @param {Address} address */
 function jobWay(address) {
   return way("job", "Wrap a job in daybook run", "Records the start, stop, exit code and last output of any command on Linux.",
     commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"), pathNote(address),
-    notes(["Give the job's own name, and its command after `--`. Save the token in the file of `--token-file`.",
-      "The job runs even if Daybook is down, and its events are sent later. The manual has more in `docs/guides/jobs.md`."]));
+    notes(["Put in your job's name, and its command after `--`. Save the token in `/etc/daybook/token`.",
+      "The job runs even if Daybook is down, and its events are sent later."]));
 }
 
 /** @param {Files | string} templates or why they are missing @param {Address} address */
@@ -113,7 +113,7 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "FileMaker does not paste text, so a small file puts the objects on the clipboard. The scripts post to ", code(address.apiURL), "."),
+    make("p", null, "Download and run a small helper, which puts a table and then the scripts on your clipboard. The scripts send their events to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
       make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table. If none does, make one."),
@@ -121,8 +121,8 @@ function pasteSteps(files, address) {
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with the token."),
       make("li", null, "Let every privilege set run the scripts, view the layout, and view, create, edit and delete the table's records. Schedule ", code("Daybook Send Waiting"), " every minute."),
       make("li", null, "If the file has window triggers, let their scripts exit with True when ", code("Get ( LayoutTableName )"), " is ", code("DaybookWaiting"), "."),
-      make("li", null, "Type these steps into each script that you want recorded. The manual has more in ", code("docs/guides/filemaker.md"), ".")),
+      make("li", null, "Type these steps into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "These files follow public examples of FileMaker's clipboard format, but have not been tried in FileMaker. Look through the scripts after pasting."),
+    make("p", { class: "soft" }, "These files have not been tried in FileMaker itself. Look through the scripts after pasting."),
     make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -1,11 +1,14 @@
 // Lists of users, tokens, roles and applications, and how far the caller's permissions reach.
 
 import { ask, call, settings } from "./api.js";
-import { plural } from "./dom.js";
-import { FIRST_APPLICATION, lastApplication } from "./login.js";
+import { make, plural } from "./dom.js";
+import { lastApplication } from "./login.js";
 import { may, who } from "./session.js";
 
 /** @typedef {import("./api.js").Row} Row */
+
+/** The applications that every new store has. The first is that of the guides. */
+const FIRST_APPLICATIONS = ["planox2", "planoauth", "planoorder"];
 
 /** @type {Record<string, string>} */
 export const REACHES = { own: "this application", all: "all applications" };
@@ -42,8 +45,32 @@ export async function readAuthority(signal) {
 export async function readApplications(signal) {
   const rows = await listAll("applications", signal);
   const slugs = rows.length ? rows.map((row) => String(row.slug)).sort() : [who().application].filter(Boolean);
-  const usual = [who().application, (await settings()).application, lastApplication(), FIRST_APPLICATION].find((slug) => slugs.includes(slug));
-  return { rows, options: slugs.map((slug) => [slug, slug]), usual: usual ?? slugs[0] ?? "" };
+  const usual = [who().application, (await settings()).application, lastApplication(), FIRST_APPLICATIONS[0]].find((slug) => slugs.includes(slug));
+  return { rows, options: slugs.map((slug) => [slug, applicationName(slug, { rows })]), usual: usual ?? slugs[0] ?? "" };
+}
+
+/**
+ * Whether somebody gave the application a name that says more than its slug.
+ * @param {Row} [row]
+ */
+export const isNamed = (row) => Boolean(row?.name) && row?.name.toLowerCase() !== row?.slug;
+
+/**
+ * "Orders (planox2)": events and commands show only the slug.
+ * @param {unknown} slug @param {{ rows: Row[] }} applications
+ */
+export function applicationName(slug, { rows }) {
+  const row = rows.find((other) => other.slug === slug);
+  return isNamed(row) ? `${row?.name} (${slug})` : String(slug);
+}
+
+/**
+ * Explains the built-in applications, if a list offers them.
+ * @param {Applications} applications
+ */
+export function applicationsNote({ options }) {
+  return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
+    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. Daybook comes with planox2, planoauth and planoorder; if in doubt, use planox2.");
 }
 
 /**
@@ -51,7 +78,7 @@ export async function readApplications(signal) {
  * @param {unknown} reach @param {unknown} application
  */
 export function reachText(reach, application) {
-  return reach === "all" ? `the events of all applications, not only those of ${application}` : `all events of ${application}, whoever wrote them, and no others`;
+  return reach === "all" ? `the events of all applications, not only those of ${application}` : `all events of ${application}, and no others`;
 }
 
 /**
@@ -69,5 +96,5 @@ export function permissionsText(names) {
  * @param {Row} gain
  */
 export function gainText({ role, users, permissions, reach }) {
-  return `By the role ${role}, ${plural(users, "user")} ${users === 1 ? "gains" : "gain"} for ${REACHES[reach]}: ${permissions.join(", ")}`;
+  return `${plural(users, "user")} with the role ${role} may now also use, in ${REACHES[reach]}: ${permissions.join(", ")}`;
 }

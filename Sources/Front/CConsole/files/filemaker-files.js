@@ -9,7 +9,7 @@ const EXAMPLE_URL = "https://audit.example:7400/api/v1/";
 export async function readTemplates(signal) {
   const [macos, windows, scripts, table] = await Promise.all(["macos.txt", "windows.txt", "scripts.xml", "table.xml"].map(async (name) => {
     const response = await fetch(new URL(`filemaker-${name}`, import.meta.url), { signal });
-    if (!response.ok) throw new Error(`The gateway responded with ${response.status}. If Daybook was updated, reload the page.`);
+    if (!response.ok) throw new Error(`The server responded with HTTP ${response.status}. If Daybook was updated, reload the page.`);
     // PowerShell needs the byte order mark, which `response.text()` would drop.
     return new TextDecoder("utf-8", { ignoreBOM: true }).decode(await response.arrayBuffer());
   }));

@@ -22,7 +22,7 @@ export function parseAddress(text) {
   const segments = (path ?? "").split("/").filter(Boolean);
   const name = host && canonicalHost(host);
   if (!name || Number(port) > 65535 || segments.includes(".") || segments.includes("..")) {
-    throw new Error("The address is not valid. Write https://HOST[:PORT][/PATH] in ASCII, without a user, a query, spaces or %.");
+    throw new Error("The address is not valid. Write it like https://daybook.example.com:7400, without spaces, accents or any of @ ? %.");
   }
   const scheme = writtenScheme.toLowerCase();
   const base = segments.map((segment) => `/${segment}`).join("").replace(/\/(api\/v1|console)$/, "");
@@ -31,7 +31,7 @@ export function parseAddress(text) {
     apiURL: `${scheme}://${host}${port ? `:${port}` : ""}${base}/api/v1/`,
     // Without a port, `--to` would mean 7400.
     to: base ? "" : `${scheme}://${host}:${port ?? (scheme === "https" ? 443 : 80)}`,
-    warning: LOCAL.test(name) ? "This address works only on the gateway's own machine. For another machine, enter the address that it reaches." : unencrypted,
+    warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. For another machine, enter the address by which it reaches Daybook." : unencrypted,
   };
 }
 

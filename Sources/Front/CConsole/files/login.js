@@ -9,18 +9,19 @@ import { actionForm, checkbox, errorText, field, openDialog, showFields } from "
  * @typedef {{ label: string, allowsPasswords: boolean, visit: (application: string, remembers: boolean) => Promise<void> }} Provider
  */
 
-/** The application of the guides, which every new cluster has. */
-export const FIRST_APPLICATION = "planox2";
+/** In place of an application: the server chooses one in which the user has a role. */
+const ANY_APPLICATION = "*";
 
 /** @type {Record<string, string>} */
 const LOGIN_ERRORS = {
   "email-not-found": "No user has this e-mail address.",
   "invalid-password": "The password is wrong.",
-  "user-has-no-password": "This user has no password yet. An administrator of the cluster can set one.",
-  "client-required": "This user has no record yet (client, employee or liaison). An administrator of the cluster can give one.",
+  "user-has-no-password": "This user has no password yet. An administrator can set one under Settings > People.",
+  "client-required": "This user has no access yet. An administrator can give it under Settings > People.",
+  "user-requires-role": "This user has no access. An administrator can give it under Settings > People.",
 };
 
-/** The application of the last login in this browser. */
+/** The application that was last typed at a login in this browser. */
 export const lastApplication = () => localStorage.getItem(storageKey("application")) ?? "";
 
 /** @param {string} path @param {RequestInit} options */
@@ -28,7 +29,7 @@ async function request(path, options) {
   try {
     return await fetch(`${baseURL()}${path}`, { ...options, cache: "no-store" });
   } catch {
-    throw new Refusal(0, "unreachable", "The gateway does not answer.");
+    throw new Refusal(0, "unreachable", "The server does not respond.");
   }
 }
 
@@ -54,7 +55,7 @@ export async function callPublicRoute(route, type, content, token) {
   const wait = response.headers.get("Retry-After");
   if (response.status === 429 && wait) throw new Refusal(429, body.status, `Too many attempts. Try again in ${wait} s.`);
   if (error) throw new Refusal(response.status, `${error.attr} ${error.message}`, `${error.attr}: ${error.detail}`);
-  throw new Refusal(response.status, body.status ?? "", LOGIN_ERRORS[body.status] ?? body.message ?? `The gateway responded with HTTP ${response.status}.`);
+  throw new Refusal(response.status, body.status ?? "", LOGIN_ERRORS[body.status] ?? body.message ?? `The server responded with HTTP ${response.status}.`);
 }
 
 /**
@@ -62,9 +63,7 @@ export async function callPublicRoute(route, type, content, token) {
  * @returns {Promise<string>} the session's token
  */
 export async function createSession(login, route = "sessions/create") {
-  const { token } = await callWithPassword(route, login);
-  localStorage.setItem(storageKey("application"), login.application);
-  return token;
+  return (await callWithPassword(route, login)).token;
 }
 
 /**
@@ -79,6 +78,14 @@ export async function changePassword(token, password, newPassword) {
   }
 }
 
+/**
+ * Who has this token; empty if the server does not say. Unlike `ask`, it never asks for a login.
+ * @param {string} token @returns {Promise<Row>}
+ */
+export function readSelf(token) {
+  return request("/v1/self", { headers: { Authorization: `Bearer ${token}` } }).then((response) => (response.ok ? response.json() : {})).catch(() => ({}));
+}
+
 /** @param {string} token */
 export async function validateToken(token) {
   const invalid = new Error("This token is not valid. It may be incomplete, revoked or expired.");
@@ -88,58 +95,54 @@ export async function validateToken(token) {
   // Without a majority, only this route responds.
   if (response.status === 503) response = await request("/v1/cluster", { headers });
   if (response.status === 401) throw invalid;
-  if (!response.ok) throw new Error(`The token could not be checked: the gateway responded with HTTP ${response.status}.`);
+  if (!response.ok) throw new Error(`The token could not be checked: the server responded with HTTP ${response.status}.`);
   return token;
 }
 
-/**
- * The application of a login. It is only named, until the user wants another one or the gateway refuses it.
- * @param {string} configured by `--console-application`
- */
-function applicationChoice(configured) {
-  const slug = configured || lastApplication() || FIRST_APPLICATION;
-  const label = field("application", "Application", slug, { autocapitalize: "none", autocomplete: "off" });
-  const reveal = () => { line.hidden = true; label.hidden = false; label.querySelector("input")?.focus(); };
-  const name = make("span");
-  const line = make("p", { class: "soft", hidden: Boolean(configured) }, name, ". ",
-    make("button", { type: "button", class: "link", onclick: reveal }, "Choose another"));
+/** A login is for one application. Only somebody with roles in several has to name it. */
+function applicationChoice() {
+  const label = field("application", "Application (short name, such as planox2)", "", { autocapitalize: "none", autocomplete: "off" });
   label.hidden = true;
-  /** @param {boolean} usesProvider whose roles tell the gateway an application, which is better than a guess */
-  const propose = (usesProvider) => {
-    const isOpen = usesProvider && !configured && !lastApplication();
-    name.replaceChildren(...isOpen ? ["For the first application in which you have a role"] : ["For the application ", make("b", null, slug)]);
-    if (label.hidden) /** @type {HTMLInputElement} */ (label.lastElementChild).value = isOpen ? "" : slug;
-  };
-  return { parts: [line, label], reveal, propose };
+  const reveal = () => { line.hidden = true; label.hidden = false; label.querySelector("input")?.focus(); };
+  const line = make("p", null, make("button", { type: "button", class: "link", onclick: reveal }, "I use several applications"));
+  return [line, label];
 }
 
-/** @param {FormData} given @param {() => void} askForApplication */
-async function logInWithPassword(given, askForApplication) {
-  const application = String(given.get("application")).trim();
+/** @param {FormData} given */
+const typedApplication = (given) => String(given.get("application")).trim();
+
+/** @param {unknown} error */
+const isWrongApplication = (error) => error instanceof Refusal && /^application |^user-requires-role$/.test(error.code);
+
+/** @param {FormData} given @param {string} preferred the application to try first if none is typed; may be empty */
+async function logInWithPassword(given, preferred) {
+  const logIn = (/** @type {string} */ application) => createSession({ email: String(given.get("email")), password: String(given.get("password")), application, remember_me: given.has("remember") });
+  const typed = typedApplication(given);
   try {
-    return await createSession({ email: String(given.get("email")), password: String(given.get("password")), application, remember_me: given.has("remember") });
+    const token = await logIn(typed || preferred || ANY_APPLICATION);
+    if (typed) localStorage.setItem(storageKey("application"), typed);
+    return token;
   } catch (error) {
-    if (!(error instanceof Refusal) || !/^application |^user-requires-role$/.test(error.code)) throw error;
-    askForApplication();
-    const cause = !application ? "Enter the short name of your application."
-      : error.code === "user-requires-role" ? `You have no role in the application "${application}".` : `There is no application "${application}".`;
-    throw new Error(`${cause} ${application ? "Enter yours under Application, and log in again. " : ""}Your administrator knows which one you use.`, { cause: error });
+    if (!isWrongApplication(error) || !(typed || preferred)) throw error;
+    if (!typed) return logIn(ANY_APPLICATION);
+    const cause = /** @type {Refusal} */ (error).code === "user-requires-role" ? `You have no access to the application "${typed}".` : `There is no application "${typed}".`;
+    throw new Error(`${cause} Leave the field empty, and Daybook finds yours.`, { cause: error });
   }
 }
 
 const passwordHelp = () => make("div", { class: "help" },
-  make("p", null, make("b", null, "First visit? "), "A new Daybook has no users yet. Log in with its founding token: choose ", make("i", null, "Use a token"), "."),
+  make("p", null, make("b", null, "Just installed Daybook? "), "Choose ", make("i", null, "Use a token"), " to create the first user."),
   make("details", null, make("summary", null, "Forgot your password?"),
-    make("p", null, "Daybook sends no reset mail. An administrator of the cluster can set a new password on the page People. If that is you, log in with an administrator token to do so.")));
+    make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, choose ", make("i", null, "Use a token"), " and set it there yourself.")));
 
 const tokenHelp = () => make("div", { class: "help" },
-  make("p", null, make("b", null, "First visit? "), "The founding token is in the file ", make("code", null, "admin-token"), " in the server's data directory. With the packages and the container image:"),
+  make("p", null, "The administrator's token is in the file ", make("code", null, "admin-token"), " in Daybook's data folder on the server, usually:"),
   make("pre", null, "/var/lib/daybook/admin-token"),
-  make("p", null, "For a cluster, it is in the file that was given to ", make("code", null, "daybook init cluster"), " as ", make("code", null, "--admin-token-file"), "."));
+  make("p", null, "If Daybook runs on several servers, it is in the file that ", make("code", null, "daybook init cluster"), " wrote."));
 
 /** @param {Provider} provider */
-const providerHelp = ({ allowsPasswords }) => make("div", { class: "help" },
-  make("p", null, allowsPasswords ? "A password works until your user is linked to the provider." : "Only administrators of the cluster can log in with a password."));
+const providerHelp = ({ allowsPasswords, label }) => make("div", { class: "help" },
+  make("p", null, allowsPasswords ? `Your password works until you first log in with ${label}.` : "Only people with full access can log in with a password."));
 
 /** @param {unknown} error @param {Provider | null} provider */
 function loginError(error, provider) {
@@ -149,12 +152,12 @@ function loginError(error, provider) {
 
 /**
  * The fields and buttons of a login, of which one way is shown at a time.
- * @param {Provider | null} provider @param {ReturnType<typeof applicationChoice>} application
+ * @param {Provider | null} provider
  */
-function loginWays(provider, application) {
+function loginWays(provider) {
   const people = make("div", null, field("email", "E-mail address", "", { type: "email", autocomplete: "username", required: true }),
     field("password", "Password", "", { type: "password", autocomplete: "current-password", required: true }));
-  const options = make("div", null, checkbox("remember", "Remember me"), application.parts);
+  const options = make("div", null, checkbox("remember", "Remember me"), applicationChoice());
   const programs = make("div", null, field("token", "Token", "", { type: "password", autocomplete: "off", required: true }));
   const help = make("div");
   const submit = make("button", { class: provider ? "main whole" : "main" });
@@ -164,7 +167,6 @@ function loginWays(provider, application) {
     showFields(people, way === "password");
     showFields(options, way !== "token");
     showFields(programs, way === "token");
-    application.propose(way === "provider");
     for (const link of links) link.hidden = link.dataset.way === way;
     submit.textContent = way === "provider" ? `Log in with ${provider?.label}` : "Log in";
     help.replaceChildren(way === "token" ? tokenHelp() : way === "provider" ? "" : provider ? providerHelp(provider) : passwordHelp());
@@ -181,16 +183,16 @@ function loginWays(provider, application) {
  * @returns {Promise<{ token: string, remembers: boolean }>}
  */
 export async function askForLogin(isOver, notice, provider) {
-  const application = applicationChoice((await settings()).application ?? "");
-  const { fields, buttons, help } = loginWays(provider, application);
+  const preferred = (await settings()).application || lastApplication();
+  const { fields, buttons, help } = loginWays(provider);
   return new Promise((done) => {
     const form = actionForm(fields, buttons, async (given) => {
-      if (!given.has("token") && !given.has("email")) return provider?.visit(String(given.get("application")).trim(), given.has("remember"));
-      const token = given.has("token") ? await validateToken(String(given.get("token")).trim()) : await logInWithPassword(given, application.reveal);
+      if (!given.has("token") && !given.has("email")) return provider?.visit(typedApplication(given) || (await settings()).application || "", given.has("remember"));
+      const token = given.has("token") ? await validateToken(String(given.get("token")).trim()) : await logInWithPassword(given, preferred);
       dialog.remove();
       return done({ token, remembers: given.has("remember") });
     }, (error) => loginError(error, provider));
-    const lead = notice ? make("p", { role: "status" }, notice) : isOver && make("p", { class: "soft" }, "The page goes on where it was.");
+    const lead = notice ? make("p", { role: "status" }, notice) : isOver && make("p", { class: "soft" }, "Log in again to continue where you were.");
     const { dialog } = openDialog(isOver ? "Your session is over" : "Log in to Daybook", [lead, form, !isOver && help], "");
     // Browsers let a second Escape close a dialog whatever its listener says.
     dialog.addEventListener("cancel", (event) => event.preventDefault());

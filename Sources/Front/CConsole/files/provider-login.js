@@ -59,7 +59,7 @@ export async function visitProvider(intent) {
   const { state, verifier, url } = await callPublicRoute("sessions/begin_sso", "application/json", "{}");
   const redirect = new URL(new URL(url).searchParams.get("redirect_uri") ?? "");
   if (`${redirect.origin}${redirect.pathname}` !== consoleAddress()) {
-    throw new Error(`The provider sends people back to ${redirect}, so the login has to begin there. This page is ${consoleAddress()}.`);
+    throw new Error(`Single sign-on works only at ${redirect}. Open that address and log in there.`);
   }
   sessionStorage.setItem(PENDING, JSON.stringify({ state, verifier, intent, fragment: location.hash }));
   location.assign(url);
@@ -96,11 +96,11 @@ export async function finishProviderLogin() {
 
 /** @param {string} code @param {string} application @returns {string | undefined} */
 function refusalText(code, application) {
-  if (code.startsWith("application ")) return `There is no application "${application}". Your administrator knows which one you use.`;
+  if (code.startsWith("application ")) return `There is no application "${application}". Leave the field empty, and Daybook finds yours.`;
   return {
-    "email-already-registered": "A Daybook user already has your e-mail address. To link it to your account, log in once more: you are then asked for its Daybook password.",
+    "email-already-registered": "A Daybook user already has your e-mail address. Log in once more, and enter your Daybook password when asked. That links the two.",
     "invalid-password": "The Daybook password is wrong, so nothing was linked. Log in once more to try again.",
-    "user-requires-role": `Your account gives you no role in ${application ? `the application "${application}"` : "Daybook"}. Ask your administrator for access.`,
+    "user-requires-role": `Your account gives you no access to ${application ? `the application "${application}"` : "Daybook"}. Ask your administrator.`,
   }[code];
 }
 
@@ -108,7 +108,7 @@ function refusalText(code, application) {
 async function askForLinkPassword() {
   let password = "";
   await formDialog("Link your Daybook user", "Link", [field("password", "Your Daybook password", "", { type: "password", autocomplete: "current-password", required: true })],
-    () => "From now on you log in at the provider. Your Daybook password is removed, and your other sessions end. If you forgot it, an administrator can set a new one.",
+    () => "From now on you log in with your company's account. Your Daybook password stops working, and you are logged out everywhere else. If you forgot it, ask an administrator for a new one.",
     async (given) => { password = String(given.get("password")); });
   return password;
 }
@@ -116,8 +116,8 @@ async function askForLinkPassword() {
 /** @param {string} address at which the browser arrived */
 async function showUnexpected(address) {
   const { dialog, closed } = openDialog("This login did not begin in this tab", [
-    make("p", null, "So it was not used. To log in, begin again here."),
-    make("p", null, withCode("If `daybook sso test` is waiting, paste this there. Give it to nobody else.")), copyBlock(address, "Address", "returned-address"),
+    make("p", null, "For your safety, it was ignored. Close this message and log in again."),
+    make("p", null, withCode("If you are running `daybook sso test`, paste this address there. Give it to nobody else.")), copyBlock(address, "Address", "returned-address"),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))]);
   await closed;
   return null;

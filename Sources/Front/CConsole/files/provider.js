@@ -1,5 +1,6 @@
 // The page on which an administrator sets up the OpenID Connect provider, tests it, and turns passwords off.
 
+import { roleText } from "./access.js";
 import { ask, send } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, plural, say } from "./dom.js";
@@ -11,9 +12,9 @@ import { RECORDS } from "./users.js";
 /** @typedef {import("./api.js").Row} Row */
 
 const PATH = "/v1/sso";
-const LEAD = "People log in with their company's account, by OpenID Connect: Entra ID, Google, Okta, Keycloak and others.";
-const PASSWORDS_OFF = "Their sessions end at once, and FileMaker's script Daybook Log In stops working for them. Those with a mapped role can link their user by logging in at the provider. "
-  + "Administrators of the cluster keep their passwords, and tokens keep working.";
+const LEAD = "Let people log in with their company's account. This works with Microsoft Entra ID, Google, Okta and other OpenID Connect providers.";
+const PASSWORDS_OFF = "They are logged out at once, and the FileMaker script Daybook Log In stops working for them. They can use their company's account if one of their groups gives a role. "
+  + "People with full access keep their passwords, and tokens keep working.";
 const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
 
 /** @param {Row} members those that are left out keep their values */
@@ -39,38 +40,38 @@ async function draw(test, signal) {
   const button = (text, act, more) => make("button", { ...more, onclick: async () => { if (await act()) await draw(test && { ...test, isOutdated: true }, signal); } }, text);
   if (!provider.configured) {
     return show("Sign-in", LEAD, make("div", { class: "admin prose" },
-      make("p", null, "Register Daybook at the provider as a web application with a client secret, and give it this redirect address. Then enter what the provider shows you."),
-      !isSecureContext && make("p", { class: "warn" }, "A redirect address needs HTTPS. Open the console by its https:// address first."),
+      make("p", null, "At your provider, register Daybook as a web application with the redirect address below. Then enter the client ID and client secret that you get."),
+      !isSecureContext && make("p", { class: "warn" }, "Single sign-on needs HTTPS. Open this page by its https:// address first."),
       copyBlock(consoleAddress(), "Redirect address", "redirect-address"), make("div", { class: "actions" }, button("Set up a provider", () => editProvider(provider), { class: "main" }))));
   }
-  const mapping = provider.mapping.map((/** @type {Row} */ rule) => [rule.value, `${rule.application}/${rule.role}`,
-    button("Remove", () => removeMapping(provider, rule), { "aria-label": `Remove the mapping of ${rule.value} to ${rule.application}/${rule.role}` })]);
+  const mapping = provider.mapping.map((/** @type {Row} */ rule) => [rule.value, roleText(`${rule.application}/${rule.role}`, roles, { rows: [] }),
+    button("Remove", () => removeMapping(rule), { "aria-label": `Remove the mapping of ${rule.value} to ${rule.application}/${rule.role}` })]);
   return show("Sign-in", LEAD, make("div", { id: "provider", class: "admin prose" },
     sectionHead("Provider", button("Change", () => editProvider(provider)), button("Remove", removeProvider, { "aria-label": "Remove the provider" })), settingsList(provider),
     testSection(test),
-    sectionHead("Roles", button("Map a value", () => addMapping(provider, roles, test))),
-    table([`Value of ${provider.claim}`, "Gives the role", ""], mapping, "No value is mapped to a role yet, so nobody can log in through the provider."),
+    sectionHead("Roles", button("Add a group", () => addMapping(provider, roles, test))),
+    table([`Group (from “${provider.claim}”)`, "Gives the role", ""], mapping, "No group has a role yet, so nobody can log in with their company's account."),
     keptRights(provider.kept_rights),
     sectionHead("Passwords", button(provider.passwords ? "Turn passwords off" : "Turn passwords on", switchPasswords)),
-    make("p", null, provider.passwords ? "On: users who have a password can log in with it." : "Off: only administrators of the cluster can log in with a password.")));
+    make("p", null, provider.passwords ? "On: users who have a password can log in with it." : "Off: only people with full access can log in with a password.")));
 }
 
 /** @param {Row | undefined} users who hold rights that the provider does not control */
 function keptRights(users) {
   if (!users?.count) return null;
   const { count, first } = users;
-  return make("div", { class: "listed kept-rights" }, make("p", { class: "warn" }, "These rights stay, whatever the provider's groups say:"),
+  return make("div", { class: "listed kept-rights" }, make("p", { class: "warn" }, "These people keep some access even if they leave their groups:"),
     make("ul", { tabindex: "0", "aria-label": "Rights that stay" }, first.map((/** @type {string} */ line) => make("li", null, line)),
       count > first.length && make("li", null, `and ${(count - first.length).toLocaleString("en")} more`)),
-    make("p", null, "To take them away, change the linked user under People: untick the roles and the cluster's administration, and tick “Records give no roles”."));
+    make("p", null, "To leave it to the groups, change the user under People: choose Custom, tick “Assigned roles only” and untick all assigned roles."));
 }
 
 /** @param {Row} provider */
 function settingsList(provider) {
   const secret = provider.secret_readable ? "stored encrypted"
-    : make("span", { class: "bad" }, "This gateway cannot read it. Give the gateway the target key, or choose Change and enter the secret again.");
+    : make("span", { class: "bad" }, "This server cannot decrypt it. Copy the file genesis.target-key to this server, or choose Change and enter the secret again.");
   return definitions([["Issuer", provider.issuer], ["Client ID", provider.client_id], ["Client secret", secret], ["Redirect address", provider.redirect_uri],
-    ["Scopes", provider.scopes.join(" ")], ["Sessions last", plural(provider.session_hours, "hour")]]);
+    ["Scopes", provider.scopes.join(" ")], ["A login lasts", plural(provider.session_hours, "hour")]]);
 }
 
 /** @param {Row | null} test */
@@ -79,10 +80,10 @@ function testSection(test) {
   const begin = () => visitProvider({ purpose: "test" }).catch((error) => { alert.textContent = errorText(error); });
   const claims = Object.entries(test?.claims ?? {}).map(([name, value]) => [name, make("span", { class: "mono" }, typeof value === "string" ? value : JSON.stringify(value))]);
   return make("section", { id: "test-login" }, sectionHead("Test login", make("button", { onclick: begin }, "Test a login")), alert,
-    !test && make("p", null, "Log in at the provider, and see which claims arrive and which roles they give. It changes nothing."),
+    !test && make("p", null, "See what the provider tells Daybook about you, and which roles you would get. The test changes nothing."),
     test?.isOutdated && make("p", { class: "warn" }, "The settings have changed since this test."),
     test?.problem && make("p", { class: "bad" }, test.problem),
-    test?.roles?.length > 0 && make("p", null, "The claims give ", make("b", null, test?.roles.join(", ")), "."),
+    test?.roles?.length > 0 && make("p", null, "You would get ", make("b", null, test?.roles.join(", ")), "."),
     keptRights(test?.kept_rights),
     claims.length > 0 && definitions(claims));
 }
@@ -91,21 +92,21 @@ function testSection(test) {
 function editProvider(provider) {
   const isNew = !provider.configured;
   const further = make("details", null, make("summary", null, "More settings"),
-    field("redirect_uri", "Redirect address: that of this console", isNew ? consoleAddress() : provider.redirect_uri, { type: "url", required: true, ...VERBATIM }),
+    field("redirect_uri", "Redirect address (the address of this console)", isNew ? consoleAddress() : provider.redirect_uri, { type: "url", required: true, ...VERBATIM }),
     field("scopes", "Scopes, with spaces between them", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
-    select("auth_method", "How the client is registered to send its secret", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
-    make("div", { class: "side-by-side" }, field("session_hours", "Hours that a session lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
-      select("record", "Record of new users. It gives no role", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
+    select("auth_method", "How the secret is sent (keep auto unless logins fail)", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
+    make("div", { class: "side-by-side" }, field("session_hours", "Hours that a login lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
+      select("record", "Kind of new users (a label that gives no access)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
   // A browser cannot point at a field that is folded away.
   further.addEventListener("invalid", () => further.setAttribute("open", ""), true);
   return formDialog(isNew ? "Set up a provider" : "Change the provider", "Save", [
     field("issuer", "Issuer, such as https://accounts.google.com", provider.issuer, { type: "url", required: true, ...VERBATIM }),
     make("div", { class: "side-by-side" }, field("client_id", "Client ID", provider.client_id, { required: true, ...VERBATIM }),
       field("client_secret", isNew ? "Client secret" : "Client secret, if it is to change", "", { type: "password", autocomplete: "new-password", required: isNew })),
-    field("claim", "Claim that decides the roles: groups, or roles for Entra ID, hd for Google", provider.claim ?? "groups", { required: true, ...VERBATIM }),
+    field("claim", "Field (claim) with a person's groups: usually “groups”, for Entra ID “roles”, for Google “hd”", provider.claim ?? "groups", { required: true, ...VERBATIM }),
     field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
   ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? "The secret is stored encrypted, and is never shown again."
-    : "Another issuer needs its client secret. Users who are linked to the present one can no longer log in."),
+    : "A new issuer needs a new client secret. People who use the present one can no longer log in."),
   async (given) => {
     const members = Object.fromEntries([...given].map(([name, value]) => [name, String(value).trim()]));
     await store({ ...members, client_secret: members.client_secret || undefined, scopes: members.scopes.split(/\s+/), session_hours: Number(members.session_hours) });
@@ -114,7 +115,7 @@ function editProvider(provider) {
 }
 
 async function removeProvider() {
-  if (!await agreed("Remove the provider? Its sessions end at once, and linked users cannot log in until they get a password. Passwords are on afterwards.", "Remove")) return false;
+  if (!await agreed("Remove the provider? Everybody who uses it is logged out, and needs a password from you to log in again. Passwords are turned on.", "Remove")) return false;
   await send(PATH, { method: "DELETE" });
   say("The provider was removed");
   return true;
@@ -129,20 +130,20 @@ async function changeMapping(edit) { await store({ mapping: edit((await ask(PATH
 /** @param {Row} provider @param {Row[]} roles @param {Row | null} test whose values are proposed */
 function addMapping(provider, roles, test) {
   const names = roles.map((role) => `${role.application}/${role.slug}`).sort();
-  const role = select("role", "Gives the role", [["", "Choose …"], ...names.map((name) => /** @type {[string, string]} */ ([name, name]))]);
+  const role = select("role", "Gives the role", [["", "Choose …"], ...names.map((name) => /** @type {[string, string]} */ ([name, roleText(name, roles, { rows: [] })]))]);
   role.lastElementChild?.setAttribute("required", "");
-  return formDialog("Map a value to a role", "Map", [
-    field("value", `Value of the claim ${provider.claim}`, "", { required: true, list: "claim-values", ...VERBATIM }),
+  return formDialog("Give a group a role", "Add", [
+    field("value", `Group, as the provider writes it in “${provider.claim}”`, "", { required: true, list: "claim-values", ...VERBATIM }),
     make("datalist", { id: "claim-values" }, [test?.claims?.[provider.claim] ?? []].flat().map((value) => make("option", { value }))), role,
-  ], () => "Everybody with this value gets the role at their next login.", (given) => {
+  ], () => "Everybody in this group gets the role at their next login.", (given) => {
     const [application, slug] = String(given.get("role")).split("/");
     return changeMapping((mapping) => [...mapping, { value: String(given.get("value")).trim(), application, role: slug }]);
   });
 }
 
-/** @param {Row} provider @param {Row} rule */
-async function removeMapping(provider, rule) {
-  if (!await agreed(`Stop giving ${rule.application}/${rule.role} for the value ${rule.value} of ${provider.claim}? If no other value gives the role, people lose it at once; otherwise at their next login.`, "Remove")) return false;
+/** @param {Row} rule */
+async function removeMapping(rule) {
+  if (!await agreed(`Stop giving ${rule.application}/${rule.role} to the group ${rule.value}? Its members lose the role at once, or at their next login if another group also gives it.`, "Remove")) return false;
   await changeMapping((mapping) => mapping.filter((other) => ["value", "application", "role"].some((name) => other[name] !== rule[name])));
   return true;
 }
@@ -152,7 +153,7 @@ async function switchPasswords() {
   const { passwords: areOn, password_users: { count, first } } = await ask(PATH);
   const effect = areOn ? "will no longer be able to log in with a password" : "will be able to log in with a password again";
   return formDialog(areOn ? "Turn passwords off" : "Turn passwords on", areOn ? "Turn off" : "Turn on", [
-    make("div", { class: "listed" }, make("p", null, count ? `${plural(count, "user")} ${effect}:` : "This concerns none of the present users."),
+    make("div", { class: "listed" }, make("p", null, count ? `${plural(count, "user")} ${effect}:` : "This affects none of the present users."),
       count > 0 && make("ul", { tabindex: "0", "aria-label": "Users" }, first.map((/** @type {string} */ email) => make("li", null, email)),
         count > first.length && make("li", null, `and ${(count - first.length).toLocaleString("en")} more`))),
   ], () => (areOn && count ? PASSWORDS_OFF : ""),

@@ -3,7 +3,7 @@
 import { Refusal, ask, call, session, settings, shareLogout, storageKey } from "./api.js";
 import { find, make } from "./dom.js";
 import { errorText, field, formDialog, newPassword, newPasswordFields, openDialog } from "./forms.js";
-import { askForLogin, changePassword, createSession, validateToken } from "./login.js";
+import { askForLogin, changePassword, createSession, readSelf, validateToken } from "./login.js";
 import { finishProviderLogin, readProvider } from "./provider-login.js";
 
 const [TOKEN, SELF] = [storageKey("token"), storageKey("self")];
@@ -84,7 +84,15 @@ async function isFirstVisit() {
 }
 
 async function learn() {
-  self = await ask("/v1/self");
+  try {
+    self = await ask("/v1/self");
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.status !== 403) throw error;
+    // The session of a suspended user still exists, but can do nothing.
+    notice = error.message;
+    await session.login();
+    self = await ask("/v1/self");
+  }
   sessionStorage.setItem(SELF, JSON.stringify(self));
   showName();
 }
@@ -108,8 +116,16 @@ async function logIn() {
   const { token, remembers } = await askForLogin(session.token !== "", notice, await readProvider());
   notice = "";
   keep(token, remembers);
-  // It may be somebody else now.
-  if (isKnown()) learn().catch(() => {});
+  if (!isKnown()) return;
+  const next = await readSelf(token);
+  if (next.email && ["email", "application", "permissions"].every((name) => String(next[name]) === String(self[name]))) {
+    self = next;
+    return;
+  }
+  // Somebody else must not keep the page, and the requests that wait must not be repeated in their name.
+  find("main").replaceChildren();
+  location.reload();
+  await new Promise(() => {});
 }
 
 /**
@@ -123,12 +139,12 @@ export async function logInAs(email, password, application) {
 
 function showMenu() {
   const closing = (/** @type {() => unknown} */ act) => () => { dialog.close(); act(); };
-  const { dialog } = openDialog(`You are ${self.name || self.email || "known by a token"}`, [
-    make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `Logged in for the application ${self.application}.` : "Logged in for the whole cluster."),
+  const { dialog } = openDialog(`You are ${self.name || self.email || "logged in with a token"}`, [
+    make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `You are logged in for the application ${self.application}.` : "This login covers all applications."),
     may("tokens/create") && make("p", null, make("a", { href: "#/welcome", onclick: () => dialog.close() }, "First steps")),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: closing(logOut) }, "Log out"),
       self.kind === "session" && !self.linked && make("button", { onclick: closing(askForPassword) }, "Change password"),
-      make("button", { onclick: () => dialog.close() }, "Stay"))], "");
+      make("button", { onclick: () => dialog.close() }, "Close"))], "");
 }
 
 async function logOut() {
@@ -144,7 +160,7 @@ async function askForPassword() {
   const fields = [make("input", { autocomplete: "username", value: self.email, hidden: true }),
     field("password", "Current password", "", { type: "password", autocomplete: "current-password", required: true }), newPasswordFields("New password")];
   const isChanged = await formDialog("Change your password", "Change", fields,
-    () => "All your sessions end: in other tabs, on other devices, and in programs where you logged in. Tokens keep working.",
+    () => "You will be logged out everywhere else. Tokens keep working.",
     async (given) => {
       const work = replacePassword(String(given.get("password")), newPassword(given));
       // Other requests must not ask for a login between the old session and the new one.
@@ -158,7 +174,7 @@ async function askForPassword() {
   }
   await learn();
   const { dialog } = openDialog("Your password is changed", [
-    make("p", null, "All your sessions have ended. This tab has logged in again with the new password; everywhere else you have to log in yourself."),
+    make("p", null, "You stay logged in here. Everywhere else, log in again with the new password."),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))], "");
 }
 
@@ -170,7 +186,7 @@ async function replacePassword(current, password) {
     keep(await createSession({ email: self.email, password, application: self.application, remember_me: remembers }), remembers);
     return true;
   } catch {
-    notice = "Your password is changed, and all your sessions have ended. Log in with the new one.";
+    notice = "Your password is changed. Log in with the new one.";
     return false;
   }
 }

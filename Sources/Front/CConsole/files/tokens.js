@@ -1,7 +1,7 @@
 // Tokens: presets, expiry, and the secret with a command to try it.
 
 import { baseURL, call } from "./api.js";
-import { REACHES, permissionsText, reachText } from "./directory.js";
+import { REACHES, applicationsNote, permissionsText, reachText } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, choices, copyBlock, field, formDialog, inform, openDialog, radios, select, showFields } from "./forms.js";
 import { agreed } from "./lists.js";
@@ -21,12 +21,12 @@ const SUPPRESS_ALERTS = "events/suppress_alerts";
 const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe", SUPPRESS_ALERTS];
 
 const PRESETS = [
-  { value: "post", title: "Post events", hint: "For a FileMaker server or another sender. It reads nothing.", permissions: [POST] },
+  { value: "post", title: "Post events", hint: "For a FileMaker server or a job that records its runs. It reads nothing.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
-  { value: "both", title: "Post and read", hint: "For a sender that also looks events up.", permissions: [POST, ...READ] },
-  { value: "collect", title: "Collect logs", hint: "For daybook collect filemaker. It can record old runs without alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
-  { value: "admin", title: "Administer", hint: "Everything in the whole cluster, like the founding token.", permissions: ["*"] },
-  { value: "custom", title: "Custom", hint: "Choose single permissions on events.", permissions: [] },
+  { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
+  { value: "collect", title: "Collect logs", hint: "For reading FileMaker Server's logs into Daybook. Old runs raise no alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
+  { value: "admin", title: "Administer", hint: "Full access to everything. Keep it safe.", permissions: ["*"] },
+  { value: "custom", title: "Custom", hint: "Choose the permissions one by one.", permissions: [] },
 ];
 
 /** @type {[string, string][]} */
@@ -50,7 +50,7 @@ export function tokenExpiry(token) {
   if (!token.expires_at) return make("span", { class: "soft" }, "never");
   if (isExpired(token)) return make("b", { class: "bad" }, `expired ${whole(token.expires_at)}`);
   const isSoon = Date.parse(token.expires_at) - Date.now() < WARNING_DAYS * DAY_MILLISECONDS;
-  return isSoon ? make("b", { class: "warn" }, `soon: ${whole(token.expires_at)}`) : day(token.expires_at);
+  return isSoon ? make("b", { class: "warn" }, `expires soon: ${whole(token.expires_at)}`) : day(token.expires_at);
 }
 
 /** @param {FormData} given */
@@ -76,12 +76,12 @@ function describe(given) {
   const { application, reach, permissions, expires_at: end } = readToken(given);
   /** @type {Record<string, string>} */
   const abilities = {
-    post: `can post events for ${application} and revise that application's events, but read none`,
+    post: `can record and correct the events of ${application}, but cannot read them`,
     read: `can read and search ${reachText(reach, application)}`,
-    both: `can post events for ${application}, and read and search ${reachText(reach, application)}`,
-    collect: `can post events for ${application}, also without raising alerts, and read that application's events by their id`,
-    admin: "can do everything in every application: read and erase events, and change users, tokens and the cluster",
-    custom: `${permissionsText(permissions)}. It reaches ${reachText(reach, application)}`,
+    both: `can record events for ${application}, and read and search ${reachText(reach, application)}`,
+    collect: `can record events for ${application}, also without alerts, and look them up one by one`,
+    admin: "can do everything: read and erase all events, and change users, tokens and settings",
+    custom: `${permissionsText(permissions)}. This covers ${reachText(reach, application)}`,
   };
   const until = end ? whole(end) : given.get("lifetime") ? "the end of the day that you choose" : "somebody revokes it";
   return `Whoever has the token ${abilities[String(given.get("preset"))]}. It works until ${until}.`;
@@ -92,17 +92,19 @@ export async function makeToken(applications, authority) {
   const presets = PRESETS.filter(({ value, permissions }) => (value === "admin" ? authority.administersCluster : permissions.every(may)));
   const grantable = FOR_APPLICATIONS.filter((name) => may(name === "audit_events_fmp/revise" ? POST : name));
   const application = select("application", "For the application", applications.options, applications.usual);
+  const note = make("div", null, applicationsNote(applications));
   const permissions = choices("permissions", "Permissions", grantable, [POST]);
-  const reach = select("reach", "Reaches", Object.entries(REACHES).filter(([value]) => value === "own" || grantable.some(authority.reachesAll)));
+  const reach = select("reach", "Events of", Object.entries(REACHES).filter(([value]) => value === "own" || grantable.some(authority.reachesAll)));
   const date = field("date", "Last day", "", { type: "date", required: true, min: today(), max: "8999-12-31" });
   /** @type {Row} */
   const made = {};
   await formDialog("Make a token", "Make", [
-    field("name", "Name, to know it by", "", { required: true, autocomplete: "off" }), radios("preset", "What it is for", presets, presets[0].value), permissions,
-    make("div", { class: "side-by-side" }, application, reach, select("lifetime", "Expires", LIFETIMES), date),
+    field("name", "Name of the token", "", { placeholder: "such as the server that uses it", required: true, autocomplete: "off" }), radios("preset", "What it is for", presets, presets[0].value), permissions,
+    make("div", { class: "side-by-side" }, application, reach, select("lifetime", "Expires", LIFETIMES), date), note,
   ], (given) => {
     const preset = given.get("preset");
     showFields(application, preset !== "admin");
+    showFields(note, preset !== "admin");
     showFields(permissions, preset === "custom");
     showFields(reach, !["admin", "post", "collect"].includes(String(preset)));
     showFields(date, given.get("lifetime") === "date");
@@ -126,8 +128,8 @@ async function expiryNote({ id, expires_at: end }) {
   if (!end) return null;
   const stored = await call("tokens/index", { filters: [`id:${id}`] }).then((page) => page.results[0], () => undefined);
   if (stored?.expires_at) return make("p", null, `It expires on ${whole(stored.expires_at)}.`);
-  return make("p", { class: "bad" }, stored ? "This token does not expire: the gateway runs an older release. Revoke it when it is no longer needed."
-    : "The token could not be read back, so it is not known whether its expiry was stored.");
+  return make("p", { class: "bad" }, stored ? "This token does not expire: the server runs an older release. Revoke it when it is no longer needed."
+    : "Daybook could not confirm the expiry date. Check it in the list of tokens.");
 }
 
 /** @param {Row} made */
@@ -135,10 +137,10 @@ async function showSecret(made) {
   const posts = made.kind === "app" && made.permissions.includes(POST);
   const reads = made.permissions.includes("events/replay");
   const [purpose, command] = reads ? ["This command prints the newest event that it may read:", curl("/v1/events?newest=1", made.token)]
-    : posts ? ["This command records a test event, which stays in the log:", postCommand(made.token)] : ["This command shows what it may do:", curl("/v1/self", made.token)];
+    : posts ? ["This command records a test event, which is kept like any other:", postCommand(made.token)] : ["This command shows what it may do:", curl("/v1/self", made.token)];
   const { dialog, closed } = openDialog("The token", [
-    make("p", null, "Copy it now: nobody can see it again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
-    make("p", null, "The gateway's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint(),
+    make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
+    make("p", null, "Daybook's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint(),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "I have it"))]);
   await closed;
 }
@@ -165,7 +167,7 @@ export const connectHint = () => make("p", null, make("b", null, "For FileMaker 
 
 /** @param {Row} token */
 export async function revokeToken(token) {
-  const effect = isExpired(token) ? "It has expired already, and leaves this list." : "Programs that use it are refused from now on. It cannot be undone.";
+  const effect = isExpired(token) ? "It has already expired, so this only removes it from the list." : "Programs that use it lose access at once. This cannot be undone.";
   if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke")) return false;
   await call("tokens/revoke", { id: token.id });
   say("Revoked");
@@ -180,13 +182,13 @@ export async function revokeToken(token) {
 export async function offerRevocation(email, tokens = []) {
   if (!tokens.length) return;
   const title = `${plural(tokens.length, "token")} that ${email} made ${tokens.length === 1 ? "still works" : "still work"}`;
-  const label = (/** @type {Row} */ { id, name, application }) => `${name || id} (${application || "administers the cluster"}${id === who().id ? ", yours now" : ""})`;
+  const label = (/** @type {Row} */ { id, name, application }) => `${name || id} (${application || "full access"}${id === who().id ? ", you are using it" : ""})`;
   if (!may("tokens/revoke")) return inform(title, tokens.map(label));
   const revoked = new Set();
   // A token cannot revoke itself.
   const choice = (/** @type {Row} */ token) => checkbox("tokens", label(token), token.kind === "admin" && token.id !== who().id, { value: token.id, disabled: token.id === who().id });
   await formDialog(title, "Revoke", tokens.map(choice),
-    () => "Programs that use the ticked tokens are refused from now on. It cannot be undone. The others go on working.", async (given) => {
+    () => "Programs that use the ticked tokens lose access at once. This cannot be undone. The other tokens keep working.", async (given) => {
       if (!given.has("tokens")) throw new Error("Tick at least one token, or cancel to keep them all.");
       for (const id of given.getAll("tokens")) {
         if (!revoked.has(id)) await call("tokens/revoke", { id });

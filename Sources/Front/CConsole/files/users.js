@@ -1,48 +1,62 @@
 // Adding, changing and deleting users.
 
+import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel } from "./access.js";
 import { call } from "./api.js";
+import { applicationName, applicationsNote } from "./directory.js";
 import { make, say } from "./dom.js";
-import { checkbox, choices, field, formDialog } from "./forms.js";
+import { checkbox, choices, copyBlock, field, formDialog, openDialog, radios, select, showFields } from "./forms.js";
 import { agreed } from "./lists.js";
+import { consoleAddress } from "./provider-login.js";
 import { who } from "./session.js";
 import { offerRevocation } from "./tokens.js";
 
-/** @typedef {import("./api.js").Row} Row */
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {object} People what the page has read
+ * @property {Row[]} users
+ * @property {Row[]} roles
+ * @property {import("./directory.js").Applications} applications
+ * @property {import("./directory.js").Authority} authority
+ * @property {import("./login.js").Provider | null} provider
+ */
 
 export const RECORDS = ["client", "employee", "liaison"];
-const UNLINKING = " The password unlinks the user and removes the mapped roles: tick those that are to stay. If passwords are off, turn them on: daybook sso set --passwords";
-
-/** Applications that a sentence names. */
-const NAMED_APPLICATIONS = 8;
+export const RECORDS_NOTE = "Unless their roles were changed, a liaison reads and searches events, a client records them, and an employee does both and corrects them.";
+/** 32 characters that are hard to confuse, so that each takes five random bits. */
+const PASSWORD_CHARACTERS = "abcdefghijkmnpqrstuvwxyz23456789";
 
 /** @param {string[]} words */
 const listText = (words) => new Intl.ListFormat("en-GB").format(words);
 
-/**
- * Where a record gives a role. Only an administrator of the cluster is sure to see the roles of all applications.
- * @param {string} record @param {Row[]} roles @param {boolean} seesAll
- */
-function recordText(record, roles, seesAll) {
-  const slugs = roles.filter((role) => role.slug === record).map((role) => String(role.application)).sort();
-  const named = slugs.length > NAMED_APPLICATIONS ? [...slugs.slice(0, NAMED_APPLICATIONS), `${slugs.length - NAMED_APPLICATIONS} more`] : slugs;
-  const where = slugs.length ? `${seesAll ? ": now" : ", including"} ${listText(named)}` : "";
-  return `The record gives the role ${record} in every application that has one${where}.`;
+function randomPassword() {
+  const group = () => Array.from(crypto.getRandomValues(new Uint8Array(4)), (byte) => PASSWORD_CHARACTERS[byte % PASSWORD_CHARACTERS.length]).join("");
+  return Array.from({ length: 4 }, group).join("-");
 }
 
-/** @param {Row} user what the user will be @param {Row[]} roles @param {boolean} seesAll */
-function describe(user, roles, seesAll) {
-  const name = user.first_name || user.email || "The user";
-  const lacks = [!user.records?.length && "a record", !user.has_password && !user.linked && "a password"].filter(Boolean);
-  if (lacks.length) return `${name} cannot log in without ${lacks.join(" and ")}.`;
-  const login = `${name} can log in as ${listText(user.records)}`;
-  if (user.cluster_administrator) return `${login}, and may do everything in the whole cluster.`;
-  if (user.assigned_roles_only) {
-    const held = [...new Set([...user.roles, ...user.mapped_roles ?? []])];
-    return `${login}, and has ${listText(held) || "no role"}. Records give this user no role.`;
-  }
-  const further = user.roles.filter((/** @type {string} */ role) => !user.records.includes(role.split("/")[1]));
-  return [`${login}.`, ...user.records.map((/** @type {string} */ record) => recordText(record, roles, seesAll)),
-    further.length > 0 && `${name} also has ${listText(further)}.`, user.roles.length > 0 && "Ticked roles only add to this; they limit nothing."].filter(Boolean).join(" ");
+/** @param {string} name @param {Row} user what the user will be */
+function describeCustom(name, user) {
+  if (!user.records?.length) return `${name} cannot log in until you tick client, employee or liaison.`;
+  const everywhere = user.assigned_roles_only ? [] : user.records.map((/** @type {string} */ record) => `${record} in every application`);
+  const held = [...new Set([...everywhere, ...user.roles, ...user.mapped_roles ?? []])];
+  return held.length ? `${name} will be ${listText(held)}.` : `${name} will have no role, and cannot log in.`;
+}
+
+/** @param {Row | null} user @param {FormData} given @param {Row} members those that would be saved @param {People} people */
+function describe(user, given, members, { roles, applications, provider }) {
+  const name = members.first_name || members.email || user?.email || "This person";
+  const [level, application] = [given.get("level"), given.get("application")];
+  if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
+  const title = findLevel(level)?.title;
+  const before = user && accessOf(user, roles);
+  return [title ? `${name} will be ${title} of ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other application"}.`
+    : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
+  user && title && before?.application !== application && !members.password && "If they are logged in for another application, they have to log in again.",
+  user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
+  user && !user.has_password && !user.linked && !members.password && "They need a password to log in.",
+  user && members.password && "The new password logs them out everywhere.",
+  user?.linked && members.password && "It also ends their single sign-on, and the roles that came from it.",
+  members.password && provider && !provider.allowsPasswords && level !== EVERYTHING.value && `Passwords are off: they can only log in with ${provider.label}.`,
+  ].filter(Boolean).join(" ");
 }
 
 /**
@@ -57,51 +71,96 @@ function changesOnlyRoles(users, roles) {
   return held.includes("*") && !held.includes("users/update") && !held.includes("users/*");
 }
 
+/** @param {Row | null} user */
+function personFields(user) {
+  const password = user
+    ? field("password", "New password (optional)", "", { type: "password", autocomplete: "new-password", minlength: 8 })
+    : field("password", "First password (or type your own)", randomPassword(), { autocomplete: "off", autocapitalize: "none", spellcheck: "false", minlength: 8, required: true });
+  return make("div", { class: "side-by-side" }, field("email", "E-mail address", user?.email, { type: "email", required: true, autocomplete: "off" }), password,
+    field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name));
+}
+
+/** @param {Row | null} user @param {string[]} names of the roles @param {boolean} changesAll */
+function customFields(user, names, changesAll) {
+  return make("div", null, changesAll && [
+    choices("records", "Kind of user: one is needed to log in", RECORDS, user?.records),
+    make("p", { class: "soft" }, `Each kind gives the role of the same name in every application. ${RECORDS_NOTE}`),
+    checkbox("assigned_roles_only", "Assigned roles only: the kind of user gives no role", user?.assigned_roles_only)],
+  choices("roles", "Assigned roles", names, user?.roles));
+}
+
 /**
- * @param {Row | null} user @param {Row[]} users @param {Row[]} roles @param {import("./directory.js").Authority} authority
+ * The members that give the chosen access. One request carries them all, so a failure changes nothing.
+ * @param {Row | null} user @param {FormData} given @param {Row[]} roles @param {boolean} changesAll @returns {Row}
  */
-export async function editUser(user, users, roles, authority) {
+function readAccess(user, given, roles, changesAll) {
+  const [level, application] = [given.get("level"), given.get("application")];
+  if (level === CUSTOM.value) {
+    return { roles: given.getAll("roles"), ...changesAll && { records: given.getAll("records"), assigned_roles_only: given.has("assigned_roles_only"), cluster_administrator: false } };
+  }
+  const before = user && accessOf(user, roles);
+  if (before && level === before.level && (!application || application === before.application)) return {};
+  if (level === EVERYTHING.value) return { cluster_administrator: true, records: user?.records?.length ? user.records : ["employee"] };
+  if (level === NONE.value) return changesAll ? { access: "none" } : { roles: [] };
+  return { access: `${application}/${level}` };
+}
+
+/** @param {Row | null} user @param {People} people */
+export async function editUser(user, people) {
+  const { users, roles, applications, authority } = people;
   const names = roles.map((role) => `${role.application}/${role.slug}`);
-  const isOfProvider = Boolean(user?.linked || user?.assigned_roles_only);
   const changesAll = !user || authority.administersCluster || !changesOnlyRoles(users, roles);
-  /**
-   * The members that the form has.
-   * @param {FormData} given @returns {Row}
-   */
-  const read = (given) => ({
-    roles: given.getAll("roles"),
-    ...changesAll && { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"), password: given.get("password") || undefined, records: given.getAll("records") },
-    ...changesAll && isOfProvider && { assigned_roles_only: given.has("assigned_roles_only") },
-    ...authority.administersCluster && { cluster_administrator: given.has("cluster_administrator") },
-  });
-  /** @type {Row | undefined} */
-  let changed;
+  const before = user ? accessOf(user, roles) : { level: LEVELS[0].value };
+  const mayChoose = changesAll || user?.assigned_roles_only;
+  const offered = [...LEVELS, EVERYTHING, NONE, CUSTOM].filter((choice) => choice.value === before.level || choice === CUSTOM
+    || (choice === EVERYTHING ? authority.administersCluster : mayChoose && (user || choice !== NONE)));
+  const application = make("div", null, select("application", "Application", applications.options, before.application ?? applications.usual), applicationsNote(applications));
+  const custom = customFields(user, names, changesAll);
+  // The mark of a new user comes with a level.
+  if (!user) custom.querySelector('[name="assigned_roles_only"]')?.parentElement?.remove();
+  /** @param {FormData} given @returns {Row} */
+  const read = (given) => ({ ...readAccess(user, given, roles, changesAll),
+    ...changesAll && { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"), password: given.get("password") || undefined } });
+  /** @type {Row} */
+  const saved = {};
   const isDone = await formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
-    changesAll ? [
-      field("email", "E-mail address", user?.email, { type: "email", required: true }),
-      make("div", { class: "side-by-side" }, field("first_name", "First name", user?.first_name), field("last_name", "Last name", user?.last_name)),
-      field("password", user?.linked ? "A password, to unlink the user from the provider" : user ? "New password, if it is to change" : "First password, 8 characters or more", "", { type: "password", autocomplete: "new-password", minlength: 8 }),
-      choices("records", user?.assigned_roles_only ? "Records" : "Records: each gives the role of its name in every application", RECORDS, user?.records),
-      isOfProvider && checkbox("assigned_roles_only", "Records give no roles", user?.assigned_roles_only),
-    ] : make("p", { class: "soft" }, "Only an administrator of the cluster can change the address, the password and the records."),
-    choices("roles", "Roles", names, user?.roles),
-    user?.mapped_roles?.length > 0 && make("p", { class: "soft" }, `The last login at the provider also gave ${listText(user?.mapped_roles)}. Each login replaces mapped roles; ticked ones stay.`),
-    authority.administersCluster && checkbox("cluster_administrator", "Administers the whole cluster", user?.cluster_administrator),
+    changesAll ? personFields(user) : make("p", { class: "soft" }, "You can change roles. Everything else needs somebody with full access."),
+    radios("level", "Access", offered, before.level), application, custom,
+    user?.mapped_roles?.length > 0 && make("p", { class: "soft" }, `Single sign-on also gives ${listText(user?.mapped_roles)}. To change that, change the person's groups at your provider.`),
   ], (given) => {
-    const members = read(given);
-    return describe({ ...user, ...members, has_password: user?.has_password || members.password }, roles, authority.administersCluster) + (user && members.password ? " All open sessions end." : "")
-      + (user?.linked && members.password ? UNLINKING : "");
+    showFields(application, Boolean(findLevel(given.get("level"))));
+    showFields(custom, given.get("level") === CUSTOM.value);
+    // `given` lacks the fields that have just appeared.
+    const form = custom.closest("form");
+    const shown = form ? new FormData(form) : given;
+    return describe(user, shown, read(shown), people);
   }, async (given) => {
-    if (user) changed = await update(user, read(given), names); else await create(read(given));
+    const members = read(given);
+    const result = user ? await update(user, members, names) : await create(members);
+    // Releases without `access` ignore it, and do not know `suspended` either.
+    if (members.access && result?.email && result.suspended === undefined) throw new Error("The user was saved without this access, because the server runs an older release. Reload the page.");
+    Object.assign(saved, result, { password: members.password });
   });
-  if (changed) await offerRevocation(changed.email ?? user?.email, changed.active_tokens);
+  if (isDone && user) await offerRevocation(saved.email ?? user.email, saved.active_tokens);
+  if (isDone && !user) await (saved.suspended ? say(`${saved.email} was added, without access`) : showLogin(saved, people.provider));
   return isDone;
 }
 
 /** @param {Row} members */
-async function create(members) {
-  await call("users/create", { ...members, cluster_administrator: members.cluster_administrator || undefined });
-  say(`${members.email} was added`);
+function create(members) {
+  return call("users/create", { ...members, assigned_roles_only: undefined, cluster_administrator: members.cluster_administrator || undefined });
+}
+
+/** @param {Row} user with the password @param {import("./login.js").Provider | null} provider */
+async function showLogin({ email, password, cluster_administrator: hasFullAccess }, provider) {
+  const isRefused = provider && !provider.allowsPasswords && !hasFullAccess;
+  const { dialog, closed } = openDialog(`${email} was added`, [
+    make("p", null, "Daybook sends no invitation, so pass this on yourself. The password is not shown again."),
+    copyBlock(`Daybook: ${consoleAddress()}\nE-mail address: ${email}\nPassword: ${password}`, "Login", "new-login"),
+    isRefused ? make("p", { class: "warn" }, `Passwords are off. They log in with ${provider.label}, and need this password only once, to link their user.`)
+      : make("p", { class: "soft" }, "They can change the password by clicking their name after they log in."),
+    make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Done"))]);
+  await closed;
 }
 
 /**
@@ -111,7 +170,7 @@ async function create(members) {
  */
 async function update(user, members, roles) {
   /** @type {Row} */
-  const before = { cluster_administrator: false, ...user, roles: user.roles?.filter((/** @type {string} */ name) => roles.includes(name)) };
+  const before = { cluster_administrator: false, assigned_roles_only: false, ...user, roles: user.roles?.filter((/** @type {string} */ name) => roles.includes(name)) };
   const text = (/** @type {unknown} */ value) => [value ?? []].flat().sort().join("\n");
   const changes = Object.fromEntries(Object.entries(members).filter(([name, value]) => text(value) !== text(before[name])));
   // The gateway takes an empty text for one that was not sent.
@@ -123,7 +182,7 @@ async function update(user, members, roles) {
 
 /** @param {Row} user */
 export async function deleteUser(user) {
-  const question = `Delete ${user.email}? All open sessions end at once. Name, address and telephone leave the files soon after; events stay.`;
+  const question = `Delete ${user.email}? They are logged out at once. Their events stay, but no longer show who recorded them. To keep the name, choose Change and then No access.`;
   if (!await agreed(question, "Delete")) return false;
   const { active_tokens: tokens } = await call("users/delete", { id: user.id });
   say(`${user.email} was deleted`);

@@ -1,8 +1,8 @@
-// The first visit: from the founding token to a user, a time zone, a token and the first event.
+// The first visit: from the founding token to a user, the application's name and time zone, a token and the first event.
 // What is done is read from the server, so the steps can be resumed in any browser.
 
 import { Refusal, call, lines } from "./api.js";
-import { listAll, readApplications } from "./directory.js";
+import { applicationName, applicationsNote, isNamed, listAll, readApplications } from "./directory.js";
 import { make, say } from "./dom.js";
 import { actionForm, copyBlock, errorText, field, newPassword, newPasswordFields, pause, select } from "./forms.js";
 import { show } from "./lists.js";
@@ -50,8 +50,8 @@ export async function showWelcome(_, signal) {
   const current = steps.find((step) => !step.done && !notes[step.name]);
   const items = steps.map((step) => make("li", null, make("details", { open: step === current, name: "step", id: `step-${step.name}` },
     make("summary", null, make("h2", null, step.title), make("span", { class: step.done ? "good" : "soft" }, step.done || (notes[step.name] === "skipped" ? "Skipped" : ""))), ...step.parts)));
-  show("Welcome to Daybook", steps.length > 1 ? "These steps lead to your first event. You can skip any of them, and come back with First steps in the menu under your name."
-    : "Scripts and programs post their runs here as events.", make("ol", { class: "steps admin" }, items));
+  show("Welcome to Daybook", steps.length > 1 ? "These steps lead to your first recorded run. To come back later, click your name and then First steps."
+    : "Daybook records each run of a script or job as an event.", make("ol", { class: "steps admin" }, items));
   waiting.abort();
   waiting = new AbortController();
   const own = waiting;
@@ -66,11 +66,11 @@ const buttons = (setup, name, yes) => [make("button", { class: "main" }, yes),
 /** @param {Setup} setup @param {Row[]} users @returns {Step} */
 function userStep(setup, users) {
   const administrator = users.find((user) => user.cluster_administrator && user.has_password && user.records?.length);
-  const step = { name: "user", title: "Create your user", done: administrator ? `${administrator.email} administers the cluster` : "" };
+  const step = { name: "user", title: "Create your user", done: administrator ? `${administrator.email} has full access` : "" };
   if (administrator) {
-    return { ...step, parts: [make("p", null, "Keep the founding token in a safe place: it lets you set a new password if you forget yours. Add colleagues on the page ", make("a", { href: "#/people" }, "People"), ".")] };
+    return { ...step, parts: [make("p", null, "Keep the file admin-token in a safe place: with it you can set a new password if you forget yours. Add colleagues under ", make("a", { href: "#/people" }, "People"), ".")] };
   }
-  return { ...step, parts: [make("p", null, "This user administers the whole cluster, so that daily work needs no founding token. The console then logs you in as this user."),
+  return { ...step, parts: [make("p", null, "From now on you log in with an e-mail address and a password. This user has full access."),
     actionForm([field("email", "E-mail address", "", { type: "email", autocomplete: "username", required: true }),
       make("div", { class: "side-by-side" }, field("first_name", "First name"), field("last_name", "Last name"), newPasswordFields("Password"))],
     buttons(setup, "user", "Create the user"), async (given) => {
@@ -86,19 +86,25 @@ function zoneStep(setup) {
   const stored = (/** @type {unknown} */ slug) => setup.applications.rows.find((row) => row.slug === slug) ?? {};
   const isSet = (/** @type {Row} */ row) => (row.time_zone ?? "UTC") !== "UTC" || (setup.notes.zone === "done" && row.slug === setup.application);
   const settings = make("div", { class: "side-by-side" });
+  const slugName = make("code", null, setup.application);
   const showSettings = (/** @type {Row} */ row) => settings.replaceChildren(
+    field("name", "Name of your application", isNamed(row) ? row.name : "", { placeholder: "such as Orders", autocomplete: "off" }),
     field("time_zone", "Time zone of your servers", isSet(row) ? row.time_zone : currentZone(), { required: true, list: "zones", autocomplete: "off" }),
-    select("date_order", "Order of dates", DATE_ORDERS, row.date_order));
-  const choice = select("application", "Application", setup.applications.options, setup.application);
-  choice.onchange = (event) => showSettings(stored(/** @type {HTMLSelectElement} */ (event.target).value));
+    select("date_order", "Order of dates on your servers", DATE_ORDERS, row.date_order));
+  const choice = select("application", "Application to set up", setup.applications.options, setup.application);
+  choice.onchange = (event) => {
+    slugName.textContent = /** @type {HTMLSelectElement} */ (event.target).value;
+    showSettings(stored(slugName.textContent));
+  };
   const row = stored(setup.application);
   showSettings(row);
-  return { name: "zone", title: "Set the time zone", done: isSet(row) ? `${row.slug} reads times in ${row.time_zone}` : "", parts: [
-    make("p", null, "Events belong to an application, and your colleagues log in for it. FileMaker's timestamps name no zone, so Daybook reads them by these settings. Events that are already recorded keep their times."),
-    actionForm([choice, settings, make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
+  return { name: "zone", title: "Name your application and set its time zone", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
+    make("p", null, "An application is a group of events with its own users, such as one FileMaker solution. FileMaker sends times without a time zone, so Daybook needs to know yours."),
+    actionForm([settings, make("p", { class: "soft" }, "Commands and events show your application by its fixed short name, ", slugName, ". Events that are already recorded keep their times."),
+      make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Set up another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));
-        const changes = ["time_zone", "date_order"].map((name) => [name, String(given.get(name)).trim()]).filter(([name, value]) => value !== stored(slug)[name]);
+        const changes = ["name", "time_zone", "date_order"].map((name) => [name, String(given.get(name)).trim()]).filter(([name, value]) => value && value !== stored(slug)[name]);
         if (changes.length) await call("applications/update", { slug, ...Object.fromEntries(changes) });
         await setup.advance({ zone: "done", application: slug });
       })] };
@@ -109,9 +115,9 @@ function tokenStep(setup, tokens) {
   const { application } = setup;
   const poster = tokens.find((token) => token.kind !== "ping" && token.application === application && !token.revoked_at && !isExpired(token)
     && token.permissions.some((/** @type {string} */ name) => [POST, "audit_events_fmp/*", "*"].includes(name)));
-  return { name: "token", title: "Make a token that posts events", done: poster ? `${poster.name || poster.id} can post for ${application}` : "", parts: [
-    make("p", null, `The token can post events for ${application}, and read none. Give each server its own, so that you can revoke them one by one.`),
-    actionForm([field("name", "Name, to know it by", poster ? "" : "filemaker-01", { required: true, autocomplete: "off" })],
+  return { name: "token", title: "Make a token for your server", done: poster ? `${poster.name || poster.id} can record events` : "", parts: [
+    make("p", null, `A token is a password for a program. This one can record events for ${applicationName(application, setup.applications)}, but not read them. Make one for each server.`),
+    actionForm([field("name", "Name of the token", poster ? "" : "filemaker-01", { required: true, autocomplete: "off" })],
       buttons(setup, "token", poster ? "Make another token" : "Make the token"), async (given) => {
         const made = await call("tokens/create", { kind: "app", application, name: given.get("name"), permissions: [POST], reach: "own" });
         secrets.set(application, made.token);
@@ -123,10 +129,10 @@ function tokenStep(setup, tokens) {
 function eventStep({ application }, arrival) {
   const secret = secrets.get(application);
   const source = may("tokens/create") ? "A token is shown only once: if you have none, make one in the step before." : who().kind === "session" && "An administrator can make one for you.";
-  return { name: "event", title: "Post the first event", done: "", parts: [
-    secret ? [make("p", null, "This is the token. Copy it now: after a reload nobody can see it again."), copyBlock(secret, "Token", "secret")]
-      : make("p", null, "Set ", make("code", null, "DAYBOOK_TOKEN"), ` to a token of ${application}. `, source),
-    make("p", null, "Run this in a terminal. It records a test event, which stays in the log:"), copyBlock(postCommand(secret ?? "$DAYBOOK_TOKEN"), "Command", "command"),
+  return { name: "event", title: "Record the first event", done: "", parts: [
+    secret ? [make("p", null, "This is the token. Copy it now: it is not shown again."), copyBlock(secret, "Token", "secret")]
+      : make("p", null, "In the command below, replace ", make("code", null, "$DAYBOOK_TOKEN"), ` with a token for the application ${application}. `, source),
+    make("p", null, "Run this in a terminal. It records a test event, which is kept like any other:"), copyBlock(postCommand(secret ?? "$DAYBOOK_TOKEN"), "Command", "command"),
     connectHint(), arrival] };
 }
 
@@ -152,8 +158,8 @@ function awaitEvent(application, arrival, controller) {
   arrival.replaceChildren(state, elsewhere);
   follow("application", (row) => { controller.abort(); showEvent(row, arrival); }, (text) => { state.textContent = text; });
   follow("not_application", (row) => {
-    elsewhere.textContent = row.application ? `There is an event of ${row.application}, but none of ${application}.`
-      : `There is an event without an application: it was posted with an administrator token. Users of ${application} do not see it: post with a token of ${application}.`;
+    elsewhere.textContent = row.application ? `An event has arrived for the application ${row.application}, but none for ${application}.`
+      : `An event was sent with the administrator's token, so it belongs to no application and your colleagues cannot see it. Use a token for ${application}.`;
   }, () => {});
 }
 

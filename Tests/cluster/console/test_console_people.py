@@ -1,0 +1,92 @@
+"""Giving a colleague access in the console, changing it, and taking it away."""
+
+import pytest
+from playwright.sync_api import expect
+from support.console_browser import ROWS
+from support.console_visit import PASSWORD, press, row_with
+from support.wire import event
+
+EMAIL = "vera@example.com"
+
+
+def log_in(page, email, password):
+    page.get_by_label("E-mail address").fill(email)
+    page.get_by_label("Password").fill(password)
+    press(page, "Log in")
+
+
+def change(page, level):
+    press(row_with(page, EMAIL), "Change")
+    page.get_by_role("radio", name=level).check()
+    press(page.get_by_role("dialog"), "Change")
+    expect(row_with(page, EMAIL)).to_contain_text(level)
+
+
+class TestColleague:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def page(cls, visit):
+        """The administrator's."""
+        visit.server.run("application", "create", "shop", "--name", "Web shop")
+        visit.server.append([event("sold", application="shop"), event("paid", application="planox2")])
+        with visit.page(visit.server.admin_token, "#/people") as opened:
+            yield opened
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def password(cls, visit, page):
+        """Adds a viewer, who gets the password that the console proposes."""
+        visit.look(page, "people-empty")
+        press(page, "Add a user")
+        page.get_by_label("E-mail address").fill(EMAIL)
+        expect(page.get_by_role("radio", name="Viewer")).to_be_checked()
+        page.get_by_role("combobox", name="Application").select_option(label="Web shop (shop)")
+        sentence = f"{EMAIL} will be Viewer of Web shop (shop), and will see no other application."
+        expect(page.get_by_role("dialog").get_by_role("status")).to_have_text(sentence)
+        visit.look_twice(page, "add-viewer")
+        press(page, "Add")
+        login = page.locator("#new-login").inner_text()
+        visit.look(page, "added-viewer")
+        press(page, "Done")
+        expect(row_with(page, EMAIL)).to_contain_text("Viewer of Web shop (shop)")
+        return login.split()[-1]
+
+    @pytest.mark.parametrize("remembered", ["", "planox2", "deleted"])
+    def test_a_viewer_logs_in_at_once_and_sees_one_application(self, visit, password, remembered):
+        with visit.page("", "#/events") as own:
+            own.evaluate("(slug) => localStorage.setItem('application', slug)", remembered)
+            own.reload()
+            log_in(own, EMAIL, password)
+            expect(own.locator(ROWS)).to_have_count(1)
+            expect(own.locator(ROWS)).to_have_attribute("data-id", "sold")
+            token = own.evaluate("sessionStorage.token")
+        assert visit.ask(token, "/api/v1/audit_events_fmp/create", event("new")).status == 403
+
+    def test_another_user_does_not_get_the_page_of_an_ended_session(self, visit, password):
+        visit.add_user("root@example.com", cluster_administrator=True)
+        token = visit.log_in("root@example.com", PASSWORD)
+        with visit.page(token, "#/people") as own:
+            expect(row_with(own, EMAIL)).to_be_visible()
+            visit.look_twice(own, "people-users")
+            press(row_with(own, EMAIL), "Delete")
+            visit.ask(token, "/api/v1/sessions/delete", {"token": token})
+            press(own.get_by_role("dialog"), "Delete")
+            expect(own.get_by_role("heading", name="Your session is over")).to_be_visible()
+            log_in(own, EMAIL, password)
+            expect(own.locator("#user")).to_have_text(EMAIL)
+            expect(own.locator("main")).to_contain_text("Only administrators")
+            expect(own.locator("body")).not_to_contain_text("root@example.com")
+
+    def test_access_is_changed_taken_away_and_given_again(self, visit, page, password):
+        with visit.page("", "#/events") as own:
+            log_in(own, EMAIL, password)
+            expect(own.locator(ROWS)).to_have_count(1)
+            change(page, "Editor")
+            expect(row_with(page, EMAIL)).to_contain_text("Editor of Web shop")
+            change(page, "No access")
+            own.reload()
+            expect(own.get_by_role("dialog")).to_contain_text("This user is suspended")
+            log_in(own, EMAIL, password)
+            expect(own.get_by_role("dialog").get_by_role("alert")).to_contain_text("This user is suspended")
+        change(page, "Viewer")
+        expect(row_with(page, EMAIL)).to_contain_text("Viewer of Web shop")
