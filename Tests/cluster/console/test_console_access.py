@@ -45,7 +45,8 @@ def test_tokens_and_roles_reach_what_their_dialog_says(page, browsing, server):
         rows = replay(server.port, page.locator("#secret").inner_text())
         assert [row["unique_id"] for row in rows] == readable, f"what {label} reads"
         page.get_by_role("button", name="I have it").click()
-        expect(page.get_by_role("row").filter(has_text=f"reads {len(readable)}")).to_contain_text(label)
+        listed = page.get_by_role("row").filter(has_text=f"reads {len(readable)}")
+        expect(listed.get_by_text("all applications")).to_have_count(len(readable) - 1)
     browsing.take(page, "reaches")
 
     page.get_by_role("heading", name="Roles").click()

@@ -76,7 +76,7 @@ class TestFirstVisit:
             expect(page.locator("#arrival")).to_contain_text("Waiting for an event of planox2")
             stored = server.call("POST", "/api/v1/applications/read", {"slug": "planox2"})["data"]
             assert (stored["name"], stored["time_zone"], stored["date_order"]) == ("Orders", "Europe/Vienna", "dmy")
-            expect(page.locator("#step-zone summary")).to_contain_text("Orders (planox2), Europe/Vienna")
+            expect(page.locator("#step-zone > summary")).to_contain_text("Orders (planox2), Europe/Vienna")
 
             server.append([event("without-application")])
             expect(page.locator("#arrival")).to_contain_text("belongs to no application")

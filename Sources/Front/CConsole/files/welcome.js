@@ -98,10 +98,10 @@ function zoneStep(setup) {
   };
   const row = stored(setup.application);
   showSettings(row);
-  return { name: "zone", title: "Name your application and set its time zone", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
+  return { name: "zone", title: "Set up your application", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
     make("p", null, "An application is a group of events with its own users, such as one FileMaker solution. FileMaker sends times without a time zone, so Daybook needs to know yours."),
     actionForm([settings, make("p", { class: "soft" }, "Commands and events show your application by its fixed short name, ", slugName, ". Events that are already recorded keep their times."),
-      make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Set up another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
+      make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Choose another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));
         const changes = ["name", "time_zone", "date_order"].map((name) => [name, String(given.get(name)).trim()]).filter(([name, value]) => value && value !== stored(slug)[name]);
