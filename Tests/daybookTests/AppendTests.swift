@@ -96,8 +96,9 @@ struct LineAnswerTests {
             Issue.record("no refusal")
             return
         }
+        #expect(refusal.description == "host_name is missing; notes has the wrong type")
         #expect(
-            refusal.description
+            refusal.coded
                 == "missing-param: host_name: missing (it is required); notes: wrong type")
     }
 

@@ -59,7 +59,8 @@ struct URLTests {
 
     @Test(arguments: seeds) func `gateway URLs keep their meaning`(seed: UInt64) {
         func parse(_ text: String) -> [String]? {
-            (try? Endpoint(text)).map { [$0.url, $0.host] }
+            // Earlier releases refused every path.
+            (try? Endpoint(text)).flatMap { $0.path.isEmpty ? [$0.url, $0.host] : nil }
         }
         compare(seed: seed, parse, with: Reference.gateway)
     }

@@ -6,19 +6,22 @@ package enum BackupCommand {
     package static let commands: [Command] = [
         Command(
             words: ["backup"], operands: "DIR", operandCount: 1,
-            summary: "copy the log of a running cluster into a directory",
-            details:
-                "The backup has every event that was acknowledged before the command started. DIR "
-                + "is created\n"
-                + "or updated: only missing segments are copied. Requires an administrator "
-                + "token.",
+            summary:
+                "back up events, users and settings into a directory, while Daybook keeps running",
+            details: """
+                The backup has every event that was recorded before the command started. DIR is
+                created, or brought up to date by copying only what is new. Needs an administrator's
+                token. `daybook restore` brings a backup back.
+                """,
             flags: Flag.connection + [
                 Flag.wait,
                 .value(
                     "keep", "N|Nd",
                     "add a dated backup to DIR; keep the newest N, or the last N days"),
-                .toggle("verify", "verify the whole backup afterwards (implied by --keep)"),
-                .value("pipe", "COMMAND", "pipe the verified backup to COMMAND as a tar archive"),
+                .toggle(
+                    "verify", "check the whole backup for damage afterwards (implied by --keep)"),
+                .value(
+                    "pipe", "COMMAND", "check the backup, then pipe it to COMMAND as a tar archive"),
                 .value(
                     "metrics", "FILE", "write Prometheus metrics about the backup to FILE"),
                 .json,

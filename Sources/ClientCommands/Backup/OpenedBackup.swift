@@ -24,8 +24,11 @@ package struct OpenedBackup {
         throws
     {
         name = path
+        guard SmallFile.exists(path) else {
+            throw CommandFailure(.local, "there is no file or directory \(path)")
+        }
         let isDirectory = SmallFile.exists(path + "/.")
-        guard !isDirectory, SmallFile.exists(path) else {
+        guard !isDirectory else {
             unpacked = nil
             directory = try InspectedDirectory(path)
             return

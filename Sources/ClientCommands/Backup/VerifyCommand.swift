@@ -10,19 +10,20 @@ package enum VerifyCommand {
     package static let commands: [Command] = [
         Command(
             words: ["verify"], operands: "PATH", operandCount: 1,
-            summary: "verify a backup, a data directory, an export or a proof",
-            details:
-                "Works offline and changes nothing. Exits with 1 if verification fails.\n"
-                + "A proof is a gateway's response to /tlog/proof?sequence=N. With --key, the "
-                + "events in a\n"
-                + "directory are compared with a signed checkpoint, and those that differ are "
-                + "listed.",
+            summary: "check that a backup, a data directory, an export or a proof is intact",
+            details: """
+                Needs no server and changes nothing. Exits with 1 if the check fails.
+                Without --key it finds damage. With --key it also finds deliberate changes, by comparing
+                the events with what Daybook signed. Exports (.tar) and proofs always need --key.
+                """,
             flags: [
-                .json, .value("key", "KEY", "the log's public key, from /tlog/vkey"),
+                .json,
+                .value("key", "KEY", "Daybook's public key; a server shows it at /tlog/vkey"),
                 .value(
                     "checkpoint", "FILE",
-                    "signed checkpoint to verify against (default: the backup's)"),
-                .value("tree", "DIR", "backup that has the signed Merkle tree (default: PATH)"),
+                    "signed summary of the events to compare with (default: the backup's)"),
+                .value(
+                    "tree", "DIR", "compare with what was signed in this backup (default: PATH)"),
             ] + VerifyFlags.all,
             examples: [
                 "daybook verify /backup/daybook", "daybook verify /var/lib/daybook/1",
@@ -247,8 +248,8 @@ package enum VerifyCommand {
         }
         let advice =
             marker == nil
-            ? "All nodes of a cluster have the same archive; see docs/guides/troubleshooting.md, "
-                + "\"A damaged segment\"."
+            ? "Keep a copy of this directory. Then let the node join its cluster again, or "
+                + "`daybook restore` a backup."
             : "Run `daybook backup --verify` while the cluster is running to copy the damaged "
                 + "files again."
         return text + "\n" + advice + "\n"

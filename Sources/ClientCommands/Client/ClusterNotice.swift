@@ -29,7 +29,7 @@ package final class ClusterNotice: Sendable {
             log = client.log ?? (gateways.endpoints.count == 1 ? LogName(head) : nil)
             _ = try client.collectBody(limit: HTTPClient.answerLimit)
         } catch {
-            throw CommandFailure(.notReady, "\(error)")
+            throw error.failure
         }
     }
 

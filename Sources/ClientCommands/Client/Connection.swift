@@ -10,14 +10,14 @@ extension Flag {
         gateway + [
             .value(
                 "as", "NAME",
-                "use a saved login for --to, --token-file and --ca")
+                "use the address and token that `daybook login NAME` saved")
         ]
     static let gateway: [Flag] = [
         .value(
             "to", "URL,…",
-            "gateway URL, or several to try in turn (default: \(Endpoint.standard))"),
+            "Daybook's address, or several to try in turn (default: \(Endpoint.standard))"),
         .value("token-file", "FILE", "file with the token (default: the token in DAYBOOK_TOKEN)"),
-        .value("ca", "FILE", "CA certificate of an HTTPS gateway (default: the system's CAs)"),
+        .value("ca", "FILE", "CA certificate for an https:// address (default: the system's CAs)"),
     ]
     package static let json = Flag.toggle("json", "print JSON")
     static let wait = Flag.value(
@@ -39,7 +39,9 @@ enum TokenSource {
             text = variable
             origin = "DAYBOOK_TOKEN"
         } else {
-            throw UsageError("no token: give --token-file FILE, or set DAYBOOK_TOKEN")
+            throw UsageError(
+                "no token: give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
+                    + "is the file admin-token in the server's data directory")
         }
         let token = text.split(whereSeparator: \.isWhitespace)
         guard token.count == 1, token[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
@@ -58,6 +60,7 @@ extension HTTPClient {
         let gateways = try Gateways(arguments)
         try self.init(
             gateways.endpoints, token: gateways.token, security: try gateways.security())
+        givenFlags = Set(arguments.origins.keys)
         try arguments.notice.printOnce(for: self, gateways)
     }
 
@@ -86,10 +89,10 @@ extension HTTPClient {
             head = try send(request, idleNanoseconds: idleNanoseconds)
             body = try collectBody(limit: limit)
         } catch {
-            throw CommandFailure(.notReady, "\(error)")
+            throw error.failure
         }
         guard (200..<300).contains(head.status) else {
-            throw ServiceRefusal(head, body).failure
+            throw ServiceRefusal(head, body, givenFlags: givenFlags).failure
         }
         try request.validateQuery(in: head)
         return body

@@ -59,7 +59,6 @@ extension CommandFailure {
         self.init(
             .refused,
             Printable.text(damage) + ". These events cannot be read until their file is repaired: "
-                + "run `daybook doctor`, and see \"A damaged segment\" in "
-                + "docs/guides/troubleshooting.md")
+                + "run `daybook doctor`")
     }
 }

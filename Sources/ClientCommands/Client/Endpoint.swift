@@ -11,6 +11,8 @@ struct Endpoint: Equatable, Sendable {
     let isSecure: Bool
     /// The name that an HTTPS certificate must have: the host, without brackets.
     let host: String
+    /// Where a proxy serves the gateway, such as `/daybook`; usually empty.
+    let path: String
 
     /// Most gateways that a command tries in turn.
     static let limit = 16
@@ -30,7 +32,7 @@ struct Endpoint: Equatable, Sendable {
     }
 
     /// As `--to` takes it.
-    var url: String { (isSecure ? "https://" : "http://") + authority }
+    var url: String { (isSecure ? "https://" : "http://") + authority + path }
 
     init(_ text: String) throws(UsageError) {
         guard let parts = URLParts(text) else {
@@ -43,19 +45,28 @@ struct Endpoint: Equatable, Sendable {
             throw UsageError(
                 "\"\(text)\" has an unsupported scheme: use http:// or https://")
         }
+        path = String(parts.target.dropLast(parts.target.hasSuffix("/") ? 1 : 0))
         guard !parts.authority.isEmpty, parts.authority.utf8.allSatisfy(Self.isPlain),
-            parts.target.isEmpty || parts.target == "/"
+            path.isEmpty || Self.isProxyPath(path)
         else {
             throw UsageError(
-                "\"\(text)\" is not a gateway URL: expected http://HOST:PORT, without a user, path "
-                    + "or query"
-            )
+                "\"\(text)\" is not Daybook's address: expected http://HOST:PORT, or a proxy's "
+                    + "https://HOST/PATH")
         }
-        authority = parts.hostAndPort(defaultPort: Self.standardPort)
+        // A proxy listens on the port of its scheme.
+        authority = parts.hostAndPort(
+            defaultPort: path.isEmpty ? Self.standardPort : isSecure ? 443 : 80)
         host = parts.host
     }
 
-    /// What may stand in host and port; a path, a query or user information may not.
+    /// False also for the gateway's own paths, which people copy from a browser or a script.
+    private static func isProxyPath(_ path: String) -> Bool {
+        let names = path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        return names[0].isEmpty && !["/api", "/v1", "/console"].contains { path.hasSuffix($0) }
+            && names.dropFirst().allSatisfy { !$0.isEmpty && $0.allSatisfy(isPlain) }
+    }
+
+    /// What may stand in host, port and the names of a path; a query or user information may not.
     private static func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

@@ -3,46 +3,6 @@ import HTTPWire
 import Linux
 import Synchronization
 
-/// One request. All of the client's requests may be repeated: the service recognises what it has.
-struct HTTPRequest: Sendable {
-    var method = "GET"
-    /// Path and query, encoded.
-    var target: String
-    var contentType: String?
-    var body: [UInt8] = []
-    var headers: [(name: String, value: String)] = []
-    /// Whether it selects events by `q` or `outcome`, which older gateways ignore.
-    var hasQuery: Bool = false
-
-    /// Each page of a result repeats them.
-    private static let printedHints: Mutex<Set<String>> = Mutex([])
-
-    /// Fails if a successful response does not confirm the query, and prints its hint.
-    func validateQuery(in head: HTTPResponseHead) throws(CommandFailure) {
-        if let hint = head.value("daybook-query-hint"),
-            Self.printedHints.withLock({ $0.insert(hint).inserted }),
-            let text = PercentEncoding.decode(Array(hint.utf8))
-        {
-            Warnings.print("hint: " + String(decoding: text, as: UTF8.self))
-        }
-        guard hasQuery, head.value("daybook-query-time") == nil else { return }
-        throw CommandFailure(
-            .refused,
-            "the gateway runs an older release, which supports neither --query nor the filter "
-                + "outcome: upgrade it")
-    }
-
-    func encoded(authority: String, token: String?) -> [UInt8] {
-        var text = "\(method) \(target) HTTP/1.1\r\nHost: \(authority)\r\n"
-        text += "User-Agent: daybook/\(Version.text)\r\n"
-        if let token { text += "Authorization: Bearer \(token)\r\n" }
-        if let contentType { text += "Content-Type: \(contentType)\r\n" }
-        if method != "GET" { text += "Content-Length: \(body.count)\r\n" }
-        for header in headers { text += "\(header.name): \(header.value)\r\n" }
-        return Array((text + "\r\n").utf8) + body
-    }
-}
-
 /// Why there is no whole response.
 enum HTTPFailure: Error, Equatable, CustomStringConvertible {
     /// No connection came about: nothing was sent.
@@ -60,6 +20,14 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
             "the server sent no HTTP response that can be parsed (\(defect))"
         case .tooLong(let limit): "the response is larger than \(limit) bytes"
         }
+    }
+
+    /// How a command ends that does not try again.
+    var failure: CommandFailure {
+        guard case .unreachable(let reason) = self else {
+            return CommandFailure(.notReady, description)
+        }
+        return CommandFailure(.notReady, "cannot reach Daybook (\(reason)). --to sets its address")
     }
 }
 
@@ -87,6 +55,8 @@ final class HTTPClient {
     private let order: [Endpoint]
     /// The log that requests are for; nil until a gateway has named one.
     var log: LogName?
+    /// The flags of the command line, by which refusals name parameters.
+    var givenFlags: Set<String> = []
     private let token: String?
     /// Of HTTPS; nil where all of them speak plain HTTP.
     private let security: TLSContext?
@@ -281,7 +251,7 @@ final class HTTPClient {
         _ request: HTTPRequest, token: String?, _ idleNanoseconds: UInt64
     ) throws(HTTPFailure) -> HTTPResponseHead {
         let connection = try connected()
-        let bytes = request.encoded(authority: connection.endpoint.authority, token: token)
+        let bytes = request.encoded(for: connection.endpoint, token: token)
         var offset = 0
         while true {
             switch try next(connection) {

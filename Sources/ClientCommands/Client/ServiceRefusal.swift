@@ -17,15 +17,16 @@ struct ServiceRefusal: Error, Equatable {
     /// The status slug, or the title of a problem.
     let slug: String
     let message: String
-    /// One text for each faulty parameter.
-    let faults: [String]
+    let faults: [FaultText]
+    /// The flags of the command line, by which parameters are named.
+    private var givenFlags: Set<String> = []
     /// Whether its only fault is that `expected_revision` is not the newest.
     private(set) var isConflict: Bool = false
     private(set) var reason: RefusalReason?
     var retryAfterSeconds: UInt64?
 
     /// Reads the answer to a whole request, whatever its body is.
-    init(_ head: HTTPResponseHead, _ body: [UInt8]) {
+    init(_ head: HTTPResponseHead, _ body: [UInt8], givenFlags: Set<String> = []) {
         if let answer = try? JSONAnswer(parsing: body) {
             self.init(code: head.status, answer)
         } else {
@@ -35,6 +36,7 @@ struct ServiceRefusal: Error, Equatable {
                 code: head.status, slug: "HTTP \(head.status)",
                 message: String(decoding: body.prefix(200), as: UTF8.self), faults: [])
         }
+        self.givenFlags = givenFlags
         retryAfterSeconds = head.value("retry-after").flatMap { UInt64($0) }
     }
 
@@ -42,10 +44,7 @@ struct ServiceRefusal: Error, Equatable {
     init(code: Int, _ answer: JSONAnswer) {
         let (root, text) = (answer.document.root, answer.optionalText)
         let errors = answer.elements("errors", root)
-        let faults = errors.map { error in
-            "\(text("attr", error) ?? "?"): \(text("message", error) ?? "?")"
-                + (text("detail", error).map { " (\($0))" } ?? "")
-        }
+        let faults: [FaultText] = errors.map { FaultText($0, answer) }
         self.init(
             code: code, slug: text("status", root) ?? text("title", root) ?? "HTTP \(code)",
             message: text("message", root) ?? text("detail", root) ?? "", faults: faults)
@@ -63,7 +62,7 @@ struct ServiceRefusal: Error, Equatable {
         return code == 503 && message.contains("upgrade finish") ? .upgradeUnfinished : nil
     }
 
-    private init(code: Int, slug: String, message: String, faults: [String]) {
+    private init(code: Int, slug: String, message: String, faults: [FaultText]) {
         self.code = code
         self.slug = slug
         self.message = message
@@ -83,8 +82,21 @@ struct ServiceRefusal: Error, Equatable {
 
     var isDamage: Bool { reason == .damaged }
 
+    /// What happened. The status follows in parentheses, unless parameters are at fault.
     var description: String {
-        let reasons = faults.isEmpty ? message : faults.joined(separator: "; ")
+        guard faults.isEmpty else {
+            return faults.map { $0.sentence(given: givenFlags) }.joined(separator: "; ")
+        }
+        let text: Substring = message.dropLast(message.hasSuffix(".") ? 1 : 0)
+        guard slug != "HTTP \(code)" else {
+            return "the server responded with \(slug)" + (text.isEmpty ? "" : ": \(text)")
+        }
+        return "\(text.isEmpty ? "the request was refused" : text) (\(slug))"
+    }
+
+    /// The form that `--json` has, which begins with the status.
+    var coded: String {
+        let reasons = faults.isEmpty ? message : faults.map(\.coded).joined(separator: "; ")
         return reasons.isEmpty ? slug : "\(slug): \(reasons)"
     }
 

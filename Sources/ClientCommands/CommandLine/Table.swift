@@ -9,12 +9,16 @@ package struct Table {
 
     private let columns: [(title: String, alignment: Alignment)]
     private var rows: [[String]] = []
+    /// For each row, the lines below it.
+    private var remarks: [String] = []
 
     package init(_ columns: [(title: String, alignment: Alignment)]) { self.columns = columns }
 
-    package mutating func append(_ row: [String]) {
+    /// `remarks` are indented below the row, and are not shortened.
+    package mutating func append(_ row: [String], remarks: [String] = []) {
         precondition(row.count == columns.count, "\(row.count) cells in \(columns.count) columns")
         rows.append(row.map(Printable.text))
+        self.remarks.append(remarks.map { "    \(Printable.text($0))\n" }.joined())
     }
 
     /// The table's lines, none longer than `width` characters. The last column may be shortened; columns that
@@ -39,8 +43,11 @@ package struct Table {
             widths[place] = min(widths[place], max(room, 1))
             room -= widths[place] + 2
         }
-        return blocks.map { block in lines.map { line($0, block, widths) }.joined() }
-            .joined(separator: "\n")
+        return blocks.map { block in
+            zip(lines, [""] + remarks).map { cells, below in
+                line(cells, block, widths) + (block == blocks[0] ? below : "")
+            }.joined()
+        }.joined(separator: "\n")
     }
 
     private func line(_ cells: [String], _ places: [Int], _ widths: [Int]) -> String {

@@ -46,9 +46,6 @@ extension Arguments {
         return RFC3339.text(utc.advanced(byMicroseconds: -ahead * 1_000_000))
     }
 
-    /// Every `--filter`, with the time or date that a relative time stands for.
-    var filters: [String] { all("filter").map { Self.resolve(filter: $0) } }
-
     /// A day becomes a date of this machine's calendar.
     static func resolve(
         filter: String, now: Timestamp = .now,

@@ -44,6 +44,13 @@ enum EventTimes {
             ? answer.text("start_time", row) : local("start_time_utc", row, answer)
     }
 
+    /// A result of `local` or `started` to the second, and without this machine's offset.
+    static func short(_ text: String) -> String {
+        guard let time = ExactTime.timestamp(Array(text.utf8)) else { return text }
+        let offset: Int = Clock.secondsAheadOfUTC(at: time.microseconds)
+        return String(RFC3339.text(time, secondsAhead: offset).prefix(19).replacing("T", with: " "))
+    }
+
     /// How long it took.
     static func lasted(_ row: Int, _ answer: JSONAnswer) -> String {
         answer.duration("duration_seconds", row) ?? answer.text("stop_time", row)

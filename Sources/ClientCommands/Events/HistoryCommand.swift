@@ -7,11 +7,16 @@ package enum HistoryCommand {
     package static let commands: [Command] = [
         Command(
             words: ["history"], operands: "UNIQUE_ID", operandCount: 1,
-            summary: "show all revisions of one event",
-            flags: Flag.connection + [
+            summary: "show who changed an event, when, and what they changed",
+            details: """
+                Each post under the same unique_id is a new revision of the event, and all are listed.
+                `daybook search` finds the UNIQUE_ID.
+                """,
+            flags: [
                 .json,
-                .toggle("stale", "read from one node without a majority; may miss recent events"),
-            ],
+                .toggle(
+                    "stale", "answer even if most of a cluster is down; may miss recent changes"),
+            ] + Flag.connection,
             examples: [
                 "daybook history nightly-import-17", "daybook history --json nightly-import-17",
                 "daybook history --json -- --an-id-with-dashes",
@@ -26,13 +31,51 @@ package enum HistoryCommand {
         let body = try client.answer(to: HTTPRequest(target: target))
         if arguments.isSet("json") {
             StandardStream.output.write(body)
+        } else if StandardStream.output.isTerminal {
+            StandardStream.output.write(try changes(body).text(width: .max))
         } else {
             StandardStream.output.write(try table(body).text())
         }
         return .done
     }
 
-    /// The rows, one JSON object a line, as a table.
+    /// Each revision with its writer, and below it what differs from the revision before.
+    private static func changes(_ rows: [UInt8]) throws(CommandFailure) -> Table {
+        var table = Table([
+            ("REVISION", .left), ("RECORDED AT", .left), ("OUTCOME", .left), ("WRITTEN BY", .left),
+        ])
+        var earlier: (revision: UInt64, values: EventValues) = (0, EventValues())
+        for line in rows.split(separator: 0x0A) {
+            let row = try JSONAnswer(Array(line))
+            let root: Int = row.document.root
+            var remarks: [String] = removal(row).map { [$0] } ?? []
+            if remarks.isEmpty {
+                let revision: UInt64 = UInt64(row.text("revision", root)) ?? 0
+                let values = EventValues(row)
+                // After a gap, a difference may be the work of a revision that is gone.
+                let follows: Bool = revision > 0 && revision - 1 == earlier.revision
+                remarks = values.changes(since: follows ? earlier.values : EventValues())
+                if !follows {
+                    remarks.insert("(all values, because the revision before is gone)", at: 0)
+                }
+                earlier = (revision, values)
+            }
+            table.append(
+                [
+                    row.text("revision", root), EventTimes.short(row.text("recorded_at", root)),
+                    row.text("outcome", root),
+                    row.optionalText("written_by_name", root) ?? row.text("written_by", root),
+                ], remarks: remarks)
+        }
+        return table
+    }
+
+    private static func removal(_ row: JSONAnswer) -> String? {
+        row.isTrue("erased", row.document.root)
+            ? "(erased)" : row.isTrue("compacted", row.document.root) ? "(compacted away)" : nil
+    }
+
+    /// The rows, one JSON object a line, as the table that programs read from a pipe.
     static func table(_ rows: [UInt8]) throws(CommandFailure) -> Table {
         var table = Table([
             ("REVISION", .right), ("SEQUENCE", .right), ("RECORDED AT", .left), ("STARTED", .left),
@@ -42,15 +85,12 @@ package enum HistoryCommand {
         for line in rows.split(separator: 0x0A) {
             let answer = try JSONAnswer(Array(line))
             let root = answer.document.root
-            let gone =
-                answer.isTrue("erased", root)
-                ? "(erased)" : answer.isTrue("compacted", root) ? "(compacted away)" : nil
             table.append([
                 answer.text("revision", root), answer.text("sequence", root),
                 EventTimes.local("recorded_at", root, answer), EventTimes.started(root, answer),
                 EventTimes.lasted(root, answer), answer.text("outcome", root),
                 answer.text("written_by", root),
-                answer.text("written_by_name", root), gone ?? answer.text("notes", root),
+                answer.text("written_by_name", root), removal(answer) ?? answer.text("notes", root),
             ])
         }
         return table

@@ -5,49 +5,47 @@ import Linux
 package enum ExportCommand {
     package static let commands: [Command] = [
         Command(
-            words: ["export"], summary: "export events to a file for a spreadsheet or a program",
+            words: ["export"],
+            summary: "save events to a file, such as a month's runs for a spreadsheet",
             details: """
-                The file is named FILE.part until it is complete. Its last line summarizes the
-                contents. A table with too many rows for a spreadsheet continues in FILE-2. Each
-                export is recorded in the log.
+                By default each revision of an event is a row, so a run can have one for its start and
+                one for its stop. --revisions newest gives one row for each event, as search does, and
+                --revisions history adds the earlier revisions of those events.
 
-                --revisions all exports every matching revision. newest and history select events
-                by their newest revision, as search does; history adds their earlier revisions.
-                The last line says INCOMPLETE if compacted, erased or expired revisions have no row.
+                The last line sums the file up, and says INCOMPLETE if revisions that may match were
+                removed. Rows beyond a spreadsheet's limit continue in a second file. Daybook records
+                each export.
 
-                A tar proves that its events are unchanged. With --complete it also proves that
-                none is missing, and --wait defaults to 300.
+                A .tar file proves to `daybook verify` that its events are unchanged. With --complete
+                it also proves that none is missing; --wait then defaults to 300.
                 """,
-            flags: Flag.connection + [
-                .value("recorded-since", "TIME", "recorded at or after this time"),
-                .value("recorded-until", "TIME", "recorded before this time"),
-                .value("from", "SEQ", "begin at this sequence"),
-                .value("until", "SEQ", "end before this sequence"),
-                .toggle(
-                    "complete", "export a whole period as a tar, with proof that nothing is missing"
-                ),
-                .query, .filter,
-                .value("search", "TERM", "only events that contain this text"),
-                .value("attribute", "NAME", "apply --search to this attribute only"),
+            flags: Flag.selection + [
+                .value("out", "FILE", "the file to create (default: standard output)"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
-                .toggle(
-                    "include-removed", "add rows for removed revisions that may match"),
-                .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
+                .value("columns", "NAME", "outcome: add a CSV column with ok, failed or running"),
                 .value(
                     "format", "FORM",
-                    "csv, ndjson, json, or tar with a proof (default: FILE's extension, else csv)"
+                    "csv, ndjson, json or tar (default: FILE's extension, else csv)"),
+                .toggle(
+                    "complete", "a tar of all that was recorded in a period, with proof of that"),
+                .value("recorded-since", "TIME", "reached Daybook at or after TIME"),
+                .value("recorded-until", "TIME", "reached Daybook before TIME"),
+                .value("from", "SEQ", "begin at this sequence number"),
+                .value("until", "SEQ", "end before this sequence number"),
+                .filter, .text, .textAttribute,
+                .toggle("include-removed", "add rows for removed revisions that may match"),
+                .value(
+                    "resource", "NAME",
+                    "audit_events_fmp (default: events), administration (changes to Daybook) or all"
                 ),
-                .value("columns", "NAME", "add a last column to a CSV file: outcome"),
-                .value("out", "FILE", "new output file, also -o (default: standard output)"),
                 Flag.wait,
-            ],
+            ] + Flag.connection,
             examples: [
-                "daybook export --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.csv",
-                "daybook export --complete --recorded-since 2026-11-01 --recorded-until 2026-12-01 -o november.tar",
-                "daybook export --filter host_name:fms01 --revisions newest -o fms01.csv",
-                "daybook export --query 'outcome:failed started:>-30d' --revisions newest -o failed.csv",
-                "daybook export --filter running --revisions history -o running.csv",
-                "daybook export --resource administration --format json -o administration.json",
+                "daybook export --since 2026-03-01 --before 2026-04-01 --revisions newest \\\n"
+                    + "    --columns outcome -o march.csv",
+                "daybook export --query outcome:failed --since 30d --revisions newest -o failed.csv",
+                "daybook export --complete --recorded-since 2026-03-01 --recorded-until 2026-04-01 -o march.tar",
+                "daybook export --resource administration -o changes.json",
             ], run: run)
     ]
 
@@ -55,6 +53,7 @@ package enum ExportCommand {
     private static let completeWaitSeconds: UInt64 = 300
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
+        try refuseTimesAsSequences(arguments)
         var query = try ReplayQuery(arguments)
         query.isExport = true
         let path = arguments.value("out")
@@ -98,6 +97,14 @@ package enum ExportCommand {
         return .done
     }
 
+    private static func refuseTimesAsSequences(_ arguments: Arguments) throws(UsageError) {
+        for (flag, other) in [("from", "since"), ("until", "before")] {
+            guard let text = arguments.value(flag), Double(text) == nil else { continue }
+            throw UsageError(
+                "--\(flag) takes a sequence number, not \"\(text)\". For a time, use --\(other)")
+        }
+    }
+
     private static func wantsOutcome(
         _ arguments: Arguments, isTar: Bool
     ) throws(UsageError) -> Bool {
@@ -112,6 +119,8 @@ package enum ExportCommand {
     }
 
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
+        try arguments.refuseStartTimes(
+            in: "--complete", use: "--recorded-since and --recorded-until")
         for flag in ["query", "filter", "search", "attribute", "resource", "revisions"] {
             guard let value = arguments.value(flag) else { continue }
             if value == "all", flag == "resource" || flag == "revisions" { continue }

@@ -72,12 +72,7 @@ package enum FileMakerScriptsCommand {
         let login: SavedConnection? =
             try arguments.origins["to"] == .flag ? nil : SavedConnections.chosen(arguments)
         let list: String = login?.to ?? arguments.value("to") ?? Endpoint.standard
-        let endpoints: [Endpoint]
-        do throws(UsageError) {
-            endpoints = try Endpoint.list(list)
-        } catch {
-            throw UsageError("\(error). For an address with a path, use --url")
-        }
+        let endpoints: [Endpoint] = try Endpoint.list(list)
         if endpoints.count > 1 {
             Warnings.print("note: the scripts call one gateway, so they get the first one")
         }

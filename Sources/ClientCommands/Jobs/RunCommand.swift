@@ -9,8 +9,8 @@ package enum RunCommand {
             repeatsLast: true, isWrapper: true,
             summary: "run a job, and record its start, stop, exit code and the end of its output",
             details: """
-                Input, output, signals and the exit code pass through. The job starts even if Daybook is
-                down: its events then wait in the spool, and go with the next run or with --flush.
+                The job keeps its input, output, signals and exit code, and starts even if Daybook is
+                down. Its record then waits in a local folder, the spool, until the next run or --flush.
                 """,
             flags: flags + Flag.connection,
             examples: [
@@ -25,11 +25,11 @@ package enum RunCommand {
             "script", "NAME", "the job's name; required without --flush",
             variable: "DAYBOOK_RUN_SCRIPT"),
         .value(
-            "file", "NAME", "the events' file_name, which groups jobs",
+            "file", "NAME", "a group for the job, shown as its file",
             variable: "DAYBOOK_RUN_FILE",
             standard: JobRun.writer),
         .value(
-            "host", "NAME", "the events' host_name (default: this host's name)",
+            "host", "NAME", "the host to record (default: this host's name)",
             variable: "DAYBOOK_RUN_HOST"),
         .value(
             "application", "SLUG", "record for this application (default: the token's)",
@@ -38,18 +38,19 @@ package enum RunCommand {
         .toggle("no-output", "do not record the end of the job's output"),
         .value(
             "spool", "DIR",
-            "where events wait (default: ~/.local/state/daybook/spool; for root /var/spool/daybook)"
+            "where unsent runs wait (default: ~/.local/state/daybook/spool; for root /var/spool/daybook)"
         ),
         .value(
             "spool-limit", "N", "runs that the spool keeps; beyond that it drops the oldest",
             standard: "\(RunOptions.standardSpoolLimit)"),
         .value(
             "wait", "SECONDS",
-            "how long to wait for the gateway after the job (default: "
+            "how long to wait for Daybook after the job (default: "
                 + "\(RunOptions.standardWaitSeconds)), or without progress in --flush (default: "
                 + "\(RunOptions.standardFlushSeconds))", variable: "DAYBOOK_RUN_WAIT"),
-        .toggle("flush", "send the events that wait in the spool, and run no job"),
-        .toggle("adopt", "with --flush: also send refused runs, and those of other connections"),
+        .toggle("flush", "send the runs that wait in the spool, and run no job"),
+        .toggle(
+            "adopt", "with --flush: also send refused runs, and those for another address or token"),
         .toggle("json", "with --flush: print JSON"),
     ]
 

@@ -63,7 +63,7 @@ struct ProofDownload {
                 idleNanoseconds: seconds * 1_000_000_000 + HTTPClient.idleNanoseconds)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
-                let refusal = ServiceRefusal(head, body)
+                let refusal = ServiceRefusal(head, body, givenFlags: client.givenFlags)
                 guard refusal.isTransient else { throw refusal.failure }
                 damage.noteFailure(refusal)
                 throw Interruption(

@@ -25,8 +25,7 @@ package enum ReplayCommand {
                     "query-time", "TIME", "count relative times in --query from here (default: now)"
                 ),
                 .filter,
-                .value("search", "TERM", "only events that contain this text"),
-                .value("attribute", "NAME", "apply --search to this attribute only"),
+                .text, .textAttribute,
                 .toggle("follow", "keep printing events as they are recorded"),
                 .toggle("stale", "read from one node without a majority; may miss recent events"),
                 .value(
@@ -139,10 +138,11 @@ struct ReplayQuery: Sendable {
                 Arguments.resolve(filter: "recorded_\(end):\($0)")
             }
         }
-        for text in arguments.filters + times {
+        for text in try arguments.filters() + times {
             let filter = try FilterArgument(text)
             guard !conditions.contains(where: { $0.name == filter.name }) else {
-                throw UsageError("--filter \(filter.name) can be given only once")
+                throw UsageError(
+                    "the condition \(filter.name) is given twice: use only one flag for it")
             }
             // A gateway of 0.3.0 would pass over it, and select everything.
             if filter.name == "alerts_suppressed" { conditions.append(("strict", "true")) }
@@ -242,7 +242,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             let head = try client.send(query.request)
             guard head.status == 200 else {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
-                let refusal = ServiceRefusal(head, body)
+                let refusal = ServiceRefusal(head, body, givenFlags: client.givenFlags)
                 if refusal.isOtherLog { throw otherLogFailure(refusal) }
                 guard refusal.isTransient else { throw refusal.failure }
                 damage.noteFailure(refusal)
@@ -376,7 +376,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             ? "A restored log reuses sequences, starting at its cluster-restored event: replay "
                 + "from that event, or from 0"
             : "Run the command again, without --log if you gave it"
-        return CommandFailure(.refused, "\(refusal.failure) \(advice)")
+        return CommandFailure(.refused, "\(refusal.failure). \(advice)")
     }
 
     private func giveUp(_ reason: String) -> CommandFailure {

@@ -11,23 +11,26 @@ package enum ReportCommand {
             words: ["report"], operands: "[WHAT]", operandCount: 1, isLastOptional: true,
             summary: "count events by script, host or time, and show which scripts run longest",
             details: """
-                WHAT is scripts (default), hosts, files, applications, slowest, longest, running,
-                failed, minutes, hours, days, weeks, months or recorded. recorded shows how much all
-                applications recorded over time. The other reports count each event once.
+                WHAT chooses the rows:
+                  scripts (default), hosts, files, applications   by number of events
+                  failed, running                                 scripts, by number of such runs
+                  slowest, longest                                scripts, by average or longest run
+                  minutes, hours, days, weeks, months             events by their start
+                  recorded                                        all that reached Daybook, over time
                 """,
-            flags: Flag.connection + [
-                .query, .filter, .value("search", "TEXT", "only events that contain this text"),
+            flags: Flag.selection + [
                 .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
                 .value(
                     "time-zone", "ZONE",
-                    "time zone of rows, filters and the query (default: the application's)"),
+                    "time zone of the times you give and see (default: the application's)"),
                 .toggle("empty-buckets", "also list minutes to months without events"), .json,
-            ],
+                .filter, .text,
+            ] + Flag.connection,
             examples: [
-                "daybook report slowest --filter since:2026-11-24",
-                "daybook report hours --filter script_name:Import --time-zone Europe/Vienna",
+                "daybook report failed --since 7d",
+                "daybook report slowest --since 2026-03-01 --before 2026-04-01",
+                "daybook report hours --query script:Import --since today --time-zone Europe/Vienna",
                 "daybook report weeks --query outcome:failed --empty-buckets",
-                "daybook report recorded --filter recorded_since:2026-11-01 --limit 30",
             ], run: run)
     ]
 
@@ -78,11 +81,12 @@ package enum ReportCommand {
             StandardStream.error.write(
                 "the gateway runs an older release, which does not list empty buckets\n")
         }
+        if answer.text("count", data) == "0" { arguments.warnOfUnknownApplications() }
         ExpiryWarning(answer, data)?.print()
         if answer.member("too_many_values", data) != nil {
             StandardStream.error.write(
                 "this list may lack frequent values: there are too many distinct ones to count. "
-                    + "Narrow it with --filter\n")
+                    + "Narrow it with --query or --since\n")
         }
         if answer.member("searched", data) != nil {
             StandardStream.error.write(
@@ -136,7 +140,7 @@ package enum ReportCommand {
             object.member("filters_in_time_zone", true, to: &body)
         }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
-        object.member("filters", arguments.filters, to: &body)
+        object.member("filters", try arguments.filters(), to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
@@ -150,10 +154,14 @@ package enum ReportCommand {
         func average(_ row: Int) -> Double {
             number("seconds", row) / max(number("count", row) - number("running", row), 1)
         }
+        // Programs read the title VALUE from a pipe.
+        let title: String =
+            StandardStream.output.isTerminal
+            ? (kind.by ?? "").prefix { $0 != "_" }.uppercased() : "VALUE"
         let lengths = rows.map { kind.order == "average" ? average($0) : number(kind.bar, $0) }
         var table = Table([
             ("EVENTS", .right), ("RUNNING", .right), ("AVERAGE", .right), ("LONGEST", .right),
-            ("VALUE", .left), ("", .left), ("FAILED", .right), ("MEDIAN", .right), ("P95", .right),
+            (title, .left), ("", .left), ("FAILED", .right), ("MEDIAN", .right), ("P95", .right),
             ("FIRST START", .left), ("LAST START", .left),
         ])
         for (row, length) in zip(rows, lengths) {
@@ -199,8 +207,10 @@ package enum ReportCommand {
         guard arguments.value("query") == nil else {
             throw UsageError("`report recorded` does not support --query")
         }
+        try arguments.refuseStartTimes(
+            in: "`report recorded`", use: "--filter recorded_since:TIME or recorded_until:TIME")
         var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
-        for filter in arguments.filters {
+        for filter in try arguments.filters() {
             let filter = try FilterArgument(filter)
             guard filter.name.hasPrefix("recorded_") else {
                 throw UsageError(

@@ -13,41 +13,34 @@ package enum EraseCommand {
             repeatsLast: true,
             summary: "permanently erase events with all their revisions",
             details: """
-                The events are hidden at once, and removed from the files of all nodes soon after.
-                Nothing more can be recorded under their unique_ids. Events under a legal hold are
-                not erased.
+                The events are hidden at once, and deleted from disk soon after. This cannot be undone,
+                and nothing more can be recorded under their unique_ids. Events under a legal hold stay.
 
-                Confirm the number of several UNIQUE_IDs with --at-most, or list them in a file.
-                With --ids-from, --dry-run shows how the file is read, and asks no server.
+                To erase more than one event, first list the matches with --dry-run. Then repeat the
+                command with their number as --at-most, and a --reason. A file of --ids-from needs no
+                --at-most; its --dry-run only shows how the file is read.
 
-                Without UNIQUE_ID, --search and --filter select the events of which any revision
-                matches. List them with --dry-run, then confirm their number with --at-most.
+                An event is erased even if only an earlier revision matches. The parts of a --query may
+                match different revisions; outcome, duration and negations go by the newest one.
 
-                With --query, each text and field may match a different revision. Outcome,
-                duration and negations are tested on the newest one.
-
-                --search and --query also erase the records of exports, reads and subscriptions
-                that quote the text, and list where else the text remains.
+                --query and --search also erase Daybook's own records of exports, reads and
+                subscriptions that quote the text, and list where else the text remains.
                 """,
-            flags: Flag.connection + [
-                .reason,
+            flags: Flag.selection + [
+                .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
+                .value("at-most", "N", "erase nothing if more than N unique_ids match"), .reason,
                 .value(
                     "ids-from", "FILE", "erase these unique_ids, one a line (- for standard input)"),
-                .value("search", "TERM", "only events that contain this text"),
-                .value("attribute", "NAME", "apply --search to this attribute only"), .filter,
-                .query,
-                .toggle("dry-run", "list the unique_ids that would be erased, and change nothing"),
-                .value("at-most", "N", "erase nothing if more than N unique_ids match"),
                 .value(
                     "receipt", "FILE", "save a signed proof of the erasure, for `daybook verify`"),
-                .waitForNodes, .json,
-            ],
+                .waitForNodes, .json, .filter, .text, .textAttribute,
+            ] + Flag.connection,
             examples: [
                 "daybook erase nightly-import-17 --reason 'request 12' --wait",
+                "daybook erase --query ada@example.com --dry-run",
+                "daybook erase --query ada@example.com --at-most 1277 --reason 'request 12'",
+                "daybook erase --query script:Test --before 2026-01-01 --dry-run",
                 "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
-                "daybook erase --search ada@example.com --dry-run",
-                "daybook erase --search ada@example.com --at-most 1277 --reason 'request 12'",
-                "daybook erase --query 'ada@example.com OR \"Ada Lovelace\"' --dry-run",
             ], isDestructive: { !$0.isSet("dry-run") }, run: run)
     ]
 
@@ -69,22 +62,26 @@ package enum EraseCommand {
     }
 
     private static func erase(_ arguments: Arguments) throws -> ExitCode {
+        let filters: [String] = try arguments.filters()
         if let query = arguments.value("query") { return try erase(matching: query, arguments) }
         let selects =
-            arguments.value("search") != nil || !arguments.all("filter").isEmpty
+            arguments.value("search") != nil || !filters.isEmpty
         let file: String? = arguments.value("ids-from")
         guard file != nil || !arguments.positional.isEmpty else {
             guard selects else {
                 throw UsageError(
-                    "nothing to erase: give a UNIQUE_ID, --ids-from, --search, --query or --filter")
+                    "nothing to erase: give a UNIQUE_ID, --query, --since, --before or --ids-from")
             }
             return try eraseMatching(arguments)
         }
         guard file != nil || !selects && !arguments.isSet("dry-run") else {
-            throw UsageError("UNIQUE_ID cannot be combined with --search, --filter or --dry-run")
+            throw UsageError(
+                "UNIQUE_ID cannot be combined with --search, --filter, --since, --before or --dry-run"
+            )
         }
         guard !selects else {
-            throw UsageError("--ids-from cannot be combined with --search or --filter")
+            throw UsageError(
+                "--ids-from cannot be combined with --search, --filter, --since or --before")
         }
         guard arguments.value("attribute") == nil else {
             throw UsageError(
@@ -132,7 +129,7 @@ package enum EraseCommand {
 
     private static func reason(_ arguments: Arguments) throws(UsageError) -> String {
         guard let reason = arguments.value("reason") else {
-            throw UsageError("--reason is missing")
+            throw UsageError("--reason is missing: say why, for the permanent record")
         }
         return reason
     }

@@ -95,7 +95,7 @@ struct ErasureRun {
             if outcome == "erased" {
                 count(id, response, result)
             } else {
-                refuse(id, "\(outcome): \(response.text("detail", result))")
+                refuse(id, "\(response.text("detail", result)) (\(outcome))")
             }
         }
     }

@@ -3,9 +3,9 @@ import Linux
 import Queries
 import Records
 
-/// What `--search`, `--filter` and `--query` of an erasure find: events, and the cluster's own records.
+/// What the selecting flags of an erasure find: events, and the cluster's own records.
 struct ErasureSelection {
-    /// The replay for `--search` and `--filter`; nil if there is only a query.
+    /// The replay for `--search` and the filters; nil if there is only a query.
     private let listing: ReplayQuery?
     private let matches: QueryMatches?
     private let term: String?
@@ -24,7 +24,7 @@ struct ErasureSelection {
         replay.conditions.append(("purpose", "erasure"))
         let query: String? = arguments.value("query")
         listing = query == nil || hasConditions ? replay : nil
-        let filters = try arguments.all("filter").map { try Self.understand(filter: $0, client) }
+        let filters = try arguments.givenFilters.map { try Self.understand($0, client) }
         matches = try query.map { try QueryMatches($0, client) }
         term = arguments.value("search")
         texts = Self.texts(arguments)
@@ -52,7 +52,8 @@ struct ErasureSelection {
     }
 
     /// A time is read in the zone of the token's application, which only the gateway knows.
-    private static func understand(filter: String, _ client: HTTPClient) throws -> String {
+    private static func understand(_ given: GivenFilter, _ client: HTTPClient) throws -> String {
+        let filter: String = given.filter
         guard let (condition, value) = EventCondition.named(in: filter), let value else {
             return filter
         }
@@ -61,7 +62,8 @@ struct ErasureSelection {
         default: return filter
         }
         if let reason = EventQuery.ambiguity(ofTime: value) {
-            throw UsageError("--filter \(condition.name): \(reason)")
+            let name: String = given.flag == "filter" ? "filter \(condition.name)" : given.flag
+            throw UsageError("--\(name): \(reason)")
         }
         let time = Arguments.resolve(filter: filter).drop { $0 != ":" }.dropFirst()
         let term = "\(condition.name):\(EventQuery.quote(String(time)))"

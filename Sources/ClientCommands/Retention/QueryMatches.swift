@@ -46,8 +46,9 @@ struct QueryMatches {
                 to: IdempotentRequest.post("/v1/erasures/preview", [("q", query)]),
                 idleNanoseconds: idleNanoseconds, limit: responseLimit)
         } catch {
-            let cause = error.isNotFound ? "the gateway is too old: upgrade it" : "\(error)"
-            throw CommandFailure(error.code, "--query: \(cause); nothing was erased")
+            let cause =
+                error.isNotFound ? "the gateway is too old for --query: upgrade it" : "\(error)"
+            throw CommandFailure(error.code, "\(cause); nothing was erased")
         }
     }
 

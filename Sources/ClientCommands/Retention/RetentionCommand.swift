@@ -10,24 +10,28 @@ package enum RetentionCommand {
     package static let commands: [Command] = [
         Command(
             words: ["retention", "show"], aliases: ["list"],
-            summary: "show the retention schedule in force",
+            summary: "show how long events are kept",
             flags: Flag.connection + [.json],
             examples: ["daybook retention show", "daybook retention show --json"], run: show),
         Command(
             words: ["retention", "set"],
-            summary: "preview the cluster's retention setting, and store it with --confirm",
+            summary: "choose how long events are kept; only a preview without --confirm",
             details: """
-                Shows what the setting would remove now, and changes nothing without --confirm.
-                With it, the first run begins at once. Values that you leave out stay as they are.
-                The setting overrides --compact-every and --compact-policy of all nodes.
+                POLICY is one of:
+                  expire:DAYS       remove what was recorded more than DAYS days ago, and free its space
+                  newer-than:DAYS   the same, but keep the unique_ids; frees little space
+                  latest            keep all events, but remove their earlier revisions
+
+                With --confirm the removal begins at once, and cannot be undone. Flags that you leave
+                out keep their values. This overrides a server's --compact-every and --compact-policy.
                 """,
             flags: Flag.connection + [
                 .value("policy", "POLICY", CompactionOrder.policySyntax),
-                .value("every", "INTERVAL", "interval of the runs, such as 7d (at first: 24h)"),
+                .value("every", "INTERVAL", "how often to remove, such as 7d (at first: 24h)"),
                 .repeated(
                     "period", "APPLICATION:DAYS",
-                    "shorter period of an application; APPLICATION:none removes it"),
-                .toggle("confirm", "store the setting"), .json,
+                    "keep one application's events for fewer days; APPLICATION:none undoes that"),
+                .toggle("confirm", "save the setting, and begin to remove"), .json,
             ],
             examples: [
                 "daybook retention set --policy expire:365",
@@ -35,9 +39,10 @@ package enum RetentionCommand {
             ], isDestructive: { $0.isSet("confirm") }, run: set),
         Command(
             words: ["retention", "clear"],
-            summary: "remove the retention setting, so that the nodes' flags apply",
+            summary:
+                "remove the retention setting; only a server's --compact-every then removes anything",
             flags: Flag.connection + [
-                .toggle("confirm", "remove it even if a node's flags may schedule compactions")
+                .toggle("confirm", "remove it even if a server may have --compact-every")
             ],
             examples: ["daybook retention clear", "daybook retention clear --confirm"],
             isDestructive: { _ in true }, run: clear),

@@ -3,5 +3,5 @@ extension Flag {
     static let waitForNodes: Flag = .toggle(
         "wait", "wait until all reachable nodes are done, and list the unreachable ones")
     package static let reason: Flag = .value(
-        "reason", "TEXT", "reason, kept in the log permanently")
+        "reason", "TEXT", "why you do this; Daybook keeps it permanently")
 }

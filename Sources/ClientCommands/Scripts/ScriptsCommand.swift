@@ -10,18 +10,22 @@ package enum ScriptsCommand {
     package static let commands: [Command] = [
         Command(
             words: ["scripts"],
-            summary: "list scripts, and what failed, is overdue, hangs or is slower",
+            summary: "list scripts, and which of them failed, did not run, hang or got slower",
             details: """
                 Needs no set-up: schedules and usual durations are learned from the recorded runs.
-                Scripts with problems come first. `daybook scripts show NAME` shows one script.
+                Scripts with problems come first. `daybook scripts show NAME` shows one script, with
+                the reasons of its earlier failures.
                 """,
             flags: Flag.connection + [
                 .value(
-                    "problem", "PROBLEM", "only scripts that are failing, overdue, hung or slower"),
+                    "problem", "PROBLEM",
+                    "only scripts with this problem: failed (or failing), overdue, hung or slower"),
                 .value(
                     "search", "TEXT", "only scripts whose name, file or host contains this text"),
                 .value("application", "NAME", "only the scripts of this application"), zone,
-                .value("days", "N", "days to count, with today", standard: "14"), .json,
+                .value(
+                    "days", "N", "count the runs of the last N days, including today",
+                    standard: "14"), .json,
             ],
             examples: ["daybook scripts", "daybook scripts --problem overdue --json"], run: list),
         Command(
@@ -30,7 +34,9 @@ package enum ScriptsCommand {
             flags: Flag.connection + [
                 .value("file", "NAME", "the script's file, if several have this script"),
                 .value("application", "NAME", "its application, if several have this script"), zone,
-                .value("days", "N", "days to count, with today", standard: "14"), .json,
+                .value(
+                    "days", "N", "count the runs of the last N days, including today",
+                    standard: "14"), .json,
             ],
             examples: [
                 "daybook scripts show 'Nightly import'",
@@ -40,11 +46,15 @@ package enum ScriptsCommand {
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
         let problems: [String] = ScriptProblem.allCases.map(\.slug)
-        if let problem = arguments.value("problem"), !problems.contains(problem) {
-            throw UsageError("--problem must be one of \(problems.joined(separator: ", "))")
+        // The console says "Failed" for the problem that the API calls `failing`.
+        let problem: String? = arguments.value("problem").map {
+            $0.lowercased() == "failed" ? ScriptProblem.failing.slug : $0.lowercased()
+        }
+        if let problem, !problems.contains(problem) {
+            throw UsageError("--problem must be failed, overdue, hung or slower")
         }
         let query: [(String, String?)] =
-            ["problem", "search", "application"].map { ($0, arguments.value($0)) }
+            [("problem", problem)] + ["search", "application"].map { ($0, arguments.value($0)) }
             + (try period(arguments))
         let response: JSONAnswer = try ScriptRequests(arguments).overview(query)
         func isEmpty(_ overview: JSONAnswer) -> Bool {
@@ -91,8 +101,8 @@ package enum ScriptsCommand {
         ExpiryWarning(response, root)?.print()
         if !response.isTrue("complete", root) {
             Warnings.print(
-                "warning: this is incomplete, so figures and problems may be wrong: a limit or the "
-                    + "timeout was reached, or the gateway does not know an application's time zone"
+                "warning: this is incomplete, so figures and problems may be wrong: there was too "
+                    + "much to read, or the server does not know an application's time zone"
             )
         }
         return .done

@@ -4,12 +4,11 @@ extension Flag {
     /// `--filter`, the same for searches and replays.
     package static let filter = Flag.repeated(
         "filter", "FILTER",
-        "condition such as running, host_name:fms01, not_script_name:Test, "
-            + "since:24h, recorded_since:TIME or longer_than:SECONDS; if repeated, all must match")
+        "only events that meet this condition, such as running or host_name:fms01; repeatable")
 
     /// `--query`, the same wherever events are selected.
     static let query: Flag = Flag.value(
-        "query", "QUERY", "only events that match, such as 'host:fm1 (error OR timeout)'")
+        "query", "QUERY", "only events that match, such as 'outcome:failed script:Backup'")
 }
 
 /// One `--filter`, as a parameter of a replay.

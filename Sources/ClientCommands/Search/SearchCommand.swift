@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Linux
+import Monitoring
 import Queries
 import Records
 import Times
@@ -10,33 +11,30 @@ package enum SearchCommand {
     package static let commands: [Command] = [
         Command(
             words: ["search"], operands: "[TERM]", operandCount: 1, isLastOptional: true,
-            summary: "search events, and show the newest revision of each",
+            summary: "find events, such as the runs that failed since yesterday",
             details: """
-                Looks for TERM in the text attributes. Case is ignored, accents are not. Without
-                TERM, only --query and the filters apply. All pages show the log as it was at the
-                first page, and relative times count from then.
+                Shows each matching event as it is now, the latest first. TERM is one exact text to
+                find in names and notes, in any letter case. For several conditions, use --query.
+                `daybook history UNIQUE_ID` shows how an event was changed.
                 """,
-            flags: Flag.connection + [
+            flags: Flag.selection + [
+                .value("limit", "N", "show at most N events, 0 for all (default: 50)"),
+                .toggle("count", "print only the number of matches"), .json,
+                .value(
+                    "sort", "NAME", "sequence (default: as recorded), start_time or recorded_at"),
+                .value("order", "ORDER", "desc (default, newest first) or asc"),
+                .value("after", "CURSOR", "continue a search where it ended; it prints the CURSOR"),
                 .repeated(
                     "attribute", "NAME",
-                    "search only this attribute: unique_id, script_name, host_name, file_name, "
-                        + "notes, updated_in"),
-                .query, .filter,
-                .value("sort", "NAME", "sequence (default), start_time or recorded_at"),
-                .value("order", "ORDER", "desc (default, newest first) or asc"),
-                .value("limit", "N", "maximum number of events, 0 for all (default: 50)"),
-                .value(
-                    "after", "CURSOR",
-                    "continue an earlier search with the same term, query, filters and order"),
-                .toggle("count", "print only the number of matches"), .json,
-            ],
+                    "look for TERM only in unique_id, script_name, host_name, file_name, notes or "
+                        + "updated_in"),
+                .filter,
+            ] + Flag.connection,
             examples: [
-                "daybook search import --attribute script_name --filter running",
-                "daybook search --filter since:2026-11-24 --filter until:2026-11-25 --limit 0 "
-                    + "--json",
-                "daybook search --query 'order 48213 host:(fm1 OR fm2) started:>-7d'",
-                "daybook search error --attribute notes --count",
-                "daybook search --filter not_host_name:fms01 --filter recorded_since:2026-11-24",
+                "daybook search --query outcome:failed --since yesterday",
+                "daybook search 48213",
+                "daybook search --query 'order 48213 host:(fm1 OR fm2)' --since 7d",
+                "daybook search --since 2026-03-01 --before 2026-04-01 --count",
             ], run: run)
     ]
 
@@ -50,7 +48,12 @@ package enum SearchCommand {
         let query = try SearchQuery(arguments)
         let client = try HTTPClient(arguments)
         return arguments.isSet("count")
-            ? try count(query, client) : try list(query, client, arguments)
+            ? try count(query, client, arguments) : try list(query, client, arguments)
+    }
+
+    private static func explainEmptyResult(_ arguments: Arguments) {
+        hint(at: arguments.positional.first)
+        arguments.warnOfUnknownApplications()
     }
 
     /// After an empty result: a term is one text, also if it looks like a query.
@@ -72,7 +75,8 @@ package enum SearchCommand {
     private static func list(
         _ query: SearchQuery, _ client: HTTPClient, _ arguments: Arguments
     ) throws -> ExitCode {
-        var table = Self.table
+        let isTerminal: Bool = StandardStream.output.isTerminal
+        var table: Table = isTerminal ? terminalTable : Self.table
         var query = query
         var shown: UInt64 = 0
         var expiry: ExpiryWarning?
@@ -87,6 +91,8 @@ package enum SearchCommand {
             for row in page.rows {
                 if arguments.isSet("json") {
                     StandardStream.output.write(page.answer.raw(row) + "\n")
+                } else if isTerminal {
+                    append(row, page.answer, to: &table)
                 } else {
                     table.append(cells(row, page.answer))
                 }
@@ -100,22 +106,30 @@ package enum SearchCommand {
             }
         } while query.isWaiting(for: shown)
         if !arguments.isSet("json") {
-            StandardStream.output.write(table.text())
+            // A shortened unique_id would be of no use.
+            StandardStream.output.write(
+                isTerminal && shown == 0 ? "No events match.\n" : table.text(width: .max))
         }
-        if shown == 0, arguments.value("after") == nil { hint(at: query.term) }
+        if shown == 0, arguments.value("after") == nil { explainEmptyResult(arguments) }
         // Newest first, the expired events would come last.
         if query.after == nil || query.order == "asc" { expiry?.print() }
         if let after = query.after {
-            StandardStream.error.write("there may be more: go on with --after \(after)\n")
+            StandardStream.error.write(
+                "there may be more: show all with --limit 0, or go on with --after \(after)\n")
             // The cursor belongs to these times, which the next command would compute anew.
-            for (given, sent) in zip(arguments.all("filter"), query.filters) where given != sent {
-                StandardStream.error.write("  and with --filter \(sent) in place of \(given)\n")
+            for (given, sent) in zip(arguments.givenFilters, query.filters)
+            where given.filter != sent {
+                StandardStream.error.write(
+                    "  and with --\(given.flag) \(given.value(in: sent)) in place of \(given.value)\n"
+                )
             }
         }
         return .done
     }
 
-    private static func count(_ query: SearchQuery, _ client: HTTPClient) throws -> ExitCode {
+    private static func count(
+        _ query: SearchQuery, _ client: HTTPClient, _ arguments: Arguments
+    ) throws -> ExitCode {
         var query = query
         (query.counts, query.size) = (true, 1)
         var expiry: ExpiryWarning?
@@ -129,7 +143,7 @@ package enum SearchCommand {
             expiry = page.expiry ?? expiry
             if page.isComplete || page.next == nil {
                 StandardStream.output.write("\(page.count)\n")
-                if page.count == "0" { hint(at: query.term) }
+                if page.count == "0" { explainEmptyResult(arguments) }
                 expiry?.print()
                 return .done
             }
@@ -139,6 +153,36 @@ package enum SearchCommand {
         }
     }
 
+    private static var terminalTable: Table {
+        Table([
+            ("STARTED", .left), ("OUTCOME", .left), ("LASTED", .right), ("SCRIPT", .left),
+            ("HOST", .left), ("UNIQUE ID", .left),
+        ])
+    }
+
+    /// Below the row is why the run failed, or else the beginning of its notes.
+    private static func append(_ row: Int, _ answer: JSONAnswer, to table: inout Table) {
+        let remark: String = failure(row, answer) ?? notes(row, answer)
+        table.append(
+            [
+                EventTimes.short(EventTimes.started(row, answer)), answer.text("outcome", row),
+                EventTimes.lasted(row, answer), answer.text("script_name", row),
+                answer.text("host_name", row), answer.text("unique_id", row),
+            ], remarks: remark == "-" ? [] : [remark])
+    }
+
+    /// In the words of `daybook scripts` and of alerts; nil unless the run failed.
+    private static func failure(_ row: Int, _ answer: JSONAnswer) -> String? {
+        guard answer.text("outcome", row) == "failed", let notes = answer.member("notes", row)
+        else {
+            return nil
+        }
+        let index: Int = Int(answer.text("outcome_note", row)) ?? 0
+        return RunNotes(Array(answer.raw(notes).utf8)).failure(note: index).message
+            .split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    /// Programs read this table from a pipe.
     private static var table: Table {
         Table([
             ("SEQUENCE", .right), ("UNIQUE ID", .left), ("REVISION", .right), ("STARTED", .left),
@@ -194,7 +238,7 @@ struct SearchQuery: Equatable, Sendable {
         term = arguments.positional.first
         query = arguments.query ?? ""
         attributes = arguments.all("attribute")
-        filters = arguments.filters
+        filters = try arguments.filters()
         sort = arguments.value("sort")
         order = arguments.value("order") ?? order
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit

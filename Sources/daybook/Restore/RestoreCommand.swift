@@ -13,20 +13,21 @@ enum RestoreCommand {
     static let commands: [Command] = [
         Command(
             words: ["restore"], operands: "DIR", operandCount: 1,
-            summary: "create a new cluster from a backup or a surviving node",
-            details:
-                "The new cluster gets a new administrator token. Events keep their sequences and "
-                + "times.\n"
-                + "By default it has one member: start it with `daybook serve --data NEW`.\n"
-                + "DIR is a backup. If a majority of the nodes is lost for good, DIR can be "
-                + "the data directory\n"
-                + "of a surviving node, which must be stopped. DIR is not changed.",
+            summary: "make a new data directory from a backup",
+            details: """
+                DIR is the backup, and is not changed. Afterwards, start `daybook serve --data NEW`.
+                There is a new administrator's token, and old tokens stop working without --keep-tokens.
+
+                If a cluster has lost most of its nodes for good, DIR can also be the data directory of
+                a surviving node, which must be stopped. --genesis, --node and --members are for
+                restoring to several nodes.
+                """,
             flags: [
                 .value(
                     "data", "NEW", "data directory to create; must be absent or empty",
                     isRequired: true),
-                .value("until", "SEQ", "leave out the events from this sequence on"),
-                .toggle("keep-tokens", "keep the old cluster's tokens valid"),
+                .value("until", "SEQ", "leave out the events from this sequence number on"),
+                .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 RestoredTargets.flag,
                 .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
                 .value("node", "ID", "id of the member to restore (default: 1)"),

@@ -78,7 +78,8 @@ class TestFileOfIds:
         report = json.loads(done.stdout)
         assert (report["erased"], report["events"]) == (len(SECRETS), len(SECRETS))
         assert report["refused"] == ["kept", "unknown"]
-        assert "kept: held: " in done.stderr and "unknown: not-found: " in done.stderr, done.stderr
+        assert re.search(r"kept: .* \(held\)\n", done.stderr), done.stderr
+        assert re.search(r"unknown: .* \(not-found\)\n", done.stderr), done.stderr
         assert not is_stored(cluster, "secret-"), "an erased unique_id is in a file"
         assert history(cluster, "kept")[0]["unique_id"] == "kept"
 

@@ -136,7 +136,7 @@ def test_the_address_comes_from_the_connection_flags_or_a_login_and_their_token_
         assert filled_url(result) == f"{base}/api/v1/", f"{flags}"
         assert SECRET.encode() not in result.stdout + result.stderr, "the token is not printed"
         assert b"PASTE-TOKEN-HERE" in result.stdout, "the token's place is marked"
-    assert b"use --url" in generate(scratch, "--to", URL, code=2).stderr, "--to with a path names --url"
+    assert filled_url(generate(scratch, "--to", URL, code=0)) == "https://example.com:443/daybook/api/v1/"
 
 
 def test_the_name_of_a_file_chooses_its_format_and_no_file_is_replaced(scratch):

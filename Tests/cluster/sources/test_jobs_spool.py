@@ -241,7 +241,9 @@ def test_runs_go_only_to_their_cluster_and_application_also_with_a_replaced_toke
 
 def test_a_refused_run_is_set_aside_and_reported_and_can_be_sent_later(site):
     spool_runs(site, ["waited"], "--application", "planoorder")
-    warned(site.run("direct", JOB, "--application", "planoorder"), "this run was refused: permission-denied")
+    refused = site.run("direct", JOB, "--application", "planoorder")
+    warned(refused, "this run was refused: ")
+    warned(refused, "(permission-denied)")
     spool_runs(site, ["waited too"], "--application", "planoorder")
     spool_runs(site, ["good"])
     counts = site.flush("--application", "planoorder", code=1)

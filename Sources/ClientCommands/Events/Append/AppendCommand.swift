@@ -8,19 +8,24 @@ package enum AppendCommand {
             words: ["append"], operands: "FILE|-", operandCount: 1,
             summary: "import events from a JSON, CSV or FileMaker file",
             details: """
-                Sends the events in file order, and retries until each is recorded or refused.
-                Repeating a run is safe: events that are already recorded are not recorded again.
-                Events need unique_id, script_name, host_name, file_name and start_time. In --columns,
-                DATE+TIME joins two columns, duration=COLUMN gives the stop, notes may take several,
-                notes.NAME renames one, and =COLUMN leaves one out. See docs/guides/importing.md.
+                Try --dry-run first: it shows how the file is read. Importing a file again is safe,
+                because events that are already recorded are skipped.
+
+                Each event needs unique_id, script_name, host_name, file_name and start_time. If your
+                columns have other names, map them: --columns script_name=Script,file_name=File.
+                There, start_time=Date+Time joins two columns, duration=COLUMN gives the stop time,
+                notes.NAME=COLUMN makes a note, and =COLUMN leaves a column out.
                 """,
             flags: Flag.connection + [
                 Flag.wait,
                 .toggle(
                     "dry-run", "validate the file and show its first events, without recording any"),
                 .toggle(
-                    "no-alerts", "raise no alerts for these events (needs events/suppress_alerts)"),
-                .value("checkpoint", "FILE", "save the position in FILE, and resume from it"),
+                    "no-alerts",
+                    "raise no alerts for these events; the token needs events/suppress_alerts"),
+                .value(
+                    "checkpoint", "FILE",
+                    "note in FILE how far the import got, and continue from there"),
                 .json,
             ] + ImportFlags.all,
             examples: [

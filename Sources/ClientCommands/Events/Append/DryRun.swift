@@ -91,7 +91,7 @@ struct DryRun: ~Copyable {
         }
         for event in batch {
             switch event.content {
-            case .fault(let reason): show(event.line, .refused(reason))
+            case .fault(let reason): show(event.line, .refused(reason, coded: reason))
             case .event:
                 if case .event? = results.first { rows.add(event) }
                 show(event.line, results.removeFirst())
@@ -135,7 +135,7 @@ struct DryRun: ~Copyable {
         case .event(let answer, let data):
             object.name("event", to: &text)
             text += answer.bytes[answer.document[data].range]
-        case .refused(let reason): object.member("refused", reason, to: &text)
+        case .refused(_, let reason): object.member("refused", reason, to: &text)
         }
         object.close(to: &text)
         return text + [0x0A]
@@ -144,7 +144,7 @@ struct DryRun: ~Copyable {
     /// Each member in a line of its own; times with what they are in UTC.
     static func text(_ line: UInt64, _ result: EventPreview.Result) -> String {
         guard case .event(let answer, let data) = result else {
-            guard case .refused(let reason) = result else { return "" }
+            guard case .refused(let reason, _) = result else { return "" }
             return "\nline \(line): \(Printable.text(reason))\n"
         }
         var text = "\nline \(line)\n"

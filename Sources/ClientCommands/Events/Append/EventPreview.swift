@@ -9,7 +9,8 @@ struct EventPreview {
     enum Result {
         /// The response line, and the event's node in it.
         case event(JSONAnswer, Int)
-        case refused(String)
+        /// The reason for people, and for `--json`.
+        case refused(String, coded: String)
     }
 
     /// The gateway refused the whole request, and would do so again.
@@ -42,7 +43,8 @@ struct EventPreview {
         if let data = response.member("data", root), response.member("unique_id", data) != nil {
             return .event(response, data)
         }
-        return .refused(ServiceRefusal(code: 400, response).description)
+        let refusal = ServiceRefusal(code: 400, response)
+        return .refused(refusal.description, coded: refusal.coded)
     }
 
     /// Repeats a request that changes nothing until it gets the status 200, or is `Refused`.

@@ -12,13 +12,15 @@ package enum ImportFlags {
             variable: "DAYBOOK_APPEND_APPLICATION"),
         .value(
             "date-order", "ORDER",
-            "mdy, dmy or ymd (default: detected from the file, else the application's)",
+            "how to read 02/11/2026: mdy, dmy or ymd (default: detected from the file, else the application's)",
             variable: "DAYBOOK_APPEND_DATE_ORDER"),
-        .value("columns", "NAMES", "parameter name of each column in order, or PARAMETER=COLUMN,…"),
+        .value(
+            "columns", "NAMES",
+            "what the columns mean: PARAMETER=COLUMN,…, or all parameters in order"),
         .repeated(
             "set", "PARAMETER=VALUE", "value for events that have none, such as host_name=fms1",
             variable: "DAYBOOK_APPEND_SET"),
-        .toggle("derive-id", "give events without a unique_id one that is a hash of their row"),
+        .toggle("derive-id", "make a unique_id from the contents of each row that has none"),
         .toggle("other-to-notes", "put all other columns into notes, under their names"),
         .value("encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252"),
         .value("from-line", "N", "begin at this line of the file"),

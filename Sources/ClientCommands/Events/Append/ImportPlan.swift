@@ -124,7 +124,7 @@ struct ImportPlan {
                 day.hasPrefix("2001")
                 ? .yearFirst : day.hasPrefix("2003-02") ? .dayFirst : .monthFirst
             return Settings(application: response.text("application", data), dateOrder: order)
-        case .refused(let reason):
+        case .refused(let reason, _):
             guard name == application else { return nil }
             throw CommandFailure(.refused, Printable.text("--application \(name): \(reason)"))
         }

@@ -3,7 +3,7 @@ import JSON
 import Records
 
 /// Reads the notes of a run for people.
-struct RunNotes {
+package struct RunNotes {
     /// Longer texts are cut, and end with an ellipsis.
     static let messageBytes: Int = 500
     static let excerptBytes: Int = 1_000
@@ -25,7 +25,7 @@ struct RunNotes {
     /// The elements of the array; none if the bytes are no JSON array.
     private let notes: [Int]
 
-    init(_ bytes: [UInt8]) {
+    package init(_ bytes: [UInt8]) {
         var document = JSONDocument()
         var notes: [Int] = []
         if (try? document.parse(bytes.span)) != nil, document.kind(document.root) == .array {
@@ -89,7 +89,7 @@ struct RunNotes {
 
     /// Why a note says that its run failed. `reason`: a string's text, or an object's errors and messages.
     /// `message`: the same with the last line of output, or else all of the note.
-    func failure(note index: Int) -> (reason: String?, message: String) {
+    package func failure(note index: Int) -> (reason: String?, message: String) {
         guard notes.indices.contains(index) else {
             return (nil, Self.cut(String(decoding: bytes, as: UTF8.self), to: Self.messageBytes))
         }

@@ -1,0 +1,89 @@
+import JSON
+import Queries
+import Records
+import Times
+
+// How `search`, `export`, `report` and `erase` select events.
+
+extension Flag {
+    /// The first flags of each of these commands.
+    static let selection: [Flag] = [
+        .query,
+        .value("since", "TIME", "started at or after TIME, such as 2026-03-01, yesterday or 24h"),
+        .value(
+            "before", "TIME",
+            "started before TIME; times are in the zone of the token's application, else UTC"),
+    ]
+
+    /// `--search`, where a command has no operand for it.
+    static let text: Flag = .value("search", "TEXT", "only events that contain this exact text")
+    static let textAttribute: Flag = .value(
+        "attribute", "NAME", "apply --search to this attribute only")
+}
+
+/// One condition of `--filter`, `--since` or `--before`.
+struct GivenFilter {
+    let flag: String
+    /// As the user wrote it.
+    let value: String
+    /// As `--filter` would take it.
+    let filter: String
+
+    /// The flag's value, with a relative time as the moment that `resolved` has.
+    func value(in resolved: String) -> String {
+        flag == "filter" ? resolved : String(resolved.drop { $0 != ":" }.dropFirst())
+    }
+}
+
+extension Arguments {
+    /// `--since` and `--before` are the filters on the start time, which gateways of all releases know.
+    var givenFilters: [GivenFilter] {
+        all("filter").map { GivenFilter(flag: "filter", value: $0, filter: $0) }
+            + [("since", "since"), ("before", "until_time")].compactMap { flag, name in
+                value(flag).map { GivenFilter(flag: flag, value: $0, filter: "\(name):\($0)") }
+            }
+    }
+
+    /// The filters to send, with the time or date that a relative time stands for.
+    func filters() throws(UsageError) -> [String] {
+        for flag in ["since", "before"] where value(flag)?.allSatisfy(\.isWhitespace) == true {
+            throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01 or yesterday")
+        }
+        return givenFilters.map { Self.resolve(filter: $0.filter) }
+    }
+
+    /// For output that covers a period of recording times. `what` names it.
+    func refuseStartTimes(in what: String, use alternative: String) throws(UsageError) {
+        guard let flag = ["since", "before"].first(where: { value($0) != nil }) else { return }
+        throw UsageError(
+            "\(what) goes by when events were recorded, and --\(flag) by when they started: use "
+                + alternative)
+    }
+
+    /// After an empty result: names the applications in the selection that do not exist.
+    func warnOfUnknownApplications() {
+        let query = try? TypedQuery(value("query") ?? "", now: .now, times: TimeReading())
+        var names: [String] = (query?.query.expression.terms ?? []).compactMap { term in
+            guard case .pattern(.application, let pattern) = term, pattern.parts.count == 1 else {
+                return nil
+            }
+            return String(decoding: pattern.parts[0], as: UTF8.self).lowercased()
+        }
+        names += all("filter").filter { $0.hasPrefix("application:") }.map {
+            String($0.trimmingPrefix("application:"))
+        }
+        names.removeAll(where: \.isEmpty)
+        guard !names.isEmpty else { return }
+        var slugs: [String] = []
+        // A token that may not list applications is refused if it names one beyond its reach.
+        let listed: Void? = try? DirectoryCall.pages("applications", self) { page, rows in
+            slugs += rows.map { page.text("slug", $0) }
+        }
+        for name in names where listed != nil && !slugs.contains(name) {
+            let advice: String =
+                Spelling.nearest(to: name, among: slugs).map { "did you mean \($0)?" }
+                ?? "`daybook application list` shows them"
+            Warnings.print("warning: there is no application \(name); \(advice)")
+        }
+    }
+}
