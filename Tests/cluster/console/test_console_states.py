@@ -179,7 +179,7 @@ class TestBrowsing:
         expect(page.get_by_label("Time", exact=True)).to_have_value("")
         with page.expect_download() as download:
             page.get_by_role("button", name="Export").click()
-        assert download.value.path().read_text().count("at line 12") == 12
+        assert sum("at line 12" in row for row in download.value.path().read_text().splitlines()) == 12
 
 
 class TestClusterPage:
