@@ -6,6 +6,9 @@
 #define FILE_OF(identifier, file)                                                                                      \
     { file, identifier, sizeof identifier }
 
+static const unsigned char access_js[] = {
+#embed "files/access.js"
+};
 static const unsigned char admin_css[] = {
 #embed "files/admin.css"
 };
@@ -32,6 +35,9 @@ static const unsigned char changes_js[] = {
 };
 static const unsigned char cluster_js[] = {
 #embed "files/cluster.js"
+};
+static const unsigned char columns_js[] = {
+#embed "files/columns.js"
 };
 static const unsigned char compaction_preview_js[] = {
 #embed "files/compaction-preview.js"
@@ -72,6 +78,9 @@ static const unsigned char erasure_js[] = {
 static const unsigned char event_js[] = {
 #embed "files/event.js"
 };
+static const unsigned char events_css[] = {
+#embed "files/events.css"
+};
 static const unsigned char events_js[] = {
 #embed "files/events.js"
 };
@@ -108,6 +117,9 @@ static const unsigned char gateway_address_js[] = {
 static const unsigned char highlight_js[] = {
 #embed "files/highlight.js"
 };
+static const unsigned char history_js[] = {
+#embed "files/history.js"
+};
 static const unsigned char holds_js[] = {
 #embed "files/holds.js"
 };
@@ -129,11 +141,20 @@ static const unsigned char login_js[] = {
 static const unsigned char main_js[] = {
 #embed "files/main.js"
 };
+static const unsigned char members_js[] = {
+#embed "files/members.js"
+};
+static const unsigned char missed_days_js[] = {
+#embed "files/missed-days.js"
+};
 static const unsigned char monitor_fields_js[] = {
 #embed "files/monitor-fields.js"
 };
 static const unsigned char monitor_form_js[] = {
 #embed "files/monitor-form.js"
+};
+static const unsigned char monitor_schedule_js[] = {
+#embed "files/monitor-schedule.js"
 };
 static const unsigned char monitor_text_js[] = {
 #embed "files/monitor-text.js"
@@ -144,6 +165,12 @@ static const unsigned char monitors_js[] = {
 static const unsigned char mute_js[] = {
 #embed "files/mute.js"
 };
+static const unsigned char navigation_js[] = {
+#embed "files/navigation.js"
+};
+static const unsigned char notes_table_js[] = {
+#embed "files/notes-table.js"
+};
 static const unsigned char outage_js[] = {
 #embed "files/outage.js"
 };
@@ -152,6 +179,9 @@ static const unsigned char outcome_js[] = {
 };
 static const unsigned char overview_js[] = {
 #embed "files/overview.js"
+};
+static const unsigned char people_css[] = {
+#embed "files/people.css"
 };
 static const unsigned char people_js[] = {
 #embed "files/people.js"
@@ -168,6 +198,9 @@ static const unsigned char pings_js[] = {
 static const unsigned char preview_js[] = {
 #embed "files/preview.js"
 };
+static const unsigned char problem_count_js[] = {
+#embed "files/problem-count.js"
+};
 static const unsigned char problems_js[] = {
 #embed "files/problems.js"
 };
@@ -182,6 +215,9 @@ static const unsigned char provider_js[] = {
 };
 static const unsigned char query_js[] = {
 #embed "files/query.js"
+};
+static const unsigned char recent_failures_js[] = {
+#embed "files/recent-failures.js"
 };
 static const unsigned char refresh_js[] = {
 #embed "files/refresh.js"
@@ -200,6 +236,9 @@ static const unsigned char rows_js[] = {
 };
 static const unsigned char saved_js[] = {
 #embed "files/saved.js"
+};
+static const unsigned char script_alerts_js[] = {
+#embed "files/script-alerts.js"
 };
 static const unsigned char script_data_js[] = {
 #embed "files/script-data.js"
@@ -263,6 +302,7 @@ static const unsigned char welcome_js[] = {
 };
 
 static const struct daybook_console_file files[] = {
+    FILE_OF(access_js, "access.js"),
     FILE_OF(admin_css, "admin.css"),
     FILE_OF(api_js, "api.js"),
     FILE_OF(bars_js, "bars.js"),
@@ -272,6 +312,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(change_text_js, "change-text.js"),
     FILE_OF(changes_js, "changes.js"),
     FILE_OF(cluster_js, "cluster.js"),
+    FILE_OF(columns_js, "columns.js"),
     FILE_OF(compaction_preview_js, "compaction-preview.js"),
     FILE_OF(compaction_js, "compaction.js"),
     FILE_OF(completion_js, "completion.js"),
@@ -285,6 +326,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(erasure_search_js, "erasure-search.js"),
     FILE_OF(erasure_js, "erasure.js"),
     FILE_OF(event_js, "event.js"),
+    FILE_OF(events_css, "events.css"),
     FILE_OF(events_js, "events.js"),
     FILE_OF(exports_js, "exports.js"),
     FILE_OF(facets_js, "facets.js"),
@@ -297,6 +339,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(forms_js, "forms.js"),
     FILE_OF(gateway_address_js, "gateway-address.js"),
     FILE_OF(highlight_js, "highlight.js"),
+    FILE_OF(history_js, "history.js"),
     FILE_OF(holds_js, "holds.js"),
     FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),
@@ -304,30 +347,39 @@ static const struct daybook_console_file files[] = {
     FILE_OF(lists_js, "lists.js"),
     FILE_OF(login_js, "login.js"),
     FILE_OF(main_js, "main.js"),
+    FILE_OF(members_js, "members.js"),
+    FILE_OF(missed_days_js, "missed-days.js"),
     FILE_OF(monitor_fields_js, "monitor-fields.js"),
     FILE_OF(monitor_form_js, "monitor-form.js"),
+    FILE_OF(monitor_schedule_js, "monitor-schedule.js"),
     FILE_OF(monitor_text_js, "monitor-text.js"),
     FILE_OF(monitors_js, "monitors.js"),
     FILE_OF(mute_js, "mute.js"),
+    FILE_OF(navigation_js, "navigation.js"),
+    FILE_OF(notes_table_js, "notes-table.js"),
     FILE_OF(outage_js, "outage.js"),
     FILE_OF(outcome_js, "outcome.js"),
     FILE_OF(overview_js, "overview.js"),
+    FILE_OF(people_css, "people.css"),
     FILE_OF(people_js, "people.js"),
     FILE_OF(period_js, "period.js"),
     FILE_OF(ping_lines_js, "ping-lines.js"),
     FILE_OF(pings_js, "pings.js"),
     FILE_OF(preview_js, "preview.js"),
+    FILE_OF(problem_count_js, "problem-count.js"),
     FILE_OF(problems_js, "problems.js"),
     FILE_OF(proof_js, "proof.js"),
     FILE_OF(provider_login_js, "provider-login.js"),
     FILE_OF(provider_js, "provider.js"),
     FILE_OF(query_js, "query.js"),
+    FILE_OF(recent_failures_js, "recent-failures.js"),
     FILE_OF(refresh_js, "refresh.js"),
     FILE_OF(removal_js, "removal.js"),
     FILE_OF(results_js, "results.js"),
     FILE_OF(retention_js, "retention.js"),
     FILE_OF(rows_js, "rows.js"),
     FILE_OF(saved_js, "saved.js"),
+    FILE_OF(script_alerts_js, "script-alerts.js"),
     FILE_OF(script_data_js, "script-data.js"),
     FILE_OF(script_links_js, "script-links.js"),
     FILE_OF(script_js, "script.js"),

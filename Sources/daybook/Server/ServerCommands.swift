@@ -39,7 +39,7 @@ enum ServerCommands {
                 + "administrator's token: \(tokenPath)\n"
                 + "\(keyLine)next: init and start the nodes and a gateway, then create the first "
                 + "administrator:\n"
-                + "  daybook user create EMAIL --record employee --role planox2/administrator \\\n"
+                + "  daybook user create EMAIL --cluster-administrator \\\n"
                 + "    --password-file FILE --token-file \(tokenPath)\n")
     }
 
