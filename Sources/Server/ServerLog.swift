@@ -30,6 +30,13 @@ package struct ServerLog: Sendable {
         }
     }
 
+    /// Writes a text for people between two lines. A terminal has no room for a line while another
+    /// thread writes to it, so a plain write would make the log drop one.
+    package static func announce(_ text: String) {
+        let isWritten: Bool = dropped.withLock { _ in StandardStream.error.offer(text) }
+        if !isWritten { StandardStream.error.write(text) }
+    }
+
     private func line(_ level: Level, _ event: String, _ fields: [(String, String)]) -> String {
         let time = RFC3339.text(Timestamp(microseconds: Clock.wallMicroseconds()))
         var line = "\(time) level=\(level.rawValue) from=\(source) event=\(quoted(event))"

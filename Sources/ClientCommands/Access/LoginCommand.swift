@@ -24,6 +24,11 @@ package enum LoginCommand {
 
     static func login(_ arguments: Arguments) throws -> ExitCode {
         guard let name = arguments.positional.first else {
+            guard !Flag.gateway.contains(where: { arguments.origins[$0.name] == .flag }) else {
+                throw UsageError(
+                    "NAME is missing, so nothing was saved: choose one, as in `daybook login prod --to …`"
+                )
+            }
             var table = Table([("NAME", .left), ("GATEWAY", .left)])
             for connection in try SavedConnections.all() {
                 table.append([connection.name, connection.to])

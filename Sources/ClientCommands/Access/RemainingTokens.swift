@@ -1,10 +1,10 @@
 import JSON
 import Linux
 
-/// The tokens that a deleted or suspended user made, which the response lists as `active_tokens`.
+/// The tokens that a user made who was deleted or got another access. The response lists them as `active_tokens`.
 enum RemainingTokens {
     static let flag: Flag = .toggle(
-        "revoke-tokens", "also revoke the tokens that the deleted or suspended user made")
+        "revoke-tokens", "also revoke the tokens that the user made")
 
     /// Lists them, and revokes them or says how to.
     static func settle(_ answer: JSONAnswer, _ arguments: Arguments) throws {

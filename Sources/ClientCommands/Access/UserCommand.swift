@@ -8,17 +8,20 @@ package enum UserCommand {
             words: ["user", "create"], operands: "EMAIL", operandCount: 1,
             summary: "let a person log in",
             details: """
-                Choose --access for one --application. A viewer reads and searches its events. An
-                editor also records and corrects them. An administrator also erases them, and manages
-                the application's tokens, roles and settings. Every Daybook begins with the
-                application planox2; `daybook application list` shows all.
+                --access says what the person may do. A viewer reads and searches events. An editor
+                also records and corrects them. An administrator also erases them, and manages
+                tokens, roles and settings.
+                The access is for one application, which is a group of events with its own users.
+                If you have added no application, leave out --application: the built-in planox2 is used.
+                On a terminal, --access asks for the password unless you give --password-file.
                 Daybook sends no invitation: tell the person the password yourself.
                 """,
             flags: Flag.connection + userFlags,
             examples: [
-                "daybook user create bob@example.com --access viewer --application planox2 "
+                "daybook user create bob@example.com --access viewer",
+                "daybook user create bob@example.com --access editor --application planox2 "
                     + "--password-file password",
-                "daybook user create ada@example.com --record employee --cluster-administrator "
+                "daybook user create ada@example.com --cluster-administrator "
                     + "--password-file password --token-file admin-token",
             ], run: create),
         Command(
@@ -34,7 +37,8 @@ package enum UserCommand {
             summary: "change a user's access, password or name",
             details: """
                 Only what you name changes. --access replaces the access that the user had, in all
-                applications. --access none suspends the user, and lists the tokens that the user made.
+                applications; --access none suspends the user. Tokens that the user made are then
+                listed, and go on working without --revoke-tokens.
                 A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
             flags: Flag.connection + [
@@ -66,7 +70,8 @@ package enum UserCommand {
     ]
 
     private static let userFlags: [Flag] = [
-        .value("access", "LEVEL", "viewer, editor or administrator; none suspends the user"),
+        .value("access", "LEVEL", "viewer, editor or administrator; none suspends the user")
+            .withoutVariable,
         .value("application", "SLUG", "the application that --access is for, such as planox2"),
         .value("password-file", "FILE", "a file whose first line is the password"),
         .value("first-name", "NAME", "first name"), .value("last-name", "NAME", "last name"),
@@ -111,25 +116,57 @@ package enum UserCommand {
     }
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
-        if try access(arguments) ?? "none" != "none", arguments.value("password-file") == nil {
-            throw UsageError("--password-file is missing: the user needs a password to log in")
+        var arguments: Arguments = try choosingApplication(arguments, isNew: true)
+        // Without a record, a user can do nothing but register.
+        if arguments.isSet("cluster-administrator"), arguments.all("record").isEmpty {
+            arguments = arguments.setting("record", to: "employee")
         }
-        return try change("create", by: "email", arguments)
+        let asks: Bool =
+            try level(arguments) ?? "none" != "none" && arguments.value("password-file") == nil
+        return try change("create", by: "email", arguments, password: asks ? typedPassword() : nil)
+    }
+
+    private static func typedPassword() throws(UsageError) -> String {
+        guard StandardStream.input.isTerminal else {
+            throw UsageError(
+                "--password-file is missing: write the user's password in a file, and add "
+                    + "--password-file FILE")
+        }
+        let password: String = StandardStream.readHidden(
+            prompt: "Password for the user (not shown): ")
+        guard !password.isEmpty, StandardStream.readHidden(prompt: "The same again: ") == password
+        else { throw UsageError("no user was created: type the same password twice") }
+        return password
+    }
+
+    /// Adds `--application` if `--access` needs one.
+    private static func choosingApplication(_ arguments: Arguments, isNew: Bool) throws -> Arguments
+    {
+        guard let level = try level(arguments), level != "none",
+            arguments.value("application") == nil
+        else { return arguments }
+        let slug: String = try ObviousApplication.find(arguments, isNewUser: isNew)
+        Warnings.print(
+            "note: the access is for the application \(slug); --application chooses another")
+        return arguments.setting("application", to: slug)
     }
 
     private static func update(_ arguments: Arguments) throws -> ExitCode {
-        let suspends: Bool =
-            arguments.all("record") == ["none"] || arguments.value("access") == "none"
-        guard !arguments.isSet("revoke-tokens") || suspends else {
-            throw UsageError(
-                "--revoke-tokens needs --access none or --record none, which suspend the user")
+        let listsTokens: Bool =
+            arguments.all("record") == ["none"] || arguments.value("access") != nil
+        guard !arguments.isSet("revoke-tokens") || listsTokens else {
+            throw UsageError("--revoke-tokens needs --access, or --record none")
         }
-        return try change(
-            "update", by: "id", arguments.resolvingName(in: [.users], unlessItHas: "@"))
+        let named: Arguments = try arguments.resolvingName(in: [.users], unlessItHas: "@")
+        return try change("update", by: "id", choosingApplication(named, isNew: false))
     }
 
     static func list(_ arguments: Arguments) throws -> ExitCode {
-        try DirectoryCall.list(
+        if StandardStream.output.isTerminal, !arguments.isSet("json") {
+            StandardStream.output.write(try AccessWords(arguments).table(arguments).text())
+            return .done
+        }
+        return try DirectoryCall.list(
             "users", arguments, term: arguments.value("search"),
             [
                 ("ID", "id"), ("EMAIL", "email"), ("FIRST", "first_name"), ("LAST", "last_name"),
@@ -141,10 +178,12 @@ package enum UserCommand {
     }
 
     /// `key`: the member that the first operand is.
-    private static func change(_ action: String, by key: String, _ arguments: Arguments) throws
+    private static func change(
+        _ action: String, by key: String, _ arguments: Arguments, password: String? = nil
+    ) throws
         -> ExitCode
     {
-        let body = try body((key, arguments.positional[0]), arguments)
+        let body = try body((key, arguments.positional[0]), arguments, typedPassword: password)
         let mapped = action == "update" ? Unlinking.rolesAtStake(arguments) : nil
         let answer = try DirectoryCall.call("users", action, body, arguments)
         let data = try DirectoryCall.data(answer)
@@ -166,8 +205,12 @@ package enum UserCommand {
         if let mapped {
             StandardStream.error.write(Unlinking.report(answer, data, mapped: mapped, arguments))
         }
-        if !arguments.isSet("json"), arguments.all("record").contains(where: { $0 != "none" }) {
-            Warnings.print(WideningLines.ofRecords)
+        if !arguments.isSet("json"), arguments.origins["record"] != nil,
+            arguments.all("record").contains(where: { $0 != "none" })
+        {
+            Warnings.print(
+                answer.isTrue("assigned_roles_only", data)
+                    ? WideningLines.ofIdleRecords : WideningLines.ofRecords)
         }
         try RemainingTokens.settle(answer, arguments)
         return .done
@@ -175,7 +218,8 @@ package enum UserCommand {
 
     /// The body of a creation or a change.
     static func body(
-        _ subject: (name: String, value: String), _ arguments: Arguments
+        _ subject: (name: String, value: String), _ arguments: Arguments,
+        typedPassword: String? = nil
     ) throws -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -189,10 +233,14 @@ package enum UserCommand {
             object.name(member, to: &body)
             JSONWriter.append(value, to: &body)
         }
-        if let path = arguments.value("password-file") {
-            object.member("password", try password(path), to: &body)
+        if let password = try typedPassword ?? arguments.value("password-file").map(password) {
+            object.member("password", password, to: &body)
         }
-        if let access = try access(arguments) { object.member("access", access, to: &body) }
+        // The gateway knows which records and roles the access stands for.
+        if let level = try level(arguments) {
+            let application: String = arguments.value("application") ?? ""
+            object.member("access", level == "none" ? level : "\(application)/\(level)", to: &body)
+        }
         let lists: [(flag: String, member: StaticString)] = [
             ("record", "records"), ("role", "roles"),
         ]
@@ -210,9 +258,8 @@ package enum UserCommand {
         return body
     }
 
-    /// The member `access`. The gateway knows which records and roles it stands for.
-    private static func access(_ arguments: Arguments) throws(UsageError) -> String? {
-        let application: String? = arguments.value("application")
+    /// The value of `--access`, if the other flags agree with it.
+    private static func level(_ arguments: Arguments) throws(UsageError) -> String? {
         // DAYBOOK_APPLICATION may be set for other commands.
         let namesApplication: Bool = arguments.origins["application"] == .flag
         guard let level = arguments.value("access") else {
@@ -227,17 +274,10 @@ package enum UserCommand {
         if let other = others.first(where: { !arguments.all($0).isEmpty }) {
             throw UsageError("--access cannot be combined with --\(other)")
         }
-        if level == "none" {
-            if namesApplication {
-                throw UsageError("--access none is for all applications: leave out --application")
-            }
-            return level
+        if level == "none", namesApplication {
+            throw UsageError("--access none is for all applications: leave out --application")
         }
-        guard let application else {
-            throw UsageError(
-                "--application is missing, such as planox2: `daybook application list` shows all")
-        }
-        return "\(application)/\(level)"
+        return level
     }
 
     /// The first line of a file: passwords are never in flags, where others can see them.

@@ -6,6 +6,10 @@ enum WideningLines {
         "note: a user's record (client, employee or liaison) gives the role of that name in every application that has "
         + "one. To limit a user to one application: daybook user update EMAIL --access LEVEL --application SLUG"
 
+    static let ofIdleRecords: String =
+        "note: this user has assigned roles only, so a record lets them log in and gives no role. "
+        + "Use --access to change what they may do, or --assigned-roles-only=false to let records give roles"
+
     /// `data` is the application or role in the response.
     static func lines(_ answer: JSONAnswer, _ data: Int) -> [String] {
         var lines = answer.elements("gains", data).map { gain in

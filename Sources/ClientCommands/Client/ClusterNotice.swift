@@ -21,7 +21,12 @@ package final class ClusterNotice: Sendable {
         var log: LogName?
         defer {
             let addresses = gateways.endpoints.map(\.url).joined(separator: ",")
-            Self.print("cluster \(addresses)" + (log.map { ", log \($0)" } ?? ""))
+            if StandardStream.error.isTerminal {
+                let data: String = log.map { " (its data has the id \($0))" } ?? ""
+                Self.print("using the server at \(addresses)\(data)")
+            } else {
+                Self.print("cluster \(addresses)" + (log.map { ", log \($0)" } ?? ""))
+            }
         }
         do throws(HTTPFailure) {
             // If a gateway is ready, the client keeps its log, and other logs refuse its requests.

@@ -1,3 +1,4 @@
+import Bytes
 import HTTPWire
 import JSON
 import Linux
@@ -29,7 +30,10 @@ extension Flag {
 enum TokenSource {
     static let limit = 4_096
 
-    static func read(_ arguments: Arguments) throws -> String {
+    /// `login`: a saved one to suggest if there is no token.
+    static func read(_ arguments: Arguments, login: @autoclosure () -> String? = nil) throws
+        -> String
+    {
         let text: String
         let origin: String
         if let path = arguments.value("token-file") {
@@ -39,8 +43,10 @@ enum TokenSource {
             text = variable
             origin = "DAYBOOK_TOKEN"
         } else {
+            let saved: String =
+                login().map { "add --as \(ShellWord.quoted($0)) to use that saved login, " } ?? ""
             throw UsageError(
-                "no token: give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
+                "no token: \(saved)give --token-file FILE, or set DAYBOOK_TOKEN. The administrator's token "
                     + "is the file admin-token in the server's data directory")
         }
         let token = text.split(whereSeparator: \.isWhitespace)

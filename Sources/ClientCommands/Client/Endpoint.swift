@@ -61,9 +61,10 @@ struct Endpoint: Equatable, Sendable {
 
     /// False also for the gateway's own paths, which people copy from a browser or a script.
     private static func isProxyPath(_ path: String) -> Bool {
-        let names = path.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        return names[0].isEmpty && !["/api", "/v1", "/console"].contains { path.hasSuffix($0) }
-            && names.dropFirst().allSatisfy { !$0.isEmpty && $0.allSatisfy(isPlain) }
+        let names: [Substring] = path.split(separator: "/", omittingEmptySubsequences: false)
+        let refused: Set<Substring> = ["", ".", "..", "api", "v1", "console", "ping"]
+        return names[0].isEmpty
+            && names.dropFirst().allSatisfy { !refused.contains($0) && $0.utf8.allSatisfy(isPlain) }
     }
 
     /// What may stand in host, port and the names of a path; a query or user information may not.

@@ -22,7 +22,7 @@ struct Gateways {
             endpoints = try Endpoint.list(arguments.value("to") ?? Endpoint.standard)
             authority = arguments.value("ca")
             do {
-                token = try TokenSource.read(arguments)
+                token = try TokenSource.read(arguments, login: Self.fittingLogin(for: named))
             } catch let error as UsageError where arguments.value("as") != nil {
                 throw UsageError(
                     "\(error). The login in DAYBOOK_AS is for a different gateway than --to")
@@ -58,6 +58,12 @@ struct Gateways {
             )
         }
         return login
+    }
+
+    /// The name of a saved login that `--as` would accept beside `named`.
+    private static func fittingLogin(for named: [Endpoint]?) -> String? {
+        let saved: [SavedConnection] = (try? SavedConnections.all()) ?? []
+        return saved.first { (try? $0.covers(named ?? [])) ?? false }?.name
     }
 
     /// What HTTPS needs; nil where no gateway speaks it.

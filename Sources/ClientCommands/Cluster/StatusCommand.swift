@@ -15,7 +15,8 @@ package enum StatusCommand {
                 administrator's token.
                 """,
             flags: Flag.connection + [
-                .toggle("verbose", "show all details, such as terms and commit indexes"),
+                .toggle("verbose", "show all details, such as terms and commit indexes")
+                    .withoutVariable,
                 .toggle("space", "also show how much disk space deleting old data would free"),
                 .value(
                     "days", "DAYS", "the days that --space keeps (default: the schedule's, or 90)"),

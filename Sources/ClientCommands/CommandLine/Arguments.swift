@@ -24,6 +24,14 @@ package struct Flag: Sendable {
     package var standard: String?
     /// Whether it names a file with a secret, which systemd can hand over as a credential of its name.
     var isCredential = false
+    var hasVariable: Bool = true
+
+    /// The same flag for the command line only, where a forgotten variable would change the result.
+    var withoutVariable: Flag {
+        var flag: Flag = self
+        flag.hasVariable = false
+        return flag
+    }
 
     package static func toggle(_ name: String, _ summary: String) -> Flag {
         Flag(name: name, form: .toggle, summary: summary, isRequired: false)
@@ -157,6 +165,13 @@ package struct Arguments: Sendable {
     /// All values of the flag, in order.
     package func all(_ name: String) -> [String] { values[name] ?? [] }
 
+    /// These arguments with a value that the command has chosen for a flag.
+    func setting(_ name: String, to value: String) -> Arguments {
+        var changed: Arguments = self
+        changed.values[name] = [value]
+        return changed
+    }
+
     /// Whether the toggle is set.
     package func isSet(_ name: String) -> Bool { value(name) == "true" }
 
@@ -226,7 +241,7 @@ package struct Arguments: Sendable {
     private mutating func fallBack(
         _ flags: [Flag], _ environment: (String) -> String?, _ collectsProblems: Bool
     ) throws(UsageError) {
-        for flag in flags where values[flag.name] == nil {
+        for flag in flags where flag.hasVariable && values[flag.name] == nil {
             guard let text = environment(flag.variable), !text.isEmpty else { continue }
             if flags.contains(where: { $0.name == ConfigurationFile.flagName }),
                 ConfigurationFile.commentStart(in: text[...]) != nil

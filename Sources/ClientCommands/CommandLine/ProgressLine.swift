@@ -1,10 +1,14 @@
 import Bytes
 import Linux
+import Synchronization
 
 /// One line of progress on the terminal, drawn over itself. Nothing where nobody looks.
-struct ProgressLine {
+package struct ProgressLine {
     static let intervalNanoseconds: UInt64 = 100_000_000
     static let barWidth = 24
+
+    /// Whether the terminal's last line is one of progress.
+    private static let isDrawn: Atomic<Bool> = .init(false)
 
     private let isShown: Bool
     private let total: UInt64?
@@ -15,7 +19,8 @@ struct ProgressLine {
     /// `total` are the bytes of the input, nil where its end is not known.
     init(total: UInt64?, isShown: Bool, now: UInt64) {
         self.total = total
-        self.isShown = isShown
+        // A dumb terminal cannot erase a line.
+        self.isShown = isShown && Environment.value("TERM") != "dumb"
         startedAt = now
     }
 
@@ -42,12 +47,18 @@ struct ProgressLine {
         let columns = StandardStream.error.terminalColumns ?? 80
         let line: Substring = Printable.text(text).prefix(max(columns - 1, 1))
         StandardStream.error.replaceLine(with: String(line))
+        Self.isDrawn.store(true, ordering: .relaxed)
     }
 
     /// Takes the line away, so that something else can be written there.
     mutating func clear() {
-        guard isShown, drawnAt > 0 else { return }
         drawnAt = 0
+        Self.erase()
+    }
+
+    /// Takes away any line of progress, such as that of a command which has failed.
+    package static func erase() {
+        guard isDrawn.exchange(false, ordering: .relaxed) else { return }
         StandardStream.error.replaceLine(with: "")
     }
 

@@ -245,7 +245,7 @@ struct GatewayVisit {
         guard !endpoint.isSecure,
             ["was closed", "ECONNRESET", "no HTTP response"].contains(where: { reason.contains($0) }
             ),
-            let secure = try? Endpoint.list("https://" + endpoint.authority).first,
+            let secure = try? Endpoint.list("https://" + endpoint.authority + endpoint.path).first,
             let system = try? TLSContext.client(authority: nil)
         else { return nil }
         guard case .silent(let failure) = state(of: secure, system) else { return secure }

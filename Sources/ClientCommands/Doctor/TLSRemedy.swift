@@ -29,7 +29,8 @@ struct TLSRemedy {
             command = inspect + " | openssl x509 -noout -ext subjectAltName"
         } else if reason.contains("wrong version number") {
             advice = "It does not speak TLS on this port. Use http://, or give it a certificate."
-            command = "daybook doctor --to \(ShellWord.quoted("http://" + endpoint.authority))"
+            command =
+                "daybook doctor --to \(ShellWord.quoted("http://" + endpoint.authority + endpoint.path))"
         } else if reason.contains("(the issuer"), isTrustedBySystem() {
             advice =
                 "Its certificate is from an authority that the system trusts, but --ca replaces "

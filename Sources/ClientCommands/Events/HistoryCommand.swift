@@ -28,7 +28,16 @@ package enum HistoryCommand {
         let id = PercentEncoding.encode(arguments.positional[0])
         var target = "/v1/events/\(id)?history=true"
         if arguments.isSet("stale") { target += "&stale=true" }
-        let body = try client.answer(to: HTTPRequest(target: target))
+        let body: [UInt8]
+        do throws(CommandFailure) {
+            body = try client.answer(to: HTTPRequest(target: target))
+        } catch {
+            guard error.isNotFound else { throw error }
+            throw CommandFailure(
+                error.code,
+                "\(error). To find events that contain this text: daybook search "
+                    + ShellWord.quoted(arguments.positional[0]))
+        }
         if arguments.isSet("json") {
             StandardStream.output.write(body)
         } else if StandardStream.output.isTerminal {

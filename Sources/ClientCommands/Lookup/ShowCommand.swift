@@ -13,6 +13,12 @@ package enum ShowCommand {
 
     private static func run(_ listing: Listing, _ arguments: Arguments) throws -> ExitCode {
         let row: Listing.Row = try Listing.find(in: [listing], arguments).row
+        if listing.noun == "user", StandardStream.output.isTerminal, !arguments.isSet("json") {
+            StandardStream.output.write(
+                Printable.text("access: \(AccessWords(arguments).text(row))") + "\n"
+                    + lines(row.object, row.response, indent: "", omitting: AccessWords.members))
+            return .done
+        }
         StandardStream.output.write(
             arguments.isSet("json")
                 ? row.response.raw(row.object) + "\n" : lines(row.object, row.response, indent: ""))
@@ -20,19 +26,22 @@ package enum ShowCommand {
     }
 
     /// A line for each member. The members of an inner object are indented below its name.
-    private static func lines(_ object: Int, _ response: JSONAnswer, indent: String) -> String {
+    private static func lines(
+        _ object: Int, _ response: JSONAnswer, indent: String, omitting omitted: Set<String> = []
+    ) -> String {
         let document: JSONDocument = response.document
         guard document.kind(object) == .object else { return "" }
         var text: String = ""
         var next: Int? = document.firstChild(of: object)
         while let name = next {
+            next = document.nextName(after: name, in: object)
+            if omitted.contains(words(name, response)) { continue }
             let label: String = indent + words(name, response).map { $0 == "_" ? " " : $0 } + ":"
             let value: Int = document.value(of: name)
             text +=
                 document.kind(value) == .object
                 ? Printable.text(label) + "\n" + lines(value, response, indent: indent + "  ")
                 : Printable.text("\(label) \(words(value, response))") + "\n"
-            next = document.nextName(after: name, in: object)
         }
         return text
     }

@@ -46,7 +46,7 @@ package enum ScriptsCommand {
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
         let problems: [String] = ScriptProblem.allCases.map(\.slug)
-        // The console says "Failed" for the problem that the API calls `failing`.
+        // People also type `failed`, the outcome, for the problem `failing`.
         let problem: String? = arguments.value("problem").map {
             $0.lowercased() == "failed" ? ScriptProblem.failing.slug : $0.lowercased()
         }

@@ -53,7 +53,26 @@ package enum SearchCommand {
 
     private static func explainEmptyResult(_ arguments: Arguments) {
         hint(at: arguments.positional.first)
+        if let query = arguments.value("query"), let quoted = quotingName(in: query),
+            (try? TypedQuery(query, now: .now, times: TimeReading()))?.hint == nil
+        {
+            Warnings.print(
+                "hint: a name with spaces needs quotes: --query \(ShellWord.quoted(quoted))")
+        }
         arguments.warnOfUnknownApplications()
+    }
+
+    /// `script:"Stock sync"` for `script:Stock sync`; nil if the query has any other form.
+    private static func quotingName(in query: String) -> String? {
+        let parts: [Substring] = query.split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 2, ["script", "script_name", "file", "file_name"].contains(parts[0])
+        else { return nil }
+        let words: [Substring] = parts[1].split(separator: " ")
+        let isName: Bool = words.allSatisfy { word in
+            !["AND", "OR", "NOT"].contains(word) && !word.contains { "\"'()*=<>".contains($0) }
+        }
+        guard words.count > 1, isName else { return nil }
+        return "\(parts[0]):\(EventQuery.quote(words.joined(separator: " ")))"
     }
 
     /// After an empty result: a term is one text, also if it looks like a query.
@@ -68,7 +87,7 @@ package enum SearchCommand {
         }
         Warnings.print(
             "hint: \(EventQuery.quote(term)) was searched for as one text; for a query, use "
-                + "--query \(ShellWord.quoted(term))")
+                + "--query \(ShellWord.quoted(quotingName(in: term) ?? term))")
     }
 
     /// Prints rows until there are as many as wanted, or no more.

@@ -9,10 +9,14 @@ extension Flag {
     /// The first flags of each of these commands.
     static let selection: [Flag] = [
         .query,
-        .value("since", "TIME", "started at or after TIME, such as 2026-03-01, yesterday or 24h"),
+        .value(
+            "since", "TIME", "only events that started at or after TIME: 2026-03-01, yesterday, 24h"
+        ).withoutVariable,
         .value(
             "before", "TIME",
-            "started before TIME; times are in the zone of the token's application, else UTC"),
+            "only events that started before TIME. Dates are UTC, unless your token's application "
+                + "has a time zone"
+        ).withoutVariable,
     ]
 
     /// `--search`, where a command has no operand for it.
@@ -40,8 +44,18 @@ extension Arguments {
     var givenFilters: [GivenFilter] {
         all("filter").map { GivenFilter(flag: "filter", value: $0, filter: $0) }
             + [("since", "since"), ("before", "until_time")].compactMap { flag, name in
-                value(flag).map { GivenFilter(flag: flag, value: $0, filter: "\(name):\($0)") }
+                value(flag).map {
+                    GivenFilter(
+                        flag: flag, value: $0, filter: "\(name):\(Self.firstDay(ifMonth: $0))")
+                }
             }
+    }
+
+    /// `2026-03-01` for `2026-03`; any other text as it is.
+    private static func firstDay(ifMonth text: String) -> String {
+        let parts: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
+        let isMonth: Bool = parts.map(\.count) == [4, 2] && parts.joined().allSatisfy(\.isNumber)
+        return isMonth ? text + "-01" : text
     }
 
     /// The filters to send, with the time or date that a relative time stands for.

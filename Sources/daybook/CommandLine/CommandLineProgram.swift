@@ -9,6 +9,7 @@ enum CommandLineProgram {
         do {
             return try dispatch(words)
         } catch {
+            ProgressLine.erase()
             let code = exitCode(of: error)
             let text =
                 "daybook: \(Printable.text(message(of: error)))\n"
@@ -92,13 +93,20 @@ enum CommandLineProgram {
         if count < least { throw UsageError("\(command.operands) is missing") }
     }
 
+    /// Words that people try, and the command that does what they want.
+    private static let guesses: [String: String] = [
+        "log": "search", "logs": "search", "find": "search",
+        "failed": "search --query outcome:failed", "failures": "search --query outcome:failed",
+        "errors": "search --query outcome:failed",
+    ]
+
     private static func unknown(_ words: [String]) -> UsageError {
         let group = CommandNames.verbs(of: words[0]).map { "\(words[0]) \($0.verb)" }
         if !group.isEmpty {
             return UsageError("expected one of: \(group.joined(separator: ", "))")
         }
         let candidates = CommandNames.spellings.map { $0.words[0] } + ["help"]
-        let near = Spelling.nearest(to: words[0], among: candidates)
+        let near: String? = guesses[words[0]] ?? Spelling.nearest(to: words[0], among: candidates)
         return UsageError(
             "unknown command \(words[0])" + (near.map { "; did you mean \($0)?" } ?? ""))
     }

@@ -3,7 +3,7 @@ import ClientCommands
 /// The words that name each command.
 ///
 /// Beside its declared name and aliases, a command of a noun that has a list can be written in
-/// singular and plural. The noun alone, and `NOUN list`, give that list.
+/// singular and plural. The noun alone, and `NOUN list`, give that list. Common verbs have synonyms.
 enum CommandNames {
     struct Spelling {
         let words: [String]
@@ -17,8 +17,22 @@ enum CommandNames {
         "search": [["event", "list"]], "history": [["event", "show"]],
     ]
 
+    /// Where a noun has one verb of a group, the others mean the same.
+    private static let synonyms: [[String]] = [
+        ["create", "add"], ["delete", "remove", "rm"], ["list", "ls"],
+    ]
+
     /// Every spelling but a noun alone. Declared ones come first.
-    static let spellings: [Spelling] = {
+    static let spellings: [Spelling] =
+        withPlurals
+        + withPlurals.filter { $0.words.count == 2 }.flatMap { (spelling: Spelling) -> [Spelling] in
+            let group: [String] = synonyms.first { $0.contains(spelling.words[1]) } ?? []
+            return group.filter { $0 != spelling.words[1] }.map {
+                Spelling(words: [spelling.words[0], $0], command: spelling.command)
+            }
+        }
+
+    private static let withPlurals: [Spelling] = {
         let declared: [Spelling] = CommandTable.commands.flatMap { command in
             (command.spellings + verbs[command.name, default: []]).map {
                 Spelling(words: $0, command: command)

@@ -48,7 +48,7 @@ enum Help {
             \(head)\(groups.joined())
             `daybook help COMMAND` explains a command, with examples.
             Singular and plural both work, and a noun alone lists: `daybook users` is `daybook user list`.
-            Each flag has an environment variable, such as DAYBOOK_TOKEN_FILE for --token-file.
+            Most flags have an environment variable, such as DAYBOOK_TOKEN_FILE for --token-file.
             Exit codes: 0 success, 1 refused or some events not recorded, 2 usage error, \
             3 unreachable or not ready, 4 local error.
 

@@ -297,7 +297,7 @@ enum ServerCommands {
     /// One process: a one-node cluster and its gateway, joined by a socket pair.
     static func serve(_ arguments: Arguments) throws {
         try runEmbedded(arguments, isDemo: false) { (url: String, tokenPath: String, _) in
-            StandardStream.error.write(
+            ServerLog.announce(
                 StandardStream.error.isTerminal
                     ? greeting(url: url, tokenPath: tokenPath)
                     : "daybook serves \(url), with a console at /console/; "

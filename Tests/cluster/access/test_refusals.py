@@ -123,3 +123,12 @@ def test_refusals_wait_for_a_leader(cluster):
     cluster.restart(1)
     cluster.until_ready()
     until(lambda: total(refusals(cluster)) == 3, 60, "all are on record")
+
+
+def test_a_failed_login_for_any_application_is_filed_under_that_of_the_user(start_cluster):
+    server = start_cluster(serve=True)
+    user = {"email": ADA, "password": PASSWORD, "access": "planoauth/viewer"}
+    ada = server.call("POST", "/api/v1/users/create", user)["data"]["id"]
+    assert sensitive(server.port, "sessions/create", login(ADA, "wrong") | {"application": "*"}).status == 400
+    rows = until(lambda: refusals(server), 60, "the login is on record")
+    assert told(rows) == {("sessions/refuse", "wrong-password", ada, "planoauth")}

@@ -78,7 +78,7 @@ class TestSelecting:
             box.run(*command, flag, "soon").expect(1, f"daybook: {flag} has no valid time")
 
     def test_other_errors_end_with_their_status(self, box):
-        assert box.run("history", "absent").expect(1).output.endswith(" (not-found)\n")
+        assert box.run("history", "absent").expect(1).output.endswith("this text: daybook search absent\n")
         box.run("search", "--sort", "size").expect(1, "--sort is not valid: expected sequence")
         box.run("verify", "absent.tar").expect(4, "there is no file or directory absent.tar")
         box.run("search", "--to", f"http://127.0.0.1:{box.port + 2}").expect(3, "cannot reach Daybook")
@@ -135,5 +135,5 @@ def test_requests_go_to_the_path_of_a_proxy(box):
         proxy.shutdown()
     done.expect(1, "the server responded with HTTP 404")
     assert paths == ["/audit/daybook/v1/events/a%2Fb?history=true"]
-    for path in ("/api/v1", "/console/", "//", "/a b", "/a?b", "?a"):
+    for path in ("/api/v1", "/console/", "//", "/a b", "/a?b", "?a", "/v1/events", "/ping/key", "/a/../b", "/."):
         box.run(*words, f"http://{box.address}{path}").expect(2, "is not Daybook's address")

@@ -15,9 +15,11 @@ def log_in(page, email, password):
     press(page, "Log in")
 
 
-def change(page, level):
+def change(page, level, application=None):
     press(row_with(page, EMAIL), "Change")
     page.get_by_role("radio", name=level).check()
+    if application:
+        page.get_by_role("combobox", name="Application").select_option(label=application)
     press(page.get_by_role("dialog"), "Change")
     expect(row_with(page, EMAIL)).to_contain_text(level)
 
@@ -88,5 +90,5 @@ class TestColleague:
             expect(own.get_by_role("dialog")).to_contain_text("This user is suspended")
             log_in(own, EMAIL, password)
             expect(own.get_by_role("dialog").get_by_role("alert")).to_contain_text("This user is suspended")
-        change(page, "Viewer")
+        change(page, "Viewer", "Web shop (shop)")
         expect(row_with(page, EMAIL)).to_contain_text("Viewer of Web shop")

@@ -83,7 +83,7 @@ package enum Status: CaseIterable, Sendable {
     package var message: String {
         switch self {
         case .actionSuccessful: "Done."
-        case .invalidToken: "The token is not one we know, is revoked, or lacks its secret part."
+        case .invalidToken: "The token is wrong, incomplete or revoked."
         case .sessionExpired:
             "The session is older than 7 days or was not used for 72 hours. Log in again."
         case .clientRequired:

@@ -23,11 +23,13 @@ enum DirectoryPlan {
     static func command(
         _ change: DirectoryCommand.Change, subject: String,
         details: [UInt8] = AuditRecord.noDetails, reveal: CommandPlan.Reveal = .nothing,
-        _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
+        setsAccess: Bool = false, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ state: GatewayState
     ) -> CommandPlan {
         let action: String = request.route.label
         let views: Views = request.views(state)
-        let reveal = MadeTokens.reveal(of: change, at: request.time.wall) ?? reveal
+        let reveal =
+            MadeTokens.reveal(of: change, setsAccess: setsAccess, at: request.time.wall) ?? reveal
         return request.command(
             change, auditedAs: action, subject: subject, details: details, bytes, reveal: reveal,
             views: views)

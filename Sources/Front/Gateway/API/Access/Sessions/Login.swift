@@ -42,8 +42,13 @@ package struct Login: Sendable {
         let remembersMe: Bool? = request.parameters.flag(.rememberMe)
         try request.parameters.validate()
         let user = state.directory?.user(email: email)
+        // Also for nobody, so that the time taken does not show who exists.
+        let chosen: String = chosenApplication(
+            application, for: user ?? UserRow(id: UserID(0), email: ""),
+            state.directory ?? Directory())
         let attempt: LoginAttempt = try LoginAttempt.count(
-            email, user: user?.id, application: application, of: request, &limits)
+            email, user: user?.id, application: user == nil ? application : chosen, of: request,
+            &limits)
         let entropy: Entropy = request.entropy()
         let login = Login(
             email: email, application: application, remembersMe: remembersMe,
@@ -69,7 +74,7 @@ package struct Login: Sendable {
         // Only now, or anybody could find out who administers the cluster.
         if directory.refusesPassword(of: user) { throw .passwordsOff }
         if directory.keepsOut(user) { throw .keptOut }
-        let application: String = chosenApplication(for: user, directory)
+        let application: String = Self.chosenApplication(application, for: user, directory)
         let administers: Bool = user.standing.contains(.administersCluster)
         if !user.records.isEmpty, !administers, directory.roles(of: user, in: application).isEmpty {
             throw Refusal(.userRequiresRole)
@@ -92,12 +97,14 @@ package struct Login: Sendable {
             record: record ?? [], reveal: .login(response, token: token), surface: .compatible)
     }
 
-    private func chosenApplication(for user: UserRow, _ directory: Directory) -> String {
+    private static func chosenApplication(
+        _ application: String, for user: UserRow, _ directory: Directory
+    ) -> String {
         guard application.isEmpty else { return application }
         let all: [String] = directory.applications.map(\.slug)
         let withRole: [String] = all.filter { !directory.roles(of: user, in: $0).isEmpty }
         let open: [String] =
             withRole.isEmpty || user.standing.contains(.administersCluster) ? all : withRole
-        return open.first { $0 == Self.usualApplication } ?? open.first ?? ""
+        return open.first { $0 == usualApplication } ?? open.first ?? ""
     }
 }

@@ -2,7 +2,7 @@ import JSON
 import Ledger
 import Records
 
-/// The tokens that a user made. They go on working when the user is deleted or suspended.
+/// The tokens that a user made. They go on working when the user is deleted, suspended or given less access.
 enum MadeTokens {
     static let member: Schema.Member = .optional(
         "active_tokens",
@@ -18,13 +18,14 @@ enum MadeTokens {
         return Writer.user(maker.span, 0..<maker.count)
     }
 
-    /// What the response to `change` shows, if it deletes or suspends a user.
-    static func reveal(of change: DirectoryCommand.Change, at time: Timestamp) -> CommandPlan
-        .Reveal?
-    {
+    /// What the response to `change` shows, if it deletes or suspends a user, or sets a user's `access`.
+    static func reveal(
+        of change: DirectoryCommand.Change, setsAccess: Bool, at time: Timestamp
+    ) -> CommandPlan.Reveal? {
         switch change {
         case .directory(.deleteUser(let id)): .tokens(madeBy: id, at: time)
-        case .directory(.updateUser(let change)) where change.records?.isEmpty ?? false:
+        case .directory(.updateUser(let change))
+        where setsAccess || change.records?.isEmpty == true:
             .tokens(madeBy: change.id, at: time)
         default: nil
         }

@@ -45,6 +45,13 @@ enum AccessLevel: String, CaseIterable {
 }
 
 extension UserChange {
+    /// Keeps the user out, and leaves no rights that a later record would bring back.
+    mutating func suspend(stored: UserRow?) {
+        records = []
+        roles = []
+        if stored?.standing.contains(.administersCluster) == true { administersCluster = false }
+    }
+
     /// Leaves the user with this role and no other rights but those that a provider maps.
     ///
     /// Members that are right already stay unset, because an application's administrator may change only roles.

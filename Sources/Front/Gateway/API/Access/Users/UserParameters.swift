@@ -65,7 +65,7 @@ struct UserParameters {
     ) -> RequestPlan {
         let command: CommandPlan = DirectoryPlan.command(
             .directory(directoryChange), subject: change.id.description, details: auditDetails,
-            &request, bytes, state)
+            setsAccess: hasAccess, &request, bytes, state)
         guard let password else { return .command(command) }
         return .hash(.setting(Array(password.utf8), salt: request.entropy().salt, in: command))
     }
@@ -131,7 +131,7 @@ struct UserParameters {
                 .access, .notAllowed,
                 "it cannot be combined with records, roles or cluster_administrator")
         }
-        guard text != "none" else { return change.records = [] }
+        guard text != "none" else { return change.suspend(stored: stored) }
         let parts: [String] = text.split(separator: "/", omittingEmptySubsequences: false)
             .map(String.init)
         guard parts.count == 2, let level = AccessLevel(rawValue: parts[1]) else {
