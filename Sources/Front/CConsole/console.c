@@ -144,9 +144,6 @@ static const unsigned char main_js[] = {
 static const unsigned char members_js[] = {
 #embed "files/members.js"
 };
-static const unsigned char missed_days_js[] = {
-#embed "files/missed-days.js"
-};
 static const unsigned char monitor_fields_js[] = {
 #embed "files/monitor-fields.js"
 };
@@ -348,7 +345,6 @@ static const struct daybook_console_file files[] = {
     FILE_OF(login_js, "login.js"),
     FILE_OF(main_js, "main.js"),
     FILE_OF(members_js, "members.js"),
-    FILE_OF(missed_days_js, "missed-days.js"),
     FILE_OF(monitor_fields_js, "monitor-fields.js"),
     FILE_OF(monitor_form_js, "monitor-form.js"),
     FILE_OF(monitor_schedule_js, "monitor-schedule.js"),

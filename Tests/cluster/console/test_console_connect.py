@@ -117,8 +117,7 @@ def test_a_token_of_the_preset_for_the_collector_may_record_without_alerts(scene
     assert (response.status, response.lines[0]["code"]) == (200, 200)
 
 
-def test_under_a_sub_path_the_scripts_get_the_path(scene, scratch):
-    """Under a sub-path the scripts get the path, and the commands say that they cannot use it."""
+def test_under_a_sub_path_the_scripts_and_the_commands_get_the_path(scene, scratch):
     port = allocate(1)
     base = f"http://127.0.0.1:{port}/daybook"
     with (
@@ -130,7 +129,8 @@ def test_under_a_sub_path_the_scripts_get_the_path(scene, scratch):
         page.get_by_label("Token", exact=True).fill(scene.server.admin_token)
         page.get_by_role("button", name="Log in").click()
         compare_downloads(page, base)
-        expect(page.get_by_text("cannot use an address with a path")).to_have_count(2)
+        for name in ("collector", "job"):
+            expect(page.locator(f"#{name}-command")).to_contain_text(f"--to {base} ")
 
 
 def test_without_its_templates_the_page_offers_no_download_and_still_has_the_commands(scene):

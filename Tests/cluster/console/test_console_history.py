@@ -135,6 +135,12 @@ def test_row_heading_csv_and_scripts_give_the_same_reason(scene):
     assert {group["message"] for group in report["failures"]} == set(reasons.values())
 
 
+def test_without_a_reason_the_heading_has_the_members_of_the_note_that_failed(scene):
+    scene.server.append([event("bare", notes=[{"user": "ana"}, {"outcome": "failed", "step": "import"}])])
+    scene.open(path="event/bare")
+    expect(scene.page.locator("h1 .reason")).to_have_text("step: import")
+
+
 def test_a_phone_shows_the_start_of_an_imported_run_and_fits_long_names(scene):
     page = scene.page
     times = {"start_time": "2025-03-04T10:00:00Z", "stop_time": "2025-03-04T10:01:00Z"}

@@ -133,6 +133,28 @@ def test_the_title_and_icon_count_the_problems_on_every_page(browsing, server):
         expect(page).to_have_title("(1) Scripts – Daybook")
 
 
+def test_a_tab_that_is_hidden_for_twelve_hours_stops_counting_until_it_is_shown(browsing, server):
+    set_hidden = """(value) => {
+        Object.defineProperty(document, "hidden", { value, configurable: true });
+        document.dispatchEvent(new Event("visibilitychange"));
+    }"""
+    counted = re.compile(r"^\(\d+\) Settings")
+    server.append([failure("unseen", "Import")])
+    with browsing.page(server.admin_token) as page:
+        page.clock.install()
+        page.goto(f"{server.url}/console/#/settings")
+        expect(page).to_have_title(counted)
+        page.evaluate(set_hidden, True)
+        page.clock.fast_forward("12:01:00")
+        expect(page).to_have_title("Settings – Daybook")
+        requests = []
+        page.on("request", lambda request: requests.append(request.url))
+        page.clock.fast_forward("01:00:00")
+        assert requests == []
+        page.evaluate(set_hidden, False)
+        expect(page).to_have_title(counted)
+
+
 def test_a_page_says_that_selected_text_pauses_its_updates(browsing, server):
     server.append([failure("first", "Import")])
     with browsing.page(server.admin_token) as page:

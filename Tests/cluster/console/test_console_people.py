@@ -92,3 +92,20 @@ class TestColleague:
             expect(own.get_by_role("dialog").get_by_role("alert")).to_contain_text("This user is suspended")
         change(page, "Viewer", "Web shop (shop)")
         expect(row_with(page, EMAIL)).to_contain_text("Viewer of Web shop")
+
+
+def test_an_administrator_of_one_application_is_offered_no_access_only_where_it_ends_access(visit):
+    for name, level in (("olga", "administrator"), ("plain", "viewer"), ("full", "viewer")):
+        visit.add_user(f"{name}@example.com", records=None, access=f"planox2/{level}")
+    full = next(user for user in visit.rows("users") if user["email"] == "full@example.com")
+    visit.server.call("POST", "/api/v1/users/update", {"id": full["id"], "cluster_administrator": True})
+    with visit.page(visit.log_in("olga@example.com"), "#/people") as page:
+        press(row_with(page, "full@example.com"), "Change")
+        expect(page.get_by_role("radio", name="Custom")).to_be_visible()
+        expect(page.get_by_role("radio", name="No access")).to_have_count(0)
+        press(page, "Cancel")
+        press(row_with(page, "plain@example.com"), "Change")
+        page.get_by_role("radio", name="No access").check()
+        press(page.get_by_role("dialog"), "Change")
+        expect(page.get_by_role("dialog")).to_have_count(0)
+    assert visit.log_in("plain@example.com") == "", "the login is refused"

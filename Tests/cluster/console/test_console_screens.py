@@ -6,6 +6,8 @@ from urllib.parse import quote, urlencode
 
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
+from support.console_browser import STREAM
+from support.harness import until
 from support.program import Daybook
 from support.wire import ask, bearer
 
@@ -18,17 +20,32 @@ LOOKS = {"light": (1366, "light"), "dark": (1366, "dark"), "phone": (390, "dark"
 AUDITED = ("light", "phone")
 
 
+def watch_requests(page):
+    """The requests that are not answered yet, without streams, which stay open."""
+    pending = set()
+    page.on("request", lambda request: STREAM.search(request.url) or pending.add(request))
+    for ending in ("requestfinished", "requestfailed"):
+        page.on(ending, lambda request: pending.discard(request))
+    return pending
+
+
 def walk(browsing, url, token, store, screens):
     """The faults of all screens."""
     faults = []
     with browsing.page(token, bypass_csp=True) as page:
+        pending = watch_requests(page)
+
+        def is_loaded():
+            had_none = not pending
+            page.wait_for_timeout(100)
+            return had_none and not pending
+
         for screen in screens:
             page.goto("about:blank")
+            pending.clear()
             page.goto(f"{url}/console/#/{screen}")
             expect(page.locator("main")).not_to_be_empty()
-            # The first steps keep a request open while they wait for an event.
-            if screen != "welcome":
-                page.wait_for_load_state("networkidle")
+            until(is_loaded, 60, f"{screen} has loaded")
             for look, (width, scheme) in LOOKS.items():
                 name = f"{store}-{re.split('[/?]', screen)[0]}-{look}"
                 page.set_viewport_size({"width": width, "height": 800})

@@ -169,10 +169,10 @@ def compare_overview(site, page, zone):
     )
     assert {script_of(row[0]) for row in rows} == {run.script for run in site.runs}
     stopped = max(run.start for run in site.runs if run.script == DEAD)
-    missed = {(stopped + timedelta(days=days)).astimezone(ZoneInfo(zone)).date() for days in range(1, 6)}
+    missed = (stopped + timedelta(days=1)).astimezone(ZoneInfo(zone)).date()
     for address, shown, sums in rows:
         days = by_day(site.runs, script_of(address), zone, now, 14)
-        expected = [runs_title(*day, script_of(address) == DEAD and day[0] in missed) for day in days.items()]
+        expected = [runs_title(*day, script_of(address) == DEAD and day[0] == missed) for day in days.items()]
         assert shown == expected, f"the days of {address}"
         runs = [run for day in days.values() for run in day]
         assert sums == [len(runs), sum(1 for run in runs if run.error)], f"the sums of {address}"

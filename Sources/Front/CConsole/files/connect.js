@@ -73,15 +73,12 @@ function commandBlock(command, what, id) {
 }
 
 /** @param {Address} address */
-const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to || "https://HOST:7400"} --token-file /etc/daybook/token`;
-
-/** @param {Address} address */
-const pathNote = ({ to }) => !to && make("p", { class: "warn" }, "This command cannot use an address with a path. Replace HOST:7400 with the host and port on which Daybook itself listens.");
+const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} --token-file /etc/daybook/token`;
 
 /** @param {Address} address */
 function collectorWay(address) {
   return way("collector", "Read FileMaker Server's logs", "Records scheduled runs and their errors. No script has to change.",
-    commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"), pathNote(address),
+    commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Make a token of the kind “Collect logs”, and save it in `/etc/daybook/token`.",
       "The file `collect.state` remembers how far the logs were read, so always start the command in the same folder.",
@@ -91,7 +88,7 @@ function collectorWay(address) {
 /** @param {Address} address */
 function jobWay(address) {
   return way("job", "Wrap a job in daybook run", "Records the start, stop, exit code and last output of any command on Linux.",
-    commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"), pathNote(address),
+    commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"),
     notes(["Put in your job's name, and its command after `--`. Save the token in `/etc/daybook/token`.",
       "The job runs even if Daybook is down, and its events are sent later."]));
 }

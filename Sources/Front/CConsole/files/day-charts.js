@@ -2,7 +2,6 @@
 
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
-import { missedDays } from "./missed-days.js";
 import { dayAddress } from "./script-links.js";
 import { duration } from "./time.js";
 
@@ -30,10 +29,14 @@ export function runsText(runs, failures) { return `${plural(runs, "run")}${failu
 /** @param {Day} day */
 function dayText({ runs, failures, isMissed }) { return `${runsText(runs, failures)}${isMissed ? ", did not run when due" : ""}`; }
 
-/** @param {Row} script @param {Day[]} days @param {string} now @param {string[]} [reported] @returns {Day[]} */
-function withMisses(script, days, now, reported) {
-  const missed = missedDays(script, days, now, reported);
-  return days.map((day, index) => ({ ...day, isMissed: missed[index] }));
+/**
+ * Marks the days with a due time that the server names. That is the first one of each problem or incident.
+ * @param {Row} script @param {Day[]} days @param {string[]} [reported] @returns {Day[]}
+ */
+function withMisses(script, days, reported = []) {
+  const overdue = [...script.details, ...script.dismissed].filter((detail) => detail.problem === "overdue" && detail.due_at);
+  const times = [...reported, ...overdue.map((detail) => detail.due_at)].map(Date.parse);
+  return days.map((day) => ({ ...day, isMissed: times.some((time) => Date.parse(day.start) <= time && time < Date.parse(day.end)) }));
 }
 
 /**
@@ -67,7 +70,7 @@ function runSegments({ runs, failures, isMissed }, top) {
 export function smallBars(script, report) {
   const top = Math.max(...script.runs_by_day, 1);
   const days = report.days.map((/** @type {Row} */ day, /** @type {number} */ index) => ({ ...day, runs: script.runs_by_day[index], failures: script.failures_by_day[index] }));
-  return make("span", { class: "day-bars small", "aria-hidden": "true" }, withMisses(script, days, report.as_of).map((day) => (
+  return make("span", { class: "day-bars small", "aria-hidden": "true" }, withMisses(script, days).map((day) => (
     make("a", { href: dayAddress(script, day), tabindex: -1, title: `${dayLabel(day)}: ${dayText(day)}` }, runSegments(day, top)))));
 }
 
@@ -76,7 +79,7 @@ export function runsLegend() { return legends(legend("total", "runs"), legend("f
 /** @param {Row} report of one script @param {string[]} reported due times that monitors have reported as missed */
 export function runsChart(report, reported) {
   const { script } = report;
-  const days = withMisses(script, report.days, report.as_of, reported);
+  const days = withMisses(script, report.days, reported);
   const axis = countAxis(Math.max(...days.map((day) => day.runs), 1), 1, "");
   const bars = days.map((day) => bar(script, day, "runs", dayText(day), runSegments(day, axis.top)));
   const sum = (/** @type {"runs" | "failures"} */ name) => days.reduce((total, day) => total + day[name], 0);

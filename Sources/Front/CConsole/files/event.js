@@ -8,7 +8,7 @@ import { backToEvents, lastSearch } from "./events.js";
 import { historySection, readHistory } from "./history.js";
 import { indented } from "./json.js";
 import { notesTable } from "./notes-table.js";
-import { explainOutcome, failureReason, isFailed } from "./outcome.js";
+import { decidingMembers, explainOutcome, failureReason, isFailed } from "./outcome.js";
 import { canCheck, check } from "./proof.js";
 import { address } from "./query.js";
 import { explainRemoval } from "./removal.js";
@@ -79,7 +79,7 @@ function heading(row) {
 
 /** @param {Row} row */
 function reason(row) {
-  const characters = [...failureReason(row)];
+  const characters = [...failureReason(row) || decidingMembers(row)];
   return characters.length > 0 && make("span", { class: "reason" }, " ", characters.slice(0, REASON_CHARACTERS).join(""), characters.length > REASON_CHARACTERS && " …");
 }
 

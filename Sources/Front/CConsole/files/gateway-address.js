@@ -3,7 +3,7 @@
 /**
  * @typedef {object} Address
  * @property {string} apiURL with `/api/v1/` at its end. No character of it can end a string, a CDATA section or a loader's quoted text
- * @property {string} to for the flag `--to`; empty if the address has a path, which that flag does not take
+ * @property {string} to for the flag `--to`
  * @property {string} warning why it is probably not the right address; empty if nothing speaks against it
  */
 
@@ -30,7 +30,7 @@ export function parseAddress(text) {
   return {
     apiURL: `${scheme}://${host}${port ? `:${port}` : ""}${base}/api/v1/`,
     // Without a port, `--to` would mean 7400.
-    to: base ? "" : `${scheme}://${host}:${port ?? (scheme === "https" ? 443 : 80)}`,
+    to: `${scheme}://${host}:${port ?? (scheme === "https" ? 443 : 80)}${base}`,
     warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. For another machine, enter the address by which it reaches Daybook." : unencrypted,
   };
 }

@@ -2,7 +2,7 @@
 
 import { make } from "./dom.js";
 import { elements, noteSources } from "./json.js";
-import { plainName } from "./members.js";
+import { noteMembers, plainName, valueText } from "./members.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -38,6 +38,15 @@ export function failureReason(row) {
     .filter((error) => !error.startsWith("exit_") || !messages.some((message) => message.endsWith(error.slice("exit_".length))));
   const lastLine = members.find(({ name, isText }) => name === "output" && isText)?.value.trimEnd().split(/[\r\n]/).pop();
   return [...errors, ...messages, lastLine].filter(Boolean).join(": ");
+}
+
+/**
+ * The note by which a run failed, for one without a reason. The server gives all of it, but `outcome` only repeats "failed".
+ * @param {Row} row
+ */
+export function decidingMembers(row) {
+  const members = isFailed(row) ? noteMembers(row).filter(({ name, note }) => note === row.outcome_note && !(name === "outcome" && row.outcome_rule === "stated")) : [];
+  return members.map((member) => `${member.name && `${member.name}: `}${valueText(member)}`).join(", ");
 }
 
 /**

@@ -10,9 +10,13 @@ import { may } from "./session.js";
 const REFRESH_MILLISECONDS = 120_000;
 /** Time for the first page to load, which may bring a report. */
 const FIRST_MILLISECONDS = 1500;
+/** Requests keep a session alive, so a tab that nobody looks at stops making them. */
+const HIDDEN_MILLISECONDS = 12 * 3_600_000;
 
 let count = 0;
 let timer = 0;
+/** When the tab was opened, or last shown or hidden. */
+let seenAt = Date.now();
 /** The title as the page set it, and as it is shown. */
 let [pageTitle, shownTitle] = ["", ""];
 
@@ -30,10 +34,21 @@ function showIcon() {
   find("icon").setAttribute("href", `data:image/svg+xml,${encodeURIComponent(picture)}`);
 }
 
+/** @param {number} problems */
+function showCount(problems) {
+  count = problems;
+  showTitle();
+  showIcon();
+}
+
 /** @param {number} milliseconds */
 function refreshIn(milliseconds) {
   clearTimeout(timer);
   timer = setTimeout(() => {
+    if (document.hidden && Date.now() - seenAt >= HIDDEN_MILLISECONDS) {
+      showCount(0);
+      return;
+    }
     refreshIn(REFRESH_MILLISECONDS);
     // After a failure the last number stays, and the header says if Daybook is down.
     if (session.token && !isOut() && may("audit_events_fmp/index")) ask("/v1/scripts?limit=1").catch(() => {});
@@ -45,15 +60,17 @@ function takeResponse(target, body) {
   const { pathname, searchParams } = new URL(target, location.href);
   if (/^\/v1\/scripts\/(un)?(dismiss|retire)$/.test(pathname)) refreshIn(FIRST_MILLISECONDS);
   if (pathname !== "/v1/scripts" || searchParams.has("search") || searchParams.has("application")) return;
-  count = Object.keys(PROBLEMS).reduce((sum, problem) => sum + (body.counts?.[problem] ?? 0), body.other_incidents ?? 0);
-  showTitle();
-  showIcon();
+  showCount(Object.keys(PROBLEMS).reduce((sum, problem) => sum + (body.counts?.[problem] ?? 0), body.other_incidents ?? 0));
   refreshIn(REFRESH_MILLISECONDS);
 }
 
 export function watchProblemCount() {
   new MutationObserver(showTitle).observe(/** @type {Node} */ (document.querySelector("title")), { childList: true });
   onResponse(takeResponse);
+  document.addEventListener("visibilitychange", () => {
+    if (!document.hidden && Date.now() - seenAt >= HIDDEN_MILLISECONDS) refreshIn(FIRST_MILLISECONDS);
+    seenAt = Date.now();
+  });
   showIcon();
   refreshIn(FIRST_MILLISECONDS);
 }

@@ -112,8 +112,10 @@ export async function editUser(user, people) {
   const changesAll = !user || authority.administersCluster || !changesOnlyRoles(users, roles);
   const before = user ? accessOf(user, roles) : { level: LEVELS[0].value };
   const mayChoose = changesAll || user?.assigned_roles_only;
+  // Whoever changes only roles cannot suspend, so nothing but those roles may give the user access.
+  const mayEnd = user && (changesAll || (user.assigned_roles_only && !user.cluster_administrator && !user.mapped_roles?.length && user.roles.every((/** @type {string} */ name) => names.includes(name))));
   const offered = [...LEVELS, EVERYTHING, NONE, CUSTOM].filter((choice) => choice.value === before.level || choice === CUSTOM
-    || (choice === EVERYTHING ? authority.administersCluster : mayChoose && (user || choice !== NONE)));
+    || (choice === EVERYTHING ? authority.administersCluster : choice === NONE ? mayEnd : mayChoose));
   const application = make("div", null, select("application", "Application", applications.options, before.application ?? applications.usual), applicationsNote(applications));
   const custom = customFields(user, names, changesAll);
   // The mark of a new user comes with a level.
