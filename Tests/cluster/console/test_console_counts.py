@@ -199,7 +199,8 @@ def test_old_zone_names_are_replaced_and_an_unknown_zone_becomes_utc(scene):
 def test_a_count_that_fails_leaves_the_rows_and_the_search_box(scene):
     scene.page.route("**/audit_events_fmp/counts", lambda route: route.fulfill(status=500, json={}))
     scene.open()
-    expect(scene.page.locator("#summary")).to_contain_text("The events could not be counted: HTTP 500")
+    warning = "The events could not be counted: The server answered with the error 500."
+    expect(scene.page.locator("#summary")).to_contain_text(warning)
     expect(scene.page.locator(ROWS)).to_have_count(50)
     expect(scene.page.get_by_label("Search events")).to_be_editable()
 

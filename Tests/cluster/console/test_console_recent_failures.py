@@ -1,5 +1,6 @@
 """What the start page says about last night, also when the scripts work again."""
 
+import re
 from datetime import UTC, date, datetime, time, timedelta
 
 import pytest
@@ -64,9 +65,9 @@ class TestRecentFailures:
             expect(page.locator("#count-failures")).to_have_text("11 Failed runs since Friday")
             expect(page.locator("#recent-failures tr").last).to_contain_text("Disk full")
 
-    def test_a_run_that_was_missed_days_ago_is_drawn_in_its_day(self, site):
+    def test_a_gap_that_the_server_does_not_report_is_a_day_without_runs(self, site):
         with site.page("UTC") as page:
             site.open(page, GAPPED.address)
             earlier = page.locator("#runs-chart .day-bars a:not(:last-child)")
-            expect(earlier.locator(".missed")).to_have_count(1)
-            expect(earlier.nth(-4).locator(".missed")).to_have_count(1)
+            expect(earlier.nth(-4)).to_have_attribute("title", re.compile(": 0 runs$"))
+            expect(earlier.locator(".missed")).to_have_count(0)
