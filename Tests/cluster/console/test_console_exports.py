@@ -110,4 +110,4 @@ class TestMonth:
             assert re.findall("month-[0-9-]+", download(page, "csv").read_text()) == ["month-03-01", "month-03-31"]
             expect(status).to_have_text(f"daybook-{year}-03.csv is saved: 2 events.")
             page.get_by_label("Format").select_option("complete")
-            expect(status).to_contain_text("No matching event was recorded then")
+            expect(status).to_contain_text("The file would be empty")

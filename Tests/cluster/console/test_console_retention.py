@@ -85,14 +85,17 @@ def test_an_event_is_held_and_released_and_a_mistyped_id_is_pointed_out(visit):
 def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
     post(visit, "pay-1", "pay-2", script_name="Payroll")
     with visit.page(visit.server.admin_token, "#/retention") as page:
-        for name, script, count in (("4712", "payroll", "none"), ("4711", "Payroll", "2")):
+        for name, script, count in (("4712", "payroll", "This hold covers no event"), ("4711", "Payroll", "2")):
             press(page, "Hold many events")
             page.get_by_label("Name of the case").fill(name)
             page.get_by_label("Reason").fill("tax audit")
             page.get_by_label("Script").fill(script)
-            page.get_by_label("Recorded from").fill("2020-03-01T00:00")
+            page.get_by_label("From (").fill("2020-03-01T00:00")
             if name == "4711":
+                expect(page.locator("#coverage")).to_contain_text("This will hold 2 events.")
                 visit.look(page, "case")
+            else:
+                page.get_by_label("Save the hold anyway").check()
             press(page, "Hold")
             expect(row_with(page, name).get_by_role("status")).to_have_text(re.compile(rf"^{count}\b"))
         visit.look(page, "retention")
@@ -102,8 +105,10 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
         cases = visit.server.call("GET", "/v1/case-holds")["case_holds"]
         assert [(c["name"], c["recorded_since"]) for c in cases] == [("4711", "2020-02-29T23:00:00.000000Z")]
 
+        visit.server.call("DELETE", "/v1/case-holds/4711")
         preview(page, ids="pay-1")
-        expect(page.get_by_role("dialog")).to_contain_text("on hold for a case")
+        expect(page.locator("#preview")).to_contain_text("1 event would be erased")
+        visit.server.call("POST", "/v1/case-holds", {"name": "4711", "reason": "x", "script_name": "Payroll"})
         confirm(page, 1)
         expect(page.locator("#result")).to_have_text("0 of 1 event erased.")
         expect(page.get_by_role("dialog")).to_contain_text("legal hold for case 4711")

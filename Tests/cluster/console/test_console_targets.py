@@ -61,7 +61,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         page.get_by_role("navigation").get_by_role("link", name="Scripts").click()
         page.get_by_role("link", name="backup", exact=True).click()
         press(page, "Monitor this script")
-        page.get_by_label("ntfy: ntfy").check()
+        page.get_by_role("checkbox", name="ntfy", exact=True).check()
         page.get_by_label("Expected runs").select_option("interval")
         page.get_by_text("More options").click()
         for label, seconds in (("A run at least every", "5"), ("A run may be late by", "1")):
@@ -73,7 +73,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         assert "backup" in message["title"] and "db1" in message["message"], message
         page.reload()
         expect(page.locator("#alerts")).to_contain_text("every 5 seconds on db1")
-        expect(page.locator("#alerts")).to_contain_text("ntfy: ntfyDelivered")
+        expect(page.locator("#alerts")).to_contain_text("ntfyDelivered")
         expect(page.locator("#runs-chart .day-bars .missed")).to_have_count(1)
         visit.look_twice(page, "script-alerts")
         page.goto(visit.address("#/monitors"))
@@ -86,10 +86,10 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
 def test_a_private_address_is_refused_with_the_flag_that_allows_it(visit, ntfy):
     with visit.page(visit.server.admin_token, "#/monitors") as page:
         press(fill_target(page, ntfy.url("phone")), "Add")
-        expect(page.locator("#test-result")).to_contain_text("with --sink-allow 127.0.0.1.")
+        expect(page.locator("#allow-option")).to_have_text("--sink-allow 127.0.0.1")
         visit.look_twice(page, "target-refused")
         close_test(page, "The test failed.")
-        expect(page.locator("#targets")).to_contain_text("--sink-allow HOST")
+        expect(page.locator("#targets")).to_contain_text("--sink-allow 127.0.0.1")
         visit.look_twice(page, "targets-refused")
     assert ntfy.messages("phone") == []
 
@@ -176,7 +176,7 @@ class TestTargets:
         dialog = fill_target(page, ntfy.url("second"))
         dialog.get_by_label("Send a test message now").uncheck()
         press(dialog, "Add")
-        expect(page.get_by_label("ntfy: ntfy")).to_be_checked()
+        expect(page.get_by_role("checkbox", name="ntfy", exact=True)).to_be_checked()
         visit.look_twice(page, "monitor-targets")
         press(page, "Create")
         expect(page.locator("#targets tr", has_text="phone")).to_contain_text("monitor all")

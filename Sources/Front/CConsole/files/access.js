@@ -11,7 +11,7 @@ export const LEVELS = [
   { value: "administrator", title: "Administrator", hint: "Also erases its events, and manages its tokens, roles and settings." },
 ];
 export const EVERYTHING = { value: "everything", title: "Full access", hint: "Does everything in all applications, such as adding people and setting up alerts." };
-export const NONE = { value: "none", title: "No access", hint: "Sees nothing any more. The name stays in the history." };
+export const NONE = { value: "none", title: "No access", hint: "Sees nothing any more. What this person did stays on record." };
 export const CUSTOM = { value: "custom", title: "Custom", hint: "Pick roles one by one, for example in several applications." };
 
 /** @param {unknown} level */

@@ -1,5 +1,6 @@
 // Administrative records in words.
 
+import { EVERYTHING, NONE } from "./access.js";
 import { gainText } from "./directory.js";
 import { plural } from "./dom.js";
 import { ruleText } from "./monitor-text.js";
@@ -35,7 +36,7 @@ const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke:
 /** @type {Record<string, string>} */
 const REFUSALS = {
   "unknown-user": "no such user", "no-password": "the user has no password", "wrong-password": "wrong password", "no-role": "the user has no role there",
-  "wrong-secret": "wrong secret", suspended: "the user is suspended", throttled: "too many failed attempts", unknown: "no such token or session",
+  "wrong-secret": "wrong secret", suspended: "the user is set to No access", throttled: "too many failed attempts", unknown: "no such token or session",
   "email-registered": "another user has the address", "rejected-answer": "the provider's response was rejected", "provider-unavailable": "the provider could not be asked",
   "passwords-off": "the password was right, but passwords are off",
   "last-administrator": "the last administrator with a password cannot be linked",
@@ -46,8 +47,11 @@ const REFUSALS = {
 /** Fields of a monitor that `ruleText` puts into words. */
 const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];
 
+/** The refusals of a user without access count logins and the requests of an open page alike. */
+const REFUSED_ACCESS = "Refused access";
+
 /** Every text that `actionText` can give. */
-export const ACTION_TEXTS = [...Object.values(ACTIONS), ...Object.values(VERBS).flatMap((verb) => Object.values(THINGS).map((thing) => `${verb} ${thing}`))];
+export const ACTION_TEXTS = [REFUSED_ACCESS, ...Object.values(ACTIONS), ...Object.values(VERBS).flatMap((verb) => Object.values(THINGS).map((thing) => `${verb} ${thing}`))];
 
 /** @param {Row} record */
 export function isRoutine({ action }) { return ROUTINE.test(action) && action !== "notifications/read"; }
@@ -62,9 +66,10 @@ export function isByProvider({ action, subject, written_by: writer, details }) {
 
 /**
  * Such as "Created a user"; empty for an action that this release has no words for.
- * @param {string} action
+ * @param {string} action @param {Row} [details]
  */
-export function actionText(action) {
+export function actionText(action, details) {
+  if (action === "sessions/refuse" && details?.reason === "suspended") return REFUSED_ACCESS;
   const [resource, verb] = action.split("/");
   return ACTIONS[action] ?? (THINGS[resource] && VERBS[verb] ? `${VERBS[verb]} ${THINGS[resource]}` : "");
 }
@@ -76,11 +81,40 @@ const fieldText = (name) => name.replaceAll("_", " ");
 const valueText = (value) => [value ?? []].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ");
 
 /**
+ * The changes of a user's access in the words of People, and the other changes.
+ * @param {Row} changes @param {(name: string) => string} roleName @returns {[string[], Row]}
+ */
+function splitAccess({ records, roles, cluster_administrator: full, assigned_roles_only: assigned, ...others }, roleName) {
+  const names = (/** @type {string[] | null} */ all) => (all ?? []).map(roleName).join(", ");
+  const step = (/** @type {Row} */ change, /** @type {(all: string[]) => string} */ text) => (change.old === null ? text(change.new)
+    : change.new === null ? text(change.old) : `${text(change.old) || "none"} → ${text(change.new) || "none"}`);
+  const isSwitched = records?.old && records.new && !(records.old.length && records.new.length);
+  return [[
+    isSwitched && (records.new.length ? "access: given again" : `access: set to ${NONE.title}`),
+    Boolean(full?.new) !== Boolean(full?.old) && `${EVERYTHING.title}: ${full.new ? "given" : "taken away"}`,
+    (roles?.old?.length || roles?.new?.length) && `roles: ${step(roles, names)}`,
+    // The kind gives no rights to a user who has only assigned roles, and no further ones to a user with full access.
+    records && !isSwitched && !assigned?.new && !full?.new && `kind of user: ${step(records, valueText) || "none"}`,
+    assigned?.old && assigned.new === false && "The kind of user now gives roles in every application.",
+    assigned?.new && assigned.old === false && "Only the assigned roles apply now.",
+  ].filter(Boolean).map(String), others];
+}
+
+/**
+ * @param {Row} record @param {(name: string) => string} roleName @returns {string[]}
+ */
+export function changeTexts({ action, details }, roleName) {
+  if (!action.startsWith("users/") || !details?.changes) return fieldTexts(action, details);
+  const [access, changes] = splitAccess(details.changes, roleName);
+  return [...access, ...fieldTexts(action, { ...details, changes })];
+}
+
+/**
  * A line for each changed field, such as "reach: own → all", and for each gain of access. A personal or secret field has
  * no values. What was created or deleted has one line, without the settings that are off.
- * @param {Row} record @returns {string[]}
+ * @param {string} action @param {Row} details @returns {string[]}
  */
-export function changeTexts({ action, details }) {
+function fieldTexts(action, details) {
   /** @type {[string, Row][]} */
   const changes = Object.entries(details?.changes ?? {});
   const gains = (details?.gains ?? []).map(gainText);
@@ -99,7 +133,7 @@ export function changeTexts({ action, details }) {
 export function detailsText(record) {
   const { action, details = {} } = record;
   if (isByProvider(record)) return "At the user's login. Roles that are assigned in Daybook, or given by a record, stay.";
-  const said = ["changes", "gains", ...details.changes ? ["changed", ...Object.keys(details.changes)] : []];
+  const said = ["changes", "gains", ...details.changes ? ["changed", "rights", ...Object.keys(details.changes)] : []];
   const rest = (/** @type {Row} */ all) => Object.fromEntries(Object.entries(all).filter(([name]) => !said.includes(name)));
   if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
   if (action.endsWith("/refuse")) return refusals(details);
@@ -119,7 +153,7 @@ export function detailsText(record) {
 
 /** @param {Row} details of refused logins or credentials, which are counted together */
 function refusals({ reason, newcomer, count, first_at: first, last_at: last }) {
-  return `${plural(count, "attempt")}: ${newcomer ? `the provider gives ${newcomer} no role` : REFUSALS[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
+  return `${plural(count, reason === "suspended" ? "request" : "attempt")}: ${newcomer ? `the provider gives ${newcomer} no role` : REFUSALS[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
 }
 
 /**

@@ -1,5 +1,6 @@
 // The Changes page: the log's administrative records, the newest first.
 
+import { roleText } from "./access.js";
 import { list, session } from "./api.js";
 import { conditions, filterForm, isFiltered, readFilter } from "./change-filter.js";
 import { erasureText, groupRecords } from "./change-groups.js";
@@ -27,7 +28,7 @@ const hasText = (texts, sought) => texts.some((text) => String(text ?? "").toLow
 async function readRecords(filter, until, subjects, signal) {
   const searchesHere = filter.search !== "" && hasText([...subjects.allNames(), ...ACTION_TEXTS], filter.search);
   const parameters = conditions(searchesHere ? { ...filter, search: "" } : filter);
-  const isFound = (/** @type {Row} */ record) => !searchesHere || hasText([record.action, actionText(record.action), record.subject, JSON.stringify(record.details),
+  const isFound = (/** @type {Row} */ record) => !searchesHere || hasText([record.action, actionText(record.action, record.details), record.subject, JSON.stringify(record.details),
     record.written_by_name, record.client_address, ...subjects.namesIn(record)], filter.search);
   /** @type {Row[]} */
   const records = [];
@@ -56,18 +57,18 @@ function recordList(records, subjects) {
   return make("details", { ontoggle: draw }, make("summary", null, plural(records.length, "record")), items);
 }
 
-/** @param {Row[]} group @param {Subjects} subjects @param {Row | undefined} oldest */
-function changeRow(group, subjects, oldest) {
+/** @param {Row[]} group @param {Subjects} subjects @param {Row | undefined} oldest @param {(name: string) => string} roleName */
+function changeRow(group, subjects, oldest, roleName) {
   const [record] = group;
   const erasure = group.length > 1 ? erasureText(group, oldest) : undefined;
   const applications = [...new Set(group.map(({ application }) => application))].filter(Boolean).join(", ");
   return [
     make("span", { title: whole(record.recorded_at) }, moment(record.recorded_at)),
-    make("span", null, isByProvider(record) ? "The sign-in provider" : record.written_by_name ?? record.written_by, record.client_address && make("small", null, `from ${record.client_address}`)),
-    make("span", { title: record.action }, erasure?.what ?? (actionText(record.action) || record.action), applications && make("small", null, `in ${applications}`)),
+    make("span", null, isByProvider(record) ? "The sign-in provider" : record.written_by === "gateway" ? "Daybook" : record.written_by_name ?? record.written_by, record.client_address && make("small", null, `from ${record.client_address}`)),
+    make("span", { title: record.action }, erasure?.what ?? (actionText(record.action, record.details) || record.action), applications && make("small", null, `in ${applications}`)),
     erasure && group.some(({ subject }) => subject && subject !== record.subject) ? "" : subjects.show(record),
     erasure ? make("div", null, make("span", { class: "soft" }, erasure.details), recordList(group, subjects))
-      : make("div", null, changeTexts(record).map((text) => make("div", null, text)), make("span", { class: "soft" }, detailsText(record))),
+      : make("div", null, changeTexts(record, roleName).map((text) => make("div", null, text)), make("span", { class: "soft" }, detailsText(record))),
   ];
 }
 
@@ -76,7 +77,9 @@ export async function showChanges(parameters, signal) {
   const filter = readFilter(parameters);
   const subjects = new Subjects();
   // Names need a majority of the nodes.
-  const [applications] = session.asksOneNode ? [[]] : await Promise.all([listAll("applications", signal).catch(() => []), subjects.load(signal)]);
+  const [applications, roles] = session.asksOneNode ? [[], []]
+    : await Promise.all([listAll("applications", signal).catch(() => []), listAll("roles", signal).catch(() => []), subjects.load(signal)]);
+  const roleName = (/** @type {string} */ name) => roleText(name, roles, { rows: applications });
   const content = make("div", { class: "changes" });
   /** @type {Row[]} */
   const shown = [];
@@ -88,7 +91,7 @@ export async function showChanges(parameters, signal) {
       return load(oldest?.sequence).finally(() => more.removeAttribute("disabled"));
     } }, "Show earlier changes");
     const empty = `${isFiltered(filter) ? "No change matches" : "Nothing was changed"}${oldest ? ` since ${whole(oldest.recorded_at)}` : ""}.`;
-    content.replaceChildren(table(["When", "Who", "What", "Subject", "Details"], groupRecords(shown).map((group) => changeRow(group, subjects, oldest)), empty),
+    content.replaceChildren(table(["When", "Who", "What", "Subject", "Details"], groupRecords(shown).map((group) => changeRow(group, subjects, oldest, roleName)), empty),
       oldest ? make("div", { class: "actions" }, more) : "");
   };
   await load(undefined);

@@ -47,7 +47,7 @@ export async function showCluster(signal) {
     } else if ((isFirst || !document.hidden) && session.token) {
       const cluster = await ask("/v1/cluster", { signal });
       summary.replaceChildren(...summaryParts(cluster));
-      facts.replaceChildren(`Version ${cluster.version}. ${plural(cluster.next_sequence, "record")} so far, counting every update of an event and every change of a setting. `,
+      facts.replaceChildren(`Version ${cluster.version}. ${plural(cluster.next_sequence, "record")} so far: one for each version of an event and each change of a setting. `,
         upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
       space.update(cluster);
       if (!summary.isConnected) find("main").replaceChildren(summary, make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
@@ -158,7 +158,7 @@ function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
  * The gateway's findings and warnings. An older gateway sends none, which must not pass for health.
  * @param {Row} cluster @returns {Row[]}
  */
-function tasks(cluster) {
+export function tasks(cluster) {
   const { findings, warnings = [] } = cluster;
   if (!findings) return [{ problem: "This server runs an older release, which cannot report its problems here.", command: "daybook doctor" }];
   return [...isSingle(cluster) ? findings.map(withoutNode) : findings, ...warnings.map((/** @type {string} */ problem) => ({ problem }))];

@@ -14,7 +14,7 @@ import { duration, intervalText } from "./time.js";
 
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "They are removed entirely. Only this choice stops Daybook's data from growing forever." },
-  { value: "newer-than", title: "Empty old events", hint: "Their content is deleted. Their IDs stay, so Daybook notices if one is sent again." },
+  { value: "newer-than", title: "Empty old events", hint: "Their content is deleted. Their IDs are kept, so the same event is not recorded twice." },
   { value: "latest", title: "Keep only each event's newest version", hint: "You lose the history of changes, but no event." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
@@ -63,9 +63,10 @@ async function dryRun(path, body, report, signal) {
     make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
       `${plural(total.kept, "version")} would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["An event has one version for each time it was sent, such as at a run's start and at its end. Daybook's own records count too.", "Events on hold stay.",
+    notes(["Each update of an event is one version, so a run usually has two: its start and its end. The numbers include Daybook's records of logins and changes.", "Events on legal hold are not removed.",
+      body.policy.startsWith("expire") && "If a deleted event is sent again, Daybook records it as a new one.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
-      "The number can grow before the clean-up begins, for example if a hold is released."], "soft")] };
+      "The clean-up may remove more than this, for example if you release a hold first."], "soft")] };
 }
 
 /** @param {number} expired @param {number} compacted */

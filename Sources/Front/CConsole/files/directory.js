@@ -70,7 +70,7 @@ export function applicationName(slug, { rows }) {
  */
 export function applicationsNote({ options }) {
   return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
-    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. Daybook comes with planox2, planoauth and planoorder; if in doubt, use planox2.");
+    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. If you have only one FileMaker solution, keep the one that is chosen.");
 }
 
 /**

@@ -7,6 +7,7 @@ import { matchedWords } from "./erasure-matches.js";
 import { recordsText, remainingTexts, searchRecords } from "./erasure-records.js";
 import { LIMITS, findByIDs, findByQuery, parseIDs } from "./erasure-search.js";
 import { errorText, field, isUncertain, notes, radios, reasonField, showFields } from "./forms.js";
+import { readCaseHeld } from "./hold-coverage.js";
 import { listHolds } from "./holds.js";
 import { previewDialog } from "./preview.js";
 import { may, who } from "./session.js";
@@ -39,7 +40,7 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'Text also matches inside words, and in any case: "Anna Berger" finds "Hanna Bergers" too.';
-const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. A backup keeps the events until the next `daybook backup` into its directory.";
+const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. Each backup still has the events until you update it with `daybook backup`.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
@@ -66,7 +67,8 @@ async function preview(given, report, signal) {
   if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
     may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
-  const heldIDs = new Set(holds.map((hold) => hold.unique_id));
+  const cases = events.size && cluster.compaction?.case_holds > 0 ? await readCaseHeld(signal) : { ids: [], isComplete: true };
+  const heldIDs = new Set([...holds.map((hold) => hold.unique_id), ...cases.ids]);
   /** @type {Plan} */
   const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4) };
   const revisions = plan.ids.reduce((sum, id) => sum + (events.get(id)?.size ?? 0), 0);
@@ -75,18 +77,18 @@ async function preview(given, report, signal) {
   const parts = [
     query && make("p", null, "Daybook searched for ", make("code", null, understood)),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
-      !plan.ids.length ? "." : query ? `, with all versions (${revisions.toLocaleString("en")} matching).` : `, with ${plural(revisions, "version")}.`, records && ` This would also erase ${records}.`),
+      !plan.ids.length ? "." : query ? ", including all earlier versions." : `, with ${plural(revisions, "version")}.`, records && ` This would also erase ${records}.`),
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
-    notes([...previewWarnings(plan, cluster, authority), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
+    notes([...previewWarnings(plan, cluster, authority, cases.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
   ];
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "It cannot be undone, and these event IDs cannot be used again.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "If earlier alert rules contain the text, they are erased too.",
-    query ? "Events that begin to match after this preview are not erased." : "If an ID itself is personal data, also erase it from Daybook's activity records with `daybook erase --search`.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "The text is also erased from old alert settings.",
+    query ? "Only the events listed here are erased." : "If an event ID contains a person's name, it may remain in Daybook's list of past searches. To erase it there, use `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 
@@ -101,15 +103,15 @@ const keptRecords = ({ quotes }, hasKeptEvents) => (hasKeptEvents && erasableTex
 
 /**
  * What the preview cannot know.
- * @param {Plan} plan @param {Row} cluster @param {import("./directory.js").Authority} authority
+ * @param {Plan} plan @param {Row} cluster @param {import("./directory.js").Authority} authority @param {boolean} knowsCases whether all events under holds for cases were read
  */
-function previewWarnings(plan, { compaction }, authority) {
+function previewWarnings(plan, { compaction }, authority, knowsCases) {
   const mayBeHeld = plan.ids.length > 0;
   const refusal = "Those will not be erased, and the result lists them.";
   return [!authority.reachesAll("events/replay") && `Only the events of ${who().application} were searched.`,
     mayBeHeld && authority.reachesAll("events/replay") && !authority.reachesAll("audit_events_fmp/erase") && `This list may have events of other applications than ${who().application}. ${refusal}`,
     mayBeHeld && !may("holds/index") && compaction?.holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
-    mayBeHeld && compaction?.case_holds > 0 && `Some events are on hold for a case, and this preview cannot tell which. ${refusal}`];
+    mayBeHeld && !knowsCases && "Some of these events may be on hold for a case. Daybook does not erase an event that is on hold, and tells you afterwards."];
 }
 
 /** @param {string} title @param {string[]} all @param {(line: string) => import("./dom.js").Child} [render] */

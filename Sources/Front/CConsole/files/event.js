@@ -12,10 +12,10 @@ import { decidingMembers, explainOutcome, failureReason, isFailed } from "./outc
 import { canCheck, check } from "./proof.js";
 import { address } from "./query.js";
 import { explainRemoval } from "./removal.js";
-import { eventAddress, hasEnded, isLost, took } from "./rows.js";
+import { eventAddress, hasEnded, isLate, isLost, took } from "./rows.js";
 import { scriptAddress } from "./script-links.js";
 import { may } from "./session.js";
-import { clock, duration, whole } from "./time.js";
+import { clock, duration, moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -136,7 +136,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "This event's fingerprint is in the log that this server signed. To prove its content to others, export it as a signed archive. "
+      const said = canCheck() ? "The signature is valid: this server recorded the event. To prove its content to others, export it as a signed archive. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
@@ -151,8 +151,10 @@ function proof(row) {
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
 async function neighbours(row, place, signal) {
   const found = await list(`/v1/events?from=${Math.max(row.sequence - 10, 0)}&until=${row.sequence + 11}`, signal);
-  place.append(make("h2", null, "Events just before and after"), make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
+  place.append(make("h2", null, "Events just before and after"), make("p", { class: "soft" }, "The time on the left is when Daybook recorded each one."),
+    make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
-      make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`),
+      make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`,
+        isLate(other) && make("div", { class: "soft" }, `started ${moment(other.start_time_utc)}`)),
       make("span", null, isFailed(other) && make("span", { class: "badge" }, "failed"), other.compacted ? "removed" : other.stop_time ? took(other) : "started"))))));
 }

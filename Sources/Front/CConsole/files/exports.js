@@ -19,7 +19,7 @@ import { zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "It proves that no event of the period was changed or secretly left out. It also has the changes to users and settings. An auditor checks it with the command daybook verify --strict.",
+  complete: "It proves that no event of the period was changed or secretly left out. The file also lists who changed users and settings. An auditor checks it with the command daybook verify --strict.",
   tar: "It proves that the events in it were not changed. It does not prove that none is missing. An auditor checks it with the command daybook verify.",
 };
 /** @type {Record<string, string>} */
@@ -72,7 +72,7 @@ async function promise(query, choice, signal) {
   if (!count && isExact) return "No event matches, so the file would be empty.";
   if (!count) {
     const isEmpty = complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(chosen)}&newest=1`, signal)).length;
-    return isEmpty ? "No matching event was recorded then, so the file would have none." : "Daybook cannot tell in advance how many events the file will have.";
+    return isEmpty ? "The file would be empty: Daybook recorded no matching event in this period." : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
   return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
@@ -105,7 +105,7 @@ async function save(query, choice, tell, signal) {
 function explain(query, choice) {
   const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
   if (!isTar(choice)) return `${choice.format === "csv" ? "Each row says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
-  return `${PROVES[choice.format]}${isByStart ? " An archive goes by when Daybook recorded the events, not by when they started. Events that were imported later are not in it." : ""}`;
+  return `${PROVES[choice.format]}${isByStart ? " An archive has the events that Daybook recorded in this period. A run that started then but was imported later is left out." : ""}`;
 }
 
 /**

@@ -5,8 +5,9 @@ import { sender } from "./columns.js";
 import { make, plural } from "./dom.js";
 import { indented } from "./json.js";
 import { noteMembers, plainName, valueText } from "./members.js";
+import { isLate } from "./rows.js";
 import { may } from "./session.js";
-import { whole } from "./time.js";
+import { moment, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./members.js").Member} Member */
 /**
@@ -134,7 +135,8 @@ function changeItem({ name, before, after }) {
 /** @param {Line} line */
 function lineRow({ row, person, changes, remark }) {
   if (!row) return make("tr", { class: "gap" }, make("td", { colspan: 3 }, remark));
-  return make("tr", null, make("td", { class: "time" }, whole(row.recorded_at)),
+  return make("tr", null, make("td", { class: "time" }, whole(row.recorded_at),
+    row.revision === 1 && isLate(row) && make("div", { class: "soft" }, `started ${moment(row.start_time_utc)}`)),
     make("td", { class: "who" }, person ? [`${person.name}: ${valueText(person)}`, make("small", null, `sent by ${sender(row)}`)] : sender(row)),
     make("td", { class: "what" }, remark && make("div", { class: "soft" }, remark), changes.map(changeItem)));
 }
@@ -167,5 +169,5 @@ export function historySection(revisions) {
   };
   draw(FIRST_LINES);
   return make("section", { id: "history" }, make("div", { class: "history-head" }, title, lines.length > FIRST_LINES && search),
-    make("table", { class: "history" }, make("thead", null, make("tr", null, make("th", { class: "time" }, "When"), make("th", { class: "who" }, "Who"), make("th", null, "What changed"))), body), more);
+    make("table", { class: "history" }, make("thead", null, make("tr", null, make("th", { class: "time" }, "Recorded by Daybook"), make("th", { class: "who" }, "Who"), make("th", null, "What changed"))), body), more);
 }

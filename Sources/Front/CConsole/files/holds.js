@@ -4,7 +4,8 @@ import { ask } from "./api.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { findByIDs } from "./erasure-search.js";
-import { checkbox, errorText, field, formDialog, reasonField, sectionHead, select } from "./forms.js";
+import { checkbox, errorText, field, formDialog, pause, reasonField, sectionHead, select } from "./forms.js";
+import { findMissed, readCovered } from "./hold-coverage.js";
 import { agreed, table } from "./lists.js";
 import { may } from "./session.js";
 import { fromField, moment, whole, zoneName } from "./time.js";
@@ -12,10 +13,13 @@ import { fromField, moment, whole, zoneName } from "./time.js";
 /**
  * @typedef {import("./api.js").Row} Row
  * @typedef {(permission: string, text: string, act: () => Promise<unknown>) => import("./dom.js").Child} Button a button that shows the page again after `act`
+ * @typedef {import("./hold-coverage.js").Scope} Scope
+ * @typedef {{ scope: Scope, count: string, isEmpty: boolean, missed: string }} CasePlan the counts are in words, and empty if there is none
  */
 
 /** Holds that are listed until the user asks for all. */
 const SHOWN_HOLDS = 50;
+const TYPING_MILLISECONDS = 300;
 
 /** The case hold that was added last in this tab. */
 let newCase = "";
@@ -86,7 +90,7 @@ function countCell({ name }, signal) {
     cell.replaceChildren("counting…");
     try {
       const covered = await countCovered(name, signal);
-      cell.replaceChildren(covered ? covered.toLocaleString("en") : make("span", { class: "warn" }, "none: check the script's name and the dates"));
+      cell.replaceChildren(covered ? covered.toLocaleString("en") : make("span", { class: "warn" }, "This hold covers no event."));
     } catch (error) {
       cell.replaceChildren(make("span", { class: "warn" }, `The hold is in force, but the count failed. ${errorText(error)} `), again);
     }
@@ -134,22 +138,76 @@ export function holdEvent(id) {
     });
 }
 
+/** @param {number} count @param {boolean} isComplete */
+const eventCount = (count, isComplete) => `${isComplete ? "" : "at least "}${plural(count, "event")}`;
+
+/**
+ * What a hold would do.
+ * @param {Scope} typed @param {boolean} widens whether it is to cover the events that only started in the period @param {AbortSignal} signal
+ * @returns {Promise<CasePlan>}
+ */
+async function planCase(typed, widens, signal) {
+  const own = await readCovered(typed, signal);
+  const missed = await findMissed(typed, own, signal);
+  const scope = missed && widens ? missed.scope : typed;
+  const { times, isComplete } = scope === typed ? own : await readCovered(scope, signal);
+  return { scope, count: eventCount(times.size, isComplete), isEmpty: !times.size, missed: missed ? eventCount(missed.count, missed.isComplete) : "" };
+}
+
+/** @param {CasePlan} plan */
+function planParts({ scope, count, isEmpty, missed }) {
+  return [missed && make("p", { class: "warn" }, `Daybook recorded ${missed} of this period at another time, for example in an import. A hold goes by the time of recording.`),
+    make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
+      !count ? "The events could not be counted." : isEmpty ? "This would hold no event now. Check the script's name and the dates." : `This will hold ${count}.`)),
+    make("p", null, `The hold covers ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", future ones too"}. You can release the hold later, but not edit it.`)];
+}
+
 /** @param {AbortSignal} signal */
 async function holdCase(signal) {
   const applications = await readApplications(signal);
   const time = (/** @type {unknown} */ value) => (/^[12]\d{3}-/.test(String(value)) ? fromField(String(value)) : undefined);
-  const read = (/** @type {FormData} */ given) => ({ application: given.get("application") || undefined, script_name: given.get("script_name") || undefined,
+  const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
     recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
-  return formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
+  const [widen, consent] = [checkbox("widen", "Hold all events that started in this period, whenever they were recorded", true), checkbox("anyway", "Save the hold anyway")];
+  const preview = make("div", { id: "coverage", role: "status" });
+  let [counting, counted] = [new AbortController(), ""];
+  /** @type {CasePlan | undefined} */
+  let plan;
+  const recount = async (/** @type {FormData} */ given) => {
+    const [typed, widens] = [read(given), given.has("widen")];
+    if (counted === JSON.stringify([typed, widens])) return;
+    counted = JSON.stringify([typed, widens]);
+    counting.abort();
+    counting = new AbortController();
+    const own = counting.signal;
+    const submit = preview.closest("form")?.querySelector("button.main");
+    plan = undefined;
+    submit?.toggleAttribute("disabled", true);
+    preview.replaceChildren(make("p", { class: "soft" }, "Counting the events…"));
+    await pause(TYPING_MILLISECONDS, own);
+    const next = await planCase(typed, widens, own).catch(() => ({ scope: typed, count: "", isEmpty: false, missed: "" }));
+    if (own.aborted) return;
+    plan = next;
+    [widen.hidden, consent.hidden] = [!plan.missed, !plan.isEmpty];
+    /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
+    preview.replaceChildren(...planParts(plan));
+    submit?.toggleAttribute("disabled", false);
+  };
+  widen.hidden = consent.hidden = true;
+  await formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
     make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
-      field("since", `Recorded from (${zoneName()})`, "", range), field("until", "Recorded before", "", range))],
-  (given) => `The hold covers ${scopeText(read(given))}, including those that arrive later. You can release it, but not edit it.`,
+      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), widen, preview, consent],
+  (given) => { recount(given); return ""; },
   async (given) => {
-    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...read(given) } });
+    const shown = plan;
+    if (!shown) throw new Error("Nothing was held yet. Wait for the count, then choose Hold.");
+    if (shown.isEmpty && !given.has("anyway")) throw new Error("Nothing was held: correct the fields, or tick the box.");
+    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...shown.scope } });
     newCase = String(given.get("name"));
-    say(`Held for case ${newCase}`);
+    say(`Case ${newCase} ${!shown.count ? "is saved. Check its count in the list" : shown.isEmpty ? "is saved, but holds no event" : `holds ${shown.count}`}`);
   });
+  counting.abort();
 }
 
 /** @param {string} collection @param {string} name @param {string} question @param {string} what */

@@ -1,6 +1,7 @@
 // Pages that are lists: notifications and sinks. Other pages use its table, heading and question too.
 
 import { ask, call } from "./api.js";
+import { tasks } from "./cluster.js";
 import { find, make, say } from "./dom.js";
 import { sectionHeading } from "./navigation.js";
 import { moment } from "./time.js";
@@ -25,12 +26,14 @@ export function show(title, lead, ...parts) {
 /** @param {AbortSignal} signal */
 export async function showNotifications(signal) {
   const { results: rows, next } = await call("notifications/index", { "page.size": 200, "sort.by": "created_at", "sort.order": "desc" }, signal);
+  const warnings = tasks(await ask("/v1/cluster", { signal }));
   const read = async (/** @type {Row} */ row) => {
     await call("notifications/read", { id: row.id });
     await showNotifications(signal);
   };
   show(...sectionHeading("notifications"),
-    table(["Since", "What", "Why", "For", ""], rows.map((/** @type {Row} */ row) => [
+    warnings.length > 0 && make("div", { id: "warnings" }, warnings.map(({ problem }) => make("p", null, make("span", { class: "warn" }, problem), " ", make("a", { href: "#/cluster" }, "See what to do")))),
+    (rows.length > 0 || !warnings.length) && table(["Since", "What", "Why", "For", ""], rows.map((/** @type {Row} */ row) => [
       moment(row.created_at), row.message, row.reason, row.sink ?? row.subscription ?? row.recipient,
       row.read_at ? "read" : make("button", { onclick: () => read(row) }, "Mark as read"),
     ]), "There is nothing to report."), next && make("p", { class: "soft foot" }, `These are the newest ${rows.length}.`));
@@ -55,7 +58,7 @@ export async function showSinks(signal) {
       make("span", { class: "actions" }, make("button", { onclick: () => act(sink, "test") }, "Test"),
         make("button", { onclick: () => act(sink, sink.state === "paused" ? "resume" : "pause") }, sink.state === "paused" ? "Resume" : "Pause")),
     ]), "No events are forwarded."),
-    make("p", { class: "soft foot" }, "The command line calls such a system a sink. To add one, start with ", make("code", null, "daybook sink create --help"), "."));
+    make("p", { class: "soft foot" }, "Forwarding is set up on the command line. To see how, run ", make("code", null, "daybook sink create --help"), "."));
 }
 
 /**

@@ -102,8 +102,8 @@ async function fail(error, signal) {
   const isPassing = [0, 503].includes(refusal.status);
   const title = refusal.status === 403 ? "You may not see this" : refusal.status === 404 && location.hash.startsWith("#/event/") ? "There is no such event"
     : refusal.status === 429 ? "Too many requests" : isPassing ? "Waiting for the server" : "That did not work";
-  const text = make("p", null, who().email ? refusal.message.replace(/^The token does not hold/, "You do not have") : refusal.message);
-  find("main").replaceChildren(make("div", { class: "empty" }, make("h1", null, title), text,
+  const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? "Your access does not include this page." : refusal.message);
+  find("main").replaceChildren(make("div", { class: "empty", id: "failure" }, make("h1", null, title), text,
     refusal.status === 403 && make("p", null, "An administrator can give you access under Settings > People."),
     refusal.requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, refusal.requestID)),
     make("p", { class: "actions" }, make("button", { onclick: show }, "Try again"),
@@ -123,9 +123,11 @@ async function watchHealth() {
   clearTimeout(health);
   try {
     showHealth(await ask("/v1/cluster"));
-  } catch {
-    showTrouble("bad", "Daybook does not respond");
+  } catch (error) {
+    const isRefused = error instanceof Refusal && error.status >= 400 && error.status < 500;
+    showTrouble("bad", isRefused ? "" : "Daybook does not respond");
   }
+  clearTimeout(health);
   health = setTimeout(watchWhenSeen, isOut() ? 3000 : 15000);
 }
 
@@ -200,6 +202,10 @@ onOutage(async () => {
   await show();
 });
 addEventListener("hashchange", show);
+addEventListener("login", () => {
+  watchHealth();
+  if (document.getElementById("failure")) show();
+});
 watchHealth();
 watchProblemCount();
 const releases = setInterval(() => { if (!document.hidden) watchRelease().catch(() => {}); }, 60000);

@@ -3,7 +3,7 @@
 import { make } from "./dom.js";
 import { checkbox, showFields } from "./forms.js";
 import { EVERY_DAY, WEEKDAYS, WORKDAYS, dailyCron, readDailyTime } from "./monitor-schedule.js";
-import { TARGET_KINDS } from "./targets.js";
+import { TARGET_KINDS, targetName } from "./targets.js";
 import { currentZone } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -101,10 +101,10 @@ export function targetFields(chosen, available, add) {
   const used = new Map(chosen.filter(isChatTarget).map((target) => /** @type {[string, string]} */ (target.split(":").reverse())));
   const choices = [...new Set([...available?.targets ?? [], ...used.keys()])].map((name) => {
     const kind = available?.details?.find((/** @type {Row} */ target) => target.name === name)?.kind;
-    if (kind && (used.get(name) ?? kind) === kind) return checkbox(`${CHAT_PREFIX}${name}`, `${TARGET_KINDS[kind] ?? kind}: ${name}`, used.has(name), { value: kind });
+    if (kind && (used.get(name) ?? kind) === kind) return checkbox(`${CHAT_PREFIX}${name}`, targetName(kind, name), used.has(name), { value: kind });
     return make("label", null, make("span", { class: "mono" }, name), select(`${CHAT_PREFIX}${name}`, { "": "Not used", ...TARGET_KINDS }, used.get(name) ?? "", `Target ${name}`));
   });
-  const hint = !available ? "The targets could not be read." : `A target sends to Slack, Teams, PagerDuty or your phone (ntfy).${available.can_change ? "" : " An administrator of the whole server can add one."}`;
+  const hint = !available ? "The targets could not be read." : `A target is where alerts go: Slack, Teams, PagerDuty or the phone app ntfy.${available.can_change ? "" : " An administrator of the whole server can add one."}`;
   return [choices.length > 0 && make("div", { class: "chats" }, choices),
     make("p", { class: "add-target" }, Boolean(available?.can_change) && make("button", { type: "button", "data-key": "add target", onclick: add }, "Add a target"), make("small", null, hint))];
 }
@@ -119,7 +119,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Enter an address to see how." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Type a mail address here to see how to set it up." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }), "The sender's address.")));
 }
 

@@ -5,7 +5,7 @@ import { listAll } from "./directory.js";
 import { make, say } from "./dom.js";
 import { changeError, pause } from "./forms.js";
 import { furtherFields, isChatTarget, mailFields, queryField, readFields, scheduleFields, showNeededFields, targetFields } from "./monitor-fields.js";
-import { deliveryWarnings, previewParts, ruleText } from "./monitor-text.js";
+import { deliveryWarnings, failureWarnings, previewParts, ruleText } from "./monitor-text.js";
 import { newestOnly, replaceKeepingFocus } from "./refresh.js";
 import { slugOf } from "./script-links.js";
 import { may, who } from "./session.js";
@@ -138,7 +138,7 @@ async function openForm(title, monitor, isNew, save) {
     const { rule, delivery, zone } = read();
     form.querySelector("[name=time_zone]")?.setAttribute("placeholder", zone ?? "the application's");
     sentence.textContent = ruleText({ ...rule, time_zone_in_effect: zone });
-    warnings.replaceChildren(...deliveryWarnings(delivery.targets, available));
+    warnings.replaceChildren(...deliveryWarnings(delivery.targets, available), ...failureWarnings(delivery.targets, available));
     failure.textContent = "";
     updatePreview(rule);
   };

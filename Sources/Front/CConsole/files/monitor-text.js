@@ -5,13 +5,13 @@ import { withCode } from "./forms.js";
 import { isChatTarget } from "./monitor-fields.js";
 import { cronText } from "./monitor-schedule.js";
 import { timeElement } from "./problems.js";
-import { TARGET_KINDS, deliveryText } from "./targets.js";
-import { currentZone, intervalText, lengthText, whole } from "./time.js";
+import { deliveryText, targetName } from "./targets.js";
+import { currentZone, intervalText, lengthText, shownClock, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
 export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see Status in Settings.";
-const NO_MAIL = "This server cannot send mail yet. Start Daybook with `--smtp-server smtps://mail.example.com --smtp-login-file FILE`. FILE has the mail account's user name and password, on one line each.";
+const NO_MAIL = "This server cannot send mail yet. Start Daybook with `--smtp-server smtps://mail.example.com --smtp-login-file FILE`. FILE is a text file with the mail account's user name on its first line and the password on its second.";
 
 /**
  * A monitor's cron expression or interval; "" without either.
@@ -19,7 +19,7 @@ const NO_MAIL = "This server cannot send mail yet. Start Daybook with `--smtp-se
  */
 export function statedText(monitor) {
   const zone = monitor.time_zone || monitor.time_zone_in_effect;
-  return monitor.cron ? `${cronText(monitor.cron)}${zone ? ` (${zone})` : ""}` : monitor.interval_seconds ? `every ${intervalText(monitor.interval_seconds)}` : "";
+  return monitor.cron ? `${cronText(monitor.cron)}${zone ? ` (${zone})${shownClock(cronText(monitor.cron), zone)}` : ""}` : monitor.interval_seconds ? `every ${intervalText(monitor.interval_seconds)}` : "";
 }
 
 /**
@@ -38,7 +38,7 @@ export function ruleText(monitor) {
   return [
     `Alerts when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
     stated ? `Expects a run ${stated}.` : monitor.observed_schedule && "Daybook learns the schedule from earlier runs.",
-    monitor.grace_seconds > 0 && `A run may start ${lengthText(monitor.grace_seconds)} late.`,
+    monitor.grace_seconds > 0 && `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`,
     monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "All its runs count as one script.",
   ].filter(Boolean).join(" ");
 }
@@ -60,7 +60,7 @@ export function recipients({ targets }, available, notifications = []) {
     const [kind, name] = target.split(":");
     if (isChatTarget(target)) {
       const detail = available?.details?.find((/** @type {Row} */ row) => row.name === name);
-      return make("div", null, `${TARGET_KINDS[kind] ?? kind}: ${name}`, detail && make("small", null, deliveryText(detail)));
+      return make("div", null, targetName(kind, name), detail && make("small", null, deliveryText(detail)));
     }
     const failure = notifications.find((row) => row.recipient === target && !row.read_at);
     return make("div", null, target, failure && make("small", { class: "bad" }, "Mail failed ", timeElement(failure.created_at), `: ${failure.reason}`));
@@ -79,6 +79,17 @@ export function deliveryWarnings(targets, available) {
     available && !available.mail && !targets.every(isChatTarget) && NO_MAIL,
     ...missing.map((name) => `This server has no target named ${name}.`),
   ].filter(Boolean).map((text) => make("p", { class: "warn" }, withCode(String(text))));
+}
+
+/**
+ * The chosen targets whose last message or test failed.
+ * @param {string[]} targets @param {Row | null} available the response of /v1/targets
+ */
+export function failureWarnings(targets, available) {
+  /** @type {Row[]} */
+  const failed = (available?.details ?? []).filter((/** @type {Row} */ row) => (!row.readable || row.last_delivery?.ok === false) && targets.some((target) => target.split(":")[1] === row.name));
+  return failed.map((row) => make("p", null,
+    make("b", { class: "warn" }, failed.length === targets.length ? `Nobody is told until sending to ${row.name} works. ` : `Sending to ${row.name} does not work. `), deliveryText(row)));
 }
 
 /**

@@ -42,7 +42,7 @@ export async function pingParts(signal) {
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
     " (opens in a new tab). Open it there and choose “Monitor this script” to be told when it fails or does not run.");
   const more = /** @type {HTMLElement} */ (notes(["One key serves all jobs on a host. For another job, change the job's name above and copy the text again.",
-    "Programs that can report to Healthchecks.io can use this URL too."]));
+    "If a program asks for a Healthchecks.io URL, give it this URL."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");
     draw();

@@ -65,7 +65,7 @@ export async function dismissDetails(script, details) {
  */
 export function dismissalEffect(details) {
   const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
-  if (retired.length) return `Daybook stops expecting it on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A schedule that you set in a monitor still applies.`;
+  if (retired.length) return `Daybook stops reporting missed runs of this script on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A monitor with its own schedule still sends alerts.`;
   const [{ problem }] = details;
   return problem === "slower" ? "It stays hidden for 28 days." : problem === "overdue" ? "The next missed run is reported again." : "It is shown again if a later run has this problem.";
 }

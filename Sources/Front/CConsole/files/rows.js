@@ -56,7 +56,7 @@ function notesLine(row, members, wanted) {
  * Whether it was recorded so long after it happened that this time does not tell when that was.
  * @param {Row} row
  */
-function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_time_utc ?? row.start_time_utc) > 3600000; }
+export function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_time_utc ?? row.start_time_utc) > 3600000; }
 
 /** @param {Row} row @param {Query} query */
 export function eventRow(row, query) {

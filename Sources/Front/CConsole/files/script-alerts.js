@@ -36,7 +36,7 @@ export function alertReader() {
   const selects = new Map();
   const none = { monitors: [], incidents: [], notifications: [], available: null, evaluated: true };
   return async (report, signal) => {
-    if (!may("monitors/index")) return { ...none, unknown: "Your login may not see who is told. Ask an administrator." };
+    if (!may("monitors/index")) return { ...none, unknown: "Only administrators can see who gets alerts." };
     return readAlerts(report, selects, signal).catch((error) => ({ ...none, unknown: `The monitors could not be read: ${errorText(error)}` }));
   };
 }

@@ -2,7 +2,7 @@
 
 import { Refusal, ask } from "./api.js";
 import { find, make } from "./dom.js";
-import { currentZone, whole } from "./time.js";
+import { currentZone, shownClock, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -89,7 +89,7 @@ export function scheduleSource({ schedule, host_count: hosts, schedule_count: co
 export function scheduleText(schedule) {
   if (!schedule) return make("span", { class: "soft" }, "none learned");
   const needsZone = /\d:\d\d/.test(schedule.summary) && schedule.time_zone !== currentZone();
-  return make("span", null, schedule.retired ? make("span", { class: "warn" }, "no longer expected; was ") : null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})`));
+  return make("span", null, schedule.retired ? make("span", { class: "warn" }, "no longer expected; was ") : null, schedule.summary, needsZone && make("span", { class: "soft" }, ` (${schedule.time_zone})${shownClock(schedule.summary, schedule.time_zone)}`));
 }
 
 /**

@@ -120,6 +120,7 @@ async function logIn() {
   const next = await readSelf(token);
   if (next.email && ["email", "application", "permissions"].every((name) => String(next[name]) === String(self[name]))) {
     self = next;
+    dispatchEvent(new Event("login"));
     return;
   }
   // Somebody else must not keep the page, and the requests that wait must not be repeated in their name.

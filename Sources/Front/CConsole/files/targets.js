@@ -2,7 +2,7 @@
 
 import { ask, send } from "./api.js";
 import { make, say } from "./dom.js";
-import { checkbox, errorText, field, formDialog, openDialog, sectionHead, select, withCode } from "./forms.js";
+import { checkbox, copyBlock, errorText, field, formDialog, openDialog, sectionHead, select } from "./forms.js";
 import { agreed, table } from "./lists.js";
 import { timeElement } from "./problems.js";
 
@@ -12,7 +12,7 @@ import { timeElement } from "./problems.js";
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. Subscribe to a topic there, and paste its URL, such as https://ntfy.sh/TOPIC. If the topic needs a token, add the line Authorization: Bearer TOKEN.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, subscribe to a topic. Paste its URL here, such as https://ntfy.sh/TOPIC. If ntfy gave you an access token, put it on a second line as Authorization: Bearer TOKEN.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
   slack: "In Slack, add an app with an Incoming Webhook for your channel, and paste the webhook's URL.",
   teams: "In Teams, make a workflow that posts to your channel when a webhook request is received, and paste its URL.",
@@ -24,6 +24,13 @@ const HOSTS = {
   teams: /\.(webhook\.office|logic\.azure|api\.powerplatform)\.com$/,
 };
 const ROUTING_KEY = /^[a-z\d]{32}$/i;
+const ONLY_PUBLIC = "For safety, Daybook sends only to public https addresses.";
+
+/**
+ * The hosts of the URLs that were pasted in this tab, by target. The server does not give them back.
+ * @type {Map<string, string>}
+ */
+const pastedHosts = new Map();
 
 /** @param {Row} target */
 const targetPath = ({ name }) => `/v1/targets/${encodeURIComponent(name)}`;
@@ -43,14 +50,24 @@ function guessKind(secret) {
   return Object.entries(HOSTS).find(([, hosts]) => hosts.test(hostOf(secret)))?.[0] ?? "";
 }
 
+/** @param {string} error */
+const isForbidden = (error) => error.includes("--sink-allow");
+
 /**
- * What to do about an address that the gateway refuses; empty for another error.
- * @param {string} error @param {string} [host]
+ * What to do about an address that the gateway refuses.
+ * @param {string} name of the target
  */
-function allowAdvice(error, host) {
-  if (!error.includes("--sink-allow")) return [];
-  return withCode(`Daybook sends only to public HTTPS addresses. To allow this one, restart Daybook with \`--sink-allow ${host || "HOST"}\`. Then test again.`);
+function allowAdvice(name) {
+  const host = pastedHosts.get(name);
+  return { flag: `--sink-allow ${host || "HOST"}`,
+    text: `${ONLY_PUBLIC} To allow this address, add this option to the command that starts Daybook${host ? "" : ", with the address's host name as HOST"}, and restart it:` };
 }
+
+/**
+ * A target as a recipient, such as "Slack: ops".
+ * @param {string} kind @param {string} name
+ */
+export function targetName(kind, name) { return name === kind ? TARGET_KINDS[kind] ?? kind : `${TARGET_KINDS[kind] ?? kind}: ${name}`; }
 
 const secretField = () => make("label", null, "URL, or PagerDuty's routing key",
   make("textarea", { name: "secret", class: "mono", rows: 3, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
@@ -81,7 +98,8 @@ export async function addTarget(taken) {
   if (!isDone) return null;
   const target = { name: control(name).value, kind: control(kind).value };
   say(`${target.name} was added`);
-  if (control(test).checked) await showTest(target, hostOf(control(secret).value));
+  pastedHosts.set(target.name, hostOf(control(secret).value));
+  if (control(test).checked) await showTest(target);
   return target;
 }
 
@@ -102,7 +120,8 @@ async function replaceSecret(target) {
     (given) => send(targetPath(target), { method: "PUT", body: { secret: given.get("secret"), new_key: !target.readable } }));
   if (!isDone) return;
   say(`${target.name} was changed`);
-  if (control(test).checked) await showTest(target, hostOf(control(secret).value));
+  pastedHosts.set(target.name, hostOf(control(secret).value));
+  if (control(test).checked) await showTest(target);
 }
 
 /**
@@ -119,13 +138,15 @@ async function testTarget(target) {
 
 /**
  * Sends a test message, and shows the result until the user closes it.
- * @param {Row} target @param {string} [host] of the URL that was just pasted
+ * @param {Row} target
  */
-async function showTest(target, host) {
+async function showTest(target) {
   const result = make("div", { id: "test-result", role: "status" }, make("p", { class: "soft" }, "Sending …"));
   const { dialog, closed } = openDialog(`Test of ${target.name}`, [result, make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))]);
+  const advice = allowAdvice(target.name);
   const report = (/** @type {string} */ verdict, /** @type {string} */ text, /** @type {boolean} */ isGood) => result.replaceChildren(
-    make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)), make("p", null, !isGood && text), make("p", null, allowAdvice(text, host)));
+    make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)),
+    ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)]);
   ask(`${targetPath(target)}/test`, { body: { kind: target.kind } }).then(
     ({ ok, text }) => report(ok ? "The test message was delivered." : "The test failed.", text, ok),
     (error) => report("It is not known whether the test message arrived.", errorText(error), false));
@@ -143,13 +164,14 @@ async function deleteTarget(target) {
  * How the last message to a target went.
  * @param {Row} target
  */
-export function deliveryText({ readable, source, last_delivery: last }) {
+export function deliveryText({ name, readable, source, last_delivery: last }) {
   if (!readable) {
     return make("span", { class: "bad" }, source === "file" ? "This server cannot read the target's file." : "This server cannot decrypt the URL. Put the file genesis.target-key back. If it is lost, choose Change under Targets and paste the URL again.");
   }
   if (!last) return make("span", { class: "soft" }, "No delivery on record");
+  const advice = allowAdvice(name);
   return make("span", null, make("span", { class: last.ok ? null : "bad" }, last.ok ? "Delivered " : "Failed ", timeElement(last.at)),
-    !last.ok && [make("small", { class: "remark" }, last.text), make("small", { class: "remark" }, allowAdvice(last.text))]);
+    !last.ok && make("small", { class: "remark" }, isForbidden(last.text) ? [`${advice.text} `, make("code", null, advice.flag)] : last.text));
 }
 
 /**

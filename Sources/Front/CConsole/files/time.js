@@ -170,10 +170,26 @@ export function fromField(field) {
 }
 
 /**
- * Milliseconds by which the zone's clocks are ahead of UTC.
- * @param {Date} date
+ * A schedule's times of day by today's clocks of the zone that is shown, such as ", which is 05:00 in Berlin". Empty if they are the same.
+ * @param {string} schedule in words @param {string} timeZone the schedule's
  */
-function offset(date) {
-  const [, sign, hours = 0, minutes = 0, seconds = 0] = /GMT([+\-−])(\d+):(\d+)(?::(\d+))?/.exec(format(date, { timeZoneName: "longOffset" })) ?? [];
+export function shownClock(schedule, timeZone) {
+  let shift = 0;
+  try {
+    shift = offset(new Date()) - offset(new Date(), timeZone);
+  } catch {
+    // The browser does not know every zone that the server knows.
+  }
+  const times = [...schedule.matchAll(/(\d\d?):(\d\d)/g)].map(([, hour, minute]) => (Number(hour) * 60 + Number(minute)) * 60000 + shift)
+    .map((time) => `${new Date(time).toISOString().slice(11, 16)}${time < 0 ? " the day before" : time >= DAY ? " the next day" : ""}`);
+  return shift && times.length ? `, which is ${times.join(", ")} in ${zoneName().split(",")[0]}` : "";
+}
+
+/**
+ * Milliseconds by which a zone's clocks are ahead of UTC.
+ * @param {Date} date @param {string} [timeZone] if not the one that is shown
+ */
+function offset(date, timeZone) {
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = /GMT([+\-−])(\d+):(\d+)(?::(\d+))?/.exec(format(date, { timeZoneName: "longOffset", ...timeZone && { timeZone } })) ?? [];
   return (sign === "+" ? 1000 : -1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }

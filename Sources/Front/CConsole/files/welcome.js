@@ -100,7 +100,7 @@ function zoneStep(setup) {
   showSettings(row);
   return { name: "zone", title: "Set up your application", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
     make("p", null, "An application is a group of events with its own users, such as one FileMaker solution. FileMaker sends times without a time zone, so Daybook needs to know yours."),
-    actionForm([settings, make("p", { class: "soft" }, "Commands and events show your application by its fixed short name, ", slugName, ". Events that are already recorded keep their times."),
+    actionForm([settings, make("p", { class: "soft" }, "In events and commands, this application is always called ", slugName, ". A new time zone applies only to new events."),
       make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Choose another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));

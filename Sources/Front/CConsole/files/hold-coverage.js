@@ -1,0 +1,74 @@
+// Which events a hold for a case covers. It goes by the time of recording, and people think of the time at which an event started.
+
+import { ask, lines, list } from "./api.js";
+import { may } from "./session.js";
+import { quote } from "./syntax.js";
+import { toISO } from "./time.js";
+
+/**
+ * @typedef {import("./api.js").Row} Row
+ * @typedef {{ application?: string, script_name?: string, recorded_since?: string, recorded_until?: string }} Scope
+ * @typedef {{ times: Map<string, number>, isComplete: boolean }} Found `times`: by unique_id, when the first matching revision was recorded
+ */
+
+/** Revisions that one count reads. */
+const READ_LIMIT = 50_000;
+
+/** @param {Scope} scope @param {Row} [more] conditions */
+function replayPath({ application, script_name, recorded_since, recorded_until }, more = {}) {
+  const conditions = { q: application && `application:${quote(application)}`, script_name, recorded_since, recorded_until, ...more };
+  return `/v1/events?${new URLSearchParams(Object.entries(conditions).flatMap(([name, value]) => (value ? [[name, value]] : [])))}`;
+}
+
+/** @param {Scope} scope @param {AbortSignal} signal @param {Row} [more] conditions @returns {Promise<Found>} */
+export async function readCovered(scope, signal, more) {
+  const full = new AbortController();
+  /** @type {Map<string, number>} */
+  const times = new Map();
+  let count = 0;
+  await lines(replayPath(scope, more), (row) => {
+    if (row.unique_id && !row.erased && !times.has(row.unique_id)) times.set(row.unique_id, Date.parse(row.recorded_at));
+    count += 1;
+    if (count >= READ_LIMIT) full.abort();
+  }, AbortSignal.any([signal, full.signal])).catch((error) => { if (!full.signal.aborted) throw error; });
+  return { times, isComplete: !full.signal.aborted };
+}
+
+/**
+ * The events that started in a scope's period and that it does not cover, with a scope that covers both them and its own.
+ * @param {Scope} scope @param {Found} covered @param {AbortSignal} signal
+ * @returns {Promise<{ count: number, isComplete: boolean, scope: Scope } | null>}
+ */
+export async function findMissed(scope, covered, signal) {
+  const { recorded_since: since, recorded_until: until, ...timeless } = scope;
+  const started = { since, until_time: until };
+  const sides = [since && { ...timeless, recorded_until: since }, until && { ...timeless, recorded_since: until }];
+  const found = await Promise.all(sides.flatMap((side) => (side ? [readCovered(side, signal, started)] : [])));
+  const missed = new Map(found.flatMap(({ times }) => [...times]).filter(([id]) => !covered.times.has(id)));
+  if (!missed.size) return null;
+  const isComplete = found.every((side) => side.isComplete);
+  const unread = isComplete ? [] : await list(replayPath(timeless, { ...started, newest: "1" }), signal);
+  // A past period in which nothing was recorded adds nothing to the hold.
+  const own = covered.times.size || !until || Date.parse(until) > Date.now() ? [since ? Date.parse(since) : 0, until ? Date.parse(until) - 1 : 0] : [];
+  const times = [...missed.values(), ...unread.map((row) => Date.parse(row.recorded_at)), ...own.filter(Boolean)].sort((one, other) => one - other);
+  const second = (/** @type {number} */ time) => Math.floor(time / 1000) * 1000;
+  return { count: missed.size, isComplete,
+    scope: { ...timeless, recorded_since: since && toISO(second(times[0])), recorded_until: until && toISO(second(times[times.length - 1]) + 1000) } };
+}
+
+/**
+ * The events under any hold for a case, as far as the user can read them.
+ * @param {AbortSignal} signal @returns {Promise<{ ids: string[], isComplete: boolean }>}
+ */
+export async function readCaseHeld(signal) {
+  try {
+    if (!may("holds/index") || !may("events/replay")) return { ids: [], isComplete: false };
+    /** @type {Found[]} */
+    const found = [];
+    for (const hold of (await ask("/v1/case-holds", { signal })).case_holds) found.push(await readCovered(hold, signal));
+    return { ids: found.flatMap(({ times }) => [...times.keys()]), isComplete: found.every(({ isComplete }) => isComplete) };
+  } catch (error) {
+    if (signal.aborted) throw error;
+    return { ids: [], isComplete: false };
+  }
+}

@@ -1,0 +1,120 @@
+"""Tasks in which the console once misled an administrator who did them for the first time."""
+
+import pytest
+from playwright.sync_api import expect
+from support.console_visit import PASSWORD, press, row_with
+from support.wire import event
+
+MARCH = {"application": "planox2", "script_name": "Imported", "start_time": "2020-03-05T10:00:00Z"}
+
+
+@pytest.fixture(scope="module")
+def march():
+    runs = [event(f"march-{number}", **MARCH) for number in range(3)]
+    return [*runs, event("march-0", stop_time="2020-03-05T10:01:00Z", **MARCH)]
+
+
+def fill_hold(page, script):
+    press(page, "Hold many events")
+    page.get_by_label("Name of the case").fill("Audit")
+    page.get_by_label("Reason").fill("audit")
+    page.get_by_label("Script").fill(script)
+    page.get_by_label("From (").fill("2020-03-01T00:00")
+    page.get_by_label("Before", exact=True).fill("2020-04-01T00:00")
+
+
+def add_viewer(visit, email):
+    user = {"email": email, "password": PASSWORD, "access": "planox2/viewer"}
+    return visit.server.call("POST", "/api/v1/users/create", user)["data"]["id"]
+
+
+class TestFirstAttempts:
+    def test_a_hold_covers_runs_that_were_imported_later(self, visit, march):
+        visit.server.append(march)
+        with visit.page(visit.server.admin_token, "#/retention") as page:
+            fill_hold(page, "Imported")
+            expect(page.locator("#coverage")).to_contain_text("3 events of this period at another time")
+            expect(page.locator("#coverage")).to_contain_text("This will hold 3 events.")
+            visit.look_twice(page, "hold-imported")
+            press(page, "Hold")
+            expect(page.locator("#said")).to_have_text("Case Audit holds 3 events")
+            press(page, "Erase events")
+            page.get_by_role("textbox", name="Event IDs").fill("march-1")
+            press(page, "Preview")
+            expect(page.locator("#preview")).to_have_text("No event would be erased.")
+            expect(page.get_by_role("dialog")).to_contain_text("Under a legal hold, and not erased (1)")
+        erasure = {"unique_id": "march-1", "reason": "test"}
+        assert visit.server.ask("POST", "/v1/erasures", erasure).status == 409
+        visit.server.call("DELETE", "/v1/case-holds/Audit")
+
+    def test_an_empty_hold_is_not_saved_unasked(self, visit):
+        with visit.page(visit.server.admin_token, "#/retention") as page:
+            fill_hold(page, "No such script")
+            press(page, "Hold")
+            expect(page.get_by_role("alert")).to_contain_text("Nothing was held")
+            expect(page.locator("#coverage")).to_contain_text("no event")
+        assert visit.server.call("GET", "/v1/case-holds")["case_holds"] == []
+
+    def test_times_of_recording_are_labelled(self, visit, march):
+        visit.server.append(march)
+        with visit.page(visit.server.admin_token, "#/event/march-0") as page:
+            expect(page.locator("#history")).to_contain_text("Recorded by Daybook")
+            expect(page.locator("#history")).to_contain_text("started 5 Mar 2020")
+            expect(page.locator(".around")).to_contain_text("started 5 Mar 2020")
+            visit.look(page, "imported-event")
+
+    def test_a_login_after_no_access_draws_the_page_and_changes_says_so(self, visit, march):
+        visit.server.append(march)
+        user = add_viewer(visit, "sam@example.com")
+        with visit.page(visit.log_in("sam@example.com"), "#/events") as page:
+            expect(row_with(page, "Imported").first).to_be_visible()
+            visit.server.call("POST", "/api/v1/users/update", {"id": user, "access": "none"})
+            page.reload()
+            expect(page.locator("main")).to_contain_text("suspended")
+            page.get_by_label("E-mail address").fill("sam@example.com")
+            expect(page.locator("#health")).to_be_hidden()
+            visit.server.call("POST", "/api/v1/users/update", {"id": user, "access": "planox2/viewer"})
+            page.get_by_label("Password", exact=True).fill(PASSWORD)
+            press(page, "Log in")
+            expect(row_with(page, "Imported").first).to_be_visible()
+        with visit.page(visit.server.admin_token, "#/changes") as page:
+            for text in ("set to No access", "given again", "Viewer of planox2"):
+                expect(page.locator(".changes")).to_contain_text(text)
+            expect(row_with(page, "Refused access").first).to_contain_text("Daybook")
+            expect(page.locator(".changes")).not_to_contain_text("liaison")
+            visit.look(page, "changes-access")
+
+    def test_a_viewer_is_refused_in_words(self, visit):
+        add_viewer(visit, "kim@example.com")
+        with visit.page(visit.log_in("kim@example.com"), "#/monitors") as page:
+            expect(page.locator("main")).to_contain_text("Your access does not include this page.")
+
+    def test_a_refused_target_is_named_in_the_monitor_and_in_notifications(self, visit):
+        with visit.page(visit.server.admin_token, "#/monitors") as page:
+            press(page, "Monitor all scripts")
+            press(page.get_by_role("dialog"), "Add a target")
+            page.get_by_label("URL, or").fill(f"{visit.server.url}/topic")
+            page.get_by_label("Service").select_option("ntfy")
+            press(page, "Add")
+            expect(page.locator("#allow-option")).to_have_text("--sink-allow 127.0.0.1")
+            expect(page.locator("#test-result")).not_to_contain_text("TLS")
+            press(page, "Close")
+            expect(page.get_by_role("checkbox", name="ntfy", exact=True)).to_be_checked()
+            expect(page.get_by_role("dialog")).to_contain_text("Nobody is told until sending to ntfy works.")
+            page.get_by_label("Expected runs").select_option("daily")
+            page.get_by_label("Start time").fill("03:00")
+            page.get_by_label("Time zone").fill("UTC")
+            expect(page.locator(".preview")).to_contain_text("(UTC), which is 0")
+            visit.look(page, "monitor-refused-target")
+            page.goto(visit.address("#/notifications"))
+            expect(page.locator("#warnings")).to_contain_text("ntfy")
+            expect(page.locator("main")).not_to_contain_text("nothing to report")
+
+    def test_the_retention_preview_names_no_field(self, visit):
+        with visit.page(visit.server.admin_token, "#/retention") as page:
+            page.get_by_role("button", name="Clean up").click()
+            page.get_by_role("radio", name="Delete old events").check()
+            page.locator("[name=days]").fill("180")
+            press(page, "Preview")
+            expect(page.get_by_role("dialog")).to_contain_text("records it as a new one")
+            expect(page.get_by_role("dialog")).not_to_contain_text("unique_id")
