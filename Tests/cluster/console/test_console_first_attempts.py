@@ -105,6 +105,7 @@ class TestFirstAttempts:
             page.get_by_label("Start time").fill("03:00")
             page.get_by_label("Time zone").fill("UTC")
             expect(page.locator(".preview")).to_contain_text("(UTC), which is 0")
+            expect(page.locator("#preview:not(.old) #preview-due")).to_be_visible()
             visit.look(page, "monitor-refused-target")
             page.goto(visit.address("#/notifications"))
             expect(page.locator("#warnings")).to_contain_text("ntfy")

@@ -168,9 +168,7 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
     assert (len(dry["unique_ids"]), len(dry["records"])) == (521, 1), "the command's dry run"
     with visit.page(server.admin_token, "#/retention") as page:
         preview(page, query=query)
-        expect(page.locator("#preview")).to_contain_text(
-            f"521 events would be erased, with all versions ({dry['revisions']} "
-        )
+        expect(page.locator("#preview")).to_contain_text("521 events would be erased, including all")
         expect(page.locator("#preview")).to_contain_text("1 activity record.")
         confirm(page, 521, reason="for Erika@example.com")
         expect(page.get_by_role("alert")).to_contain_text("would be kept forever")

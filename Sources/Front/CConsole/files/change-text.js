@@ -82,21 +82,21 @@ const valueText = (value) => [value ?? []].flat().map((part) => (typeof part ===
 
 /**
  * The changes of a user's access in the words of People, and the other changes.
- * @param {Row} changes @param {(name: string) => string} roleName @returns {[string[], Row]}
+ * @param {Row} changes @param {boolean} isUpdate @param {(name: string) => string} roleName @returns {[string[], Row]}
  */
-function splitAccess({ records, roles, cluster_administrator: full, assigned_roles_only: assigned, ...others }, roleName) {
+function splitAccess({ records, roles, cluster_administrator: full, assigned_roles_only: assigned, ...others }, isUpdate, roleName) {
   const names = (/** @type {string[] | null} */ all) => (all ?? []).map(roleName).join(", ");
-  const step = (/** @type {Row} */ change, /** @type {(all: string[]) => string} */ text) => (change.old === null ? text(change.new)
-    : change.new === null ? text(change.old) : `${text(change.old) || "none"} → ${text(change.new) || "none"}`);
-  const isSwitched = records?.old && records.new && !(records.old.length && records.new.length);
+  const step = (/** @type {Row} */ change, /** @type {(all: string[]) => string} */ text) => (isUpdate
+    ? `${text(change.old) || "none"} → ${text(change.new) || "none"}` : text(change.new ?? change.old));
+  const isSwitched = isUpdate && records && !(records.old?.length && records.new?.length);
   return [[
-    isSwitched && (records.new.length ? "access: given again" : `access: set to ${NONE.title}`),
+    isSwitched && (records.new?.length ? "access: given again" : `access: set to ${NONE.title}`),
     Boolean(full?.new) !== Boolean(full?.old) && `${EVERYTHING.title}: ${full.new ? "given" : "taken away"}`,
     (roles?.old?.length || roles?.new?.length) && `roles: ${step(roles, names)}`,
     // The kind gives no rights to a user who has only assigned roles, and no further ones to a user with full access.
     records && !isSwitched && !assigned?.new && !full?.new && `kind of user: ${step(records, valueText) || "none"}`,
-    assigned?.old && assigned.new === false && "The kind of user now gives roles in every application.",
-    assigned?.new && assigned.old === false && "Only the assigned roles apply now.",
+    isUpdate && assigned?.old && !assigned.new && "The kind of user now gives roles in every application.",
+    isUpdate && assigned?.new && "Only the assigned roles apply now.",
   ].filter(Boolean).map(String), others];
 }
 
@@ -105,7 +105,7 @@ function splitAccess({ records, roles, cluster_administrator: full, assigned_rol
  */
 export function changeTexts({ action, details }, roleName) {
   if (!action.startsWith("users/") || !details?.changes) return fieldTexts(action, details);
-  const [access, changes] = splitAccess(details.changes, roleName);
+  const [access, changes] = splitAccess(details.changes, !/\/(create|delete)$/.test(action), roleName);
   return [...access, ...fieldTexts(action, { ...details, changes })];
 }
 

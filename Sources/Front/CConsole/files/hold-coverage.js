@@ -22,16 +22,18 @@ function replayPath({ application, script_name, recorded_since, recorded_until }
 
 /** @param {Scope} scope @param {AbortSignal} signal @param {Row} [more] conditions @returns {Promise<Found>} */
 export async function readCovered(scope, signal, more) {
-  const full = new AbortController();
+  const reading = new AbortController();
+  if (signal.aborted) reading.abort();
+  signal.addEventListener("abort", () => reading.abort());
   /** @type {Map<string, number>} */
   const times = new Map();
   let count = 0;
   await lines(replayPath(scope, more), (row) => {
     if (row.unique_id && !row.erased && !times.has(row.unique_id)) times.set(row.unique_id, Date.parse(row.recorded_at));
     count += 1;
-    if (count >= READ_LIMIT) full.abort();
-  }, AbortSignal.any([signal, full.signal])).catch((error) => { if (!full.signal.aborted) throw error; });
-  return { times, isComplete: !full.signal.aborted };
+    if (count >= READ_LIMIT) reading.abort();
+  }, reading.signal).catch((error) => { if (count < READ_LIMIT) throw error; });
+  return { times, isComplete: count < READ_LIMIT };
 }
 
 /**

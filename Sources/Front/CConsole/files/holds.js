@@ -169,7 +169,7 @@ async function holdCase(signal) {
   const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
     recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
-  const [widen, consent] = [checkbox("widen", "Hold all events that started in this period, whenever they were recorded", true), checkbox("anyway", "Save the hold anyway")];
+  const [widen, consent] = [checkbox("widen", "Include the events of this period that were recorded at another time", true), checkbox("anyway", "Save the hold anyway")];
   const preview = make("div", { id: "coverage", role: "status" });
   let [counting, counted] = [new AbortController(), ""];
   /** @type {CasePlan | undefined} */
