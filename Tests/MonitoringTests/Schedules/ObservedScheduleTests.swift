@@ -60,6 +60,14 @@ struct ObservedScheduleTests {
         #expect(try nextDue(runs) == WrittenRuns.time(end + step))
     }
 
+    @Test(arguments: [25, 60, 259])
+    func `a daily job that came back from an outage is daily`(pause: Int) throws {
+        let start: Int = WrittenRuns.seconds("2026-03-01T03:00Z")
+        let days: [Int] = Array(0...30) + Array(30 + pause...42 + pause)
+        let runs: [CountedRun] = days.map { WrittenRuns.run(start + $0 * 86_400) }
+        #expect(ObservedSchedule(runs, zone: .utc)?.summary == "daily at 03:00")
+    }
+
     @Test func `a pause counts from the end of the previous run`() throws {
         var start: Int = WrittenRuns.seconds("2027-01-01T00:00Z")
         let runs: [CountedRun] = (0..<600).map { (index: Int) -> CountedRun in

@@ -46,12 +46,17 @@ private struct FormerSchedule {
     /// The schedule itself while the later runs still fit it, as runs by hand do.
     var dueTimes: JobSchedule.DueTimes {
         let later: Range<Int> = end + 1..<times.count
-        var gaps: [Int] = later.map(times.gap).sorted()
+        let outage: Int? = times.endOfOutage
+        var gaps: [Int] = later.filter { $0 != outage }.map(times.gap).sorted()
         if later.count(where: isLate) <= 1, gaps.last ?? 0 <= LooseSchedule.longestOutage, !hasMoved
         {
             return .observed(schedule)
         }
-        if let longest = gaps.last, longest <= LooseSchedule.longestOutage { gaps.removeLast() }
+        if let longest = gaps.last, longest <= LooseSchedule.longestOutage,
+            outage.map(later.contains) != true
+        {
+            gaps.removeLast()
+        }
         gaps += (1...end).filter { !isLate($0) }.map(times.gap)
         return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: end)))
     }

@@ -88,7 +88,7 @@ package struct ObservedSchedule: Equatable, Sendable {
             starts.indices.dropFirst().suffix(15)
             .count { starts[$0] - starts[$0 - 1] < 2 * Seconds.day } >= 10
         let few: Int = starts.count >= 60 ? starts.count / 4 : 1
-        return isFrequent
+        return isFrequent && times.endOfOutage == nil
             && starts.indices.dropFirst(few).contains { (index: Int) -> Bool in
                 let silence: Int = starts[index] - starts[index - few]
                 return silence > 20 * Seconds.day && 3 * (times.last - starts[index]) < silence
@@ -98,7 +98,7 @@ package struct ObservedSchedule: Equatable, Sendable {
     /// The best fit, unless it explains only what happens within a few short bursts.
     private static func lastingFit(_ times: RunTimes, zone: ZoneRules) -> PatternFit? {
         guard let fit = bestFit(times, zone: zone) else { return nil }
-        guard let pause = pauseBetweenBursts(times),
+        guard let pause = pauseBetweenBursts(times), times.endOfOutage == nil,
             let due = fit.pattern.nextDue(afterRunAt: times.last), 2 * (due - times.last) < pause
         else { return fit }
         return MonthlySearch.fit(times, zone: zone)

@@ -10,6 +10,9 @@ struct RunTimes {
     static let leastRuns: Int = 40
     /// Three weeks show every weekday often enough, so older runs beyond this number are not read.
     private static let manyRuns: Int = 1_000
+    /// Jobs of a month's or quarter's end run for at most so long, and then pause for at most so long.
+    private static let longestBurst: Int = 16 * Seconds.day
+    private static let longestSeason: Int = 100 * Seconds.day
 
     /// In ascending order, and not empty.
     let starts: [Int]
@@ -42,6 +45,20 @@ struct RunTimes {
     func end(_ index: Int) -> Int? {
         let seconds: UInt64 = run(index).duration / 1_000_000
         return seconds <= Seconds.week ? starts[index] + Int(seconds) : nil
+    }
+
+    /// The run that ended the latest pause of weeks, if the job came back from an outage then. A pause
+    /// between short bursts, or before a single day's runs, may be the job's habit.
+    var endOfOutage: Int? {
+        let pauses: [Int] = (1..<count).filter { gap(before: $0) > LooseSchedule.longestOutage }
+        guard let end = pauses.last, last - starts[end] > Seconds.day / 2 else { return nil }
+        if pauses.count == 1, gap(before: end) > Self.longestSeason { return end }
+        /// For how long runs had come without more than a long weekend between them.
+        func stretch(upTo index: Int) -> Int {
+            let first: Int? = (1..<index + 1).last { gap(before: $0) > 4 * Seconds.day }
+            return starts[index] - starts[first ?? 0]
+        }
+        return max(stretch(upTo: end - 1), stretch(upTo: count - 1)) > Self.longestBurst ? end : nil
     }
 
     /// The first run that started at `time` or later.
