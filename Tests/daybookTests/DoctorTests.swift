@@ -146,6 +146,20 @@ struct DoctorTests {
         #expect(try findings(root: mail + #""oldest_unmuted_at":null},"#).isEmpty)
     }
 
+    @Test func `advice for one process names its service, and no node's address`() throws {
+        let found: [Finding] = try findings(
+            second: #""lag_entries":5000,"#, root: #""one_process":true,"#)
+        #expect(found.map(\.command) == ["journalctl -u daybook-serve -n 50"])
+        #expect(found.map(\.problem) == ["Node 2 lacks the last 5000 entries of the log."])
+    }
+
+    @Test func `a terminal is told plainly of messages that were not sent`() throws {
+        let body: String =
+            #"{"serves":true,"nodes":[],"mail":{"owed":1,"oldest_owed_at":"2026-12-21T19:00:00Z"}}"#
+        let text: String = try StatusCommand.describe(Array(body.utf8), form: .brief).text
+        #expect(text.contains("not sent yet: 1 email or chat message, waiting since"))
+    }
+
     @Test func `how many nodes may be lost is said`() throws {
         let one = try #require(try findings(second: "\"reachable\":false,").first)
         #expect(one.meaning.contains("If one more node fails, writes stop"))

@@ -83,7 +83,8 @@ package enum StatusCommand {
         guard form != .brief else {
             let sections: [String] = [
                 sentence, findings(examination),
-                StatusSummary.facts(answer, view) + compaction(answer) + mail(answer),
+                StatusSummary.facts(answer, view) + compaction(answer)
+                    + StatusSummary.unsentMessages(answer),
                 view.nodes.count > 1 ? nodes(answer, hasPositions: false) : "",
                 "`daybook status --verbose` shows all details.\n",
             ]

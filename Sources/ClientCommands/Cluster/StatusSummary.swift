@@ -4,21 +4,35 @@ import JSON
 
 /// The parts of `daybook status` that only a terminal gets.
 enum StatusSummary {
-    /// The first line. `obstacle`: why no events are accepted, if so.
+    /// The first lines. `obstacle`: why no events are accepted, if so.
     static func sentence(obstacle: String?, _ examination: ClusterExamination) -> String {
         let count: Int = examination.findings.count
         let text: String =
             if let obstacle {
                 "Daybook is not accepting events: \(obstacle)."
             } else if count > 0 {
-                "Daybook is accepting events, but has \(Counted.text(count, "problem"))."
+                "Daybook itself is accepting events, but has \(Counted.text(count, "problem"))."
             } else if !examination.warnings.isEmpty {
-                "Daybook is accepting events, with "
+                "Daybook itself is accepting events, with "
                     + "\(Counted.text(examination.warnings.count, "warning"))."
             } else {
-                "Daybook is working and accepting events."
+                "Daybook itself is working and accepting events."
             }
-        return Printable.text(text) + "\n"
+        let pointer: String =
+            obstacle == nil
+            ? "To see whether your scripts are working, run `daybook scripts`.\n" : ""
+        return Printable.text(text) + "\n" + pointer
+    }
+
+    /// One line on the alerts and mail that wait; none if there are none.
+    static func unsentMessages(_ status: JSONAnswer) -> String {
+        guard let mail = status.member("mail", status.document.root),
+            let count = UInt64(status.text("owed", mail)), count > 0
+        else { return "" }
+        let since: String = MonitorText.local(status.text("oldest_owed_at", mail))
+        return Printable.text(
+            "not sent yet: \(Counted.text(count, "email or chat message")), waiting since \(since)")
+            + "\n"
     }
 
     /// The version, how long events are kept, and a single server's disk or a cluster's links.

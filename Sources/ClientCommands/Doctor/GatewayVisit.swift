@@ -229,14 +229,36 @@ struct GatewayVisit {
                 meaning: "Use https://, with --ca if its certificate is from a private authority.",
                 host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
         }
+        guard isOnly else {
+            return Finding(
+                name: "gateway-silent",
+                problem: "The gateway \(endpoint.url) does not answer: \(reason).",
+                meaning: "Clients that use only this gateway cannot post.",
+                host: endpoint.host, command: "systemctl restart daybook-gateway")
+        }
+        let restart: (advice: String, command: String) = Self.restart(of: endpoint)
         return Finding(
             name: "gateway-silent",
-            problem: "The gateway \(endpoint.url) does not answer: \(reason).",
-            meaning: isOnly
-                ? "Clients cannot post through it, and the cluster cannot be checked from here. "
-                    + "Acknowledged events are safe on the nodes."
-                : "Clients that use only this gateway cannot post.",
-            host: endpoint.host, command: "systemctl restart daybook-gateway")
+            problem: "Daybook does not answer at \(endpoint.url): \(reason).",
+            meaning: "No events can be sent there, and nothing else can be checked. Events that "
+                + "it has accepted are safe." + restart.advice,
+            host: endpoint.host, command: restart.command)
+    }
+
+    /// How to start what should answer there. Only on this machine is it known which service that is.
+    private static func restart(of endpoint: Endpoint) -> (advice: String, command: String) {
+        guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
+            return (
+                " In a cluster, the service is daybook-gateway. If you started Daybook by hand, "
+                    + "start it that way again.", "systemctl restart daybook-serve"
+            )
+        }
+        let service: String? = ["daybook-gateway", "daybook-serve"].first {
+            SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
+        }
+        return service.map { ("", "systemctl restart \($0)") } ?? (
+            " Start it as you did before, with the same data directory.", "daybook serve --data DIR"
+        )
     }
 
     /// The same address with https://, if it broke off a plain request and presents a certificate.

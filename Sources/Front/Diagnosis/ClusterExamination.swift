@@ -61,10 +61,33 @@ package struct ClusterExamination {
     /// What was looked at, for people.
     package var seen: String {
         let leader = (view.leader ?? view.unreachedLeader).map { "led by node \($0)" }
-        return "\(Counted.text(nodes.count, "node")), " + (leader ?? "with no leader known")
-            + ", with links, disks, clocks, files, compactions, mail, sinks and releases"
-            + (LinkText.tolerance(view).map { "; " + $0 } ?? "")
+        let servers: String =
+            isOneProcess
+            ? "one server"
+            : "\(Counted.text(nodes.count, "node")), " + (leader ?? "with no leader known")
+        return servers + "; checked disk space, clocks, stored files, alerts and forwarding"
+            + (isOneProcess ? "" : LinkText.tolerance(view).map { "; " + $0 } ?? "")
             + (knowsGrowth ? "" : "; days until disks are full: not known yet")
+    }
+
+    /// Under `daybook serve` there are no services for node and gateway, and nothing listens on the
+    /// node's address.
+    private var isOneProcess: Bool { answer.isTrue("one_process", root) }
+
+    /// The finding with advice that fits `daybook serve`.
+    private static func forOneProcess(_ finding: Finding) -> Finding {
+        let words: [Substring] = finding.command.split(
+            separator: " ", omittingEmptySubsequences: false)
+        let command: String = words.map {
+            $0 == "daybook-node" || $0 == "daybook-gateway" ? "daybook-serve" : $0
+        }.joined(separator: " ")
+        guard finding.host != nil, command != finding.command else { return finding }
+        let byHand: String = command.hasPrefix("journalctl") ? "read its output" : "restart it"
+        return Finding(
+            name: finding.name, node: finding.node, problem: finding.problem,
+            meaning: finding.meaning
+                + " If you started `daybook serve` by hand, \(byHand) instead of running this command.",
+            host: "the server", command: command)
     }
 
     private var knowsGrowth: Bool {
@@ -92,6 +115,7 @@ package struct ClusterExamination {
         lookAtDeliveries()
         lookAtReleases()
         lookAtSettings()
+        if isOneProcess { findings = findings.map(Self.forOneProcess) }
         findings.sort { $0.severity == "critical" && $1.severity != "critical" }
     }
 
@@ -108,7 +132,8 @@ package struct ClusterExamination {
     /// `node 2 (10.0.0.2:7401)`; readers who may not know addresses get the number alone.
     func name(_ node: Int) -> String {
         let address = answer.text("address", node)
-        return "node \(id(node))" + (address.isEmpty || address == "-" ? "" : " (\(address))")
+        return "node \(id(node))"
+            + (isOneProcess || address.isEmpty || address == "-" ? "" : " (\(address))")
     }
 
     /// The same at the beginning of a sentence.
@@ -116,6 +141,7 @@ package struct ClusterExamination {
 
     /// Where commands about the node run.
     func host(_ node: Int) -> String {
+        guard !isOneProcess else { return "the server" }
         let address = answer.text("address", node)
         guard let colon = address.lastIndex(of: ":") else { return "the host of node \(id(node))" }
         return String(address[..<colon])

@@ -377,7 +377,8 @@ extension ClusterExamination {
                 Finding(
                     .mailStuck,
                     problem:
-                        "\(Counted.text(owed, "mail waits", "mails wait")) to be sent, since \(oldest).",
+                        "\(Counted.text(owed, "email or chat message has", "email or chat messages have")) "
+                        + "not been sent. The oldest has been waiting since \(oldest).",
                     meaning:
                         "They are dropped after 24 hours. Daybook's log says why they wait. For "
                         + "mail, Daybook must be started with a mail server or a Mandrill key; "
@@ -391,8 +392,10 @@ extension ClusterExamination {
                 Finding(
                     .notificationsUnread,
                     problem:
-                        "\(Counted.text(unread, "notification has", "notifications have")) not been read.",
-                    meaning: "They say what Daybook could not send, or which settings look wrong.",
+                        "An email or chat message could not be sent, or a setting looks wrong "
+                        + "(\(Counted.text(unread, "unread notification"))).",
+                    meaning:
+                        "Each notification says what went wrong. This stays until they are marked as read.",
                     command: daybook("notification list --unread")))
         }
     }

@@ -38,6 +38,8 @@ package struct GatewayConfiguration: Sendable {
     package var accessLog: AccessLog?
     /// Whether the events are generated samples. The console then says so.
     package var isDemo: Bool = false
+    /// The only node runs in the same process, as under `daybook serve`.
+    package var isOneProcess: Bool = false
     /// Event loops, each on a thread of its own.
     package var loopCount = 1
     /// Of each loop.

@@ -37,7 +37,8 @@ extension GatewayServer {
             libraryProblem: showsAddresses ? libraryProblem : nil,
             witnesses: loops.cosignatures.withLock { $0.witnesses },
             erasuresWaitSince: features.warnings.erasure?.since,
-            targets: core.state.targetSite, zones: core.state.zones, at: Self.wall, to: &body)
+            targets: core.state.targetSite, zones: core.state.zones,
+            isOneProcess: configuration.isOneProcess, at: Self.wall, to: &body)
         guard let status = try? JSONAnswer(parsing: body) else {
             preconditionFailure("the status is no JSON")
         }

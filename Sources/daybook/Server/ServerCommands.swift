@@ -350,6 +350,7 @@ enum ServerCommands {
         gatewayConfiguration.share(descriptors: try Process.raiseDescriptorLimit())
         gatewayConfiguration.fitToHost(loops: 1)
         gatewayConfiguration.isDemo = isDemo
+        gatewayConfiguration.isOneProcess = true
         gatewayConfiguration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
         gatewayConfiguration.genesisWord = TargetKeyCommand.word(genesisPath)
         gatewayConfiguration.makesTargetKey = true

@@ -105,10 +105,10 @@ class TestCommands:
 
     def test_status_begins_with_a_sentence_on_a_terminal_only(self, box):
         brief = run_on_terminal(box, "status").expect(0, "free disk space: ").output
-        assert re.match(r"Daybook is .*accepting events.*\.\n", brief)
+        assert re.match(r"Daybook itself is .*accepting events.*\.\n.*`daybook scripts`", brief)
         assert "TERM" not in brief and "in term" not in brief
         verbose = run_on_terminal(box, "status", "--verbose").expect(0, "COMMIT").output
-        assert verbose.startswith("Daybook is ")
+        assert verbose.startswith("Daybook itself is ")
         piped = box.run("status").expect(0, "\ntakes events: node 1 leads in term ").stdout
         assert piped.startswith("cluster ")
         assert re.search(r"NODE +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAG +FREE +DAYS LEFT", piped)

@@ -41,10 +41,10 @@ class TestWatches:
         done = server.run(
             "monitor", "create", "all", "--all-scripts", "--grace", "1s", "--notify", "slack:opps"
         )
-        assert "It watches missed runs of 3 jobs; 1 more has no schedule yet." in done.stdout
+        assert "It watches whether 3 jobs run on time; 1 more has no schedule yet." in done.stdout
         assert "daybook target create opps --kind slack" in done.stderr
         await_hosts(server, ["old1", "old2"])
-        await_watching(server, "all: watches missed runs of 3 jobs; 1 more has no schedule yet")
+        await_watching(server, "all: watches whether 3 jobs run on time; 1 more has no schedule yet")
 
     def test_a_query_that_matches_no_run_gets_a_warning(self, server):
         assert "matches no run" in server.run("monitor", "create", "typo", "--query", "script:rotat").stderr
@@ -68,7 +68,7 @@ class TestWatches:
         server.run(*retire)
         await_hosts(server, [])
         assert "not watched; was every hour" in server.run("scripts", "show", "rotate").stdout
-        await_watching(server, "missed runs of 1 job;")
+        await_watching(server, "whether 1 job runs on time;")
         server.run(*retire, "--undo")
         await_hosts(server, ["old2"])
         server.run(*retire)

@@ -282,6 +282,8 @@ class TestOverview:
     def test_the_command_lists_problems_and_scripts_and_shows_one(self, server):
         text = command(server, "scripts")
         assert text.startswith("Import in Sales (shop)\n  failing: 4 runs in a row failed")
+        assert "Runs used to take about" in text
+        assert "ago and has not reported its end." in " ".join(text.split())
         assert "1 failing, 2 overdue, 1 hung, 1 slower" in text and "\u202e" not in text
         assert names(json.loads(command(server, "scripts", "--problem", "hung", "--json"))) == ["Stuck"]
         assert "Error 401 in record 1954" in command(server, "scripts", "show", "Import")

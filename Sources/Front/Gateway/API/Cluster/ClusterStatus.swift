@@ -22,6 +22,7 @@ package enum ClusterStatus {
         .optional("sinks", .array(SinkJSON.schema)),
         .required("doubted_settings", .array(ReportedWarning.schema)),
         .optional("certificates", .array(CertificateRow.schema)),
+        .optional("one_process", .flag),
         .optional("gateway_sends_mail", .flag), .optional("gateway_library_error", .text()),
         .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
         .optional("survives_node_loss", .nullable(.flag)),
@@ -50,7 +51,8 @@ package enum ClusterStatus {
         certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
         libraryProblem: String? = nil, witnesses: [WitnessStatus] = [],
         erasuresWaitSince: Timestamp? = nil, targets: TargetSite = TargetSite(),
-        zones: TimeZones? = nil, at time: Timestamp = .absent, to output: inout [UInt8]
+        zones: TimeZones? = nil, isOneProcess: Bool = false, at time: Timestamp = .absent,
+        to output: inout [UInt8]
     ) {
         let statuses = nodes.compactMap(\.status)
         let topology = ClusterTopology(nodes)
@@ -59,11 +61,7 @@ package enum ClusterStatus {
         object.member("cluster_id", clusterID.description, to: &output)
         object.member("version", version, to: &output)
         object.name("leader", to: &output)
-        if let leader {
-            JSONWriter.append(UInt64(leader.node.value), to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
+        output += (leader.map { "\($0.node.value)" } ?? "null").utf8
         object.member("term", statuses.map(\.term).max()?.value ?? 0, to: &output)
         object.member("serves", leader?.serves ?? false, to: &output)
         object.member("disks_full", disksAreFull(nodes), to: &output)
@@ -87,6 +85,7 @@ package enum ClusterStatus {
             }
             MailJSON.append(mail, due: due, monitors: monitors?.monitors ?? [], to: &output)
         }
+        if isOneProcess { object.member("one_process", true, to: &output) }
         if let sendsMail { object.member("gateway_sends_mail", sendsMail, to: &output) }
         if let libraryProblem {
             object.member("gateway_library_error", libraryProblem, to: &output)

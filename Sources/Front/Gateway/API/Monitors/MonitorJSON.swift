@@ -121,14 +121,16 @@ struct MonitorJSON {
         let lack: String = "\(others == 1 ? "has" : "have") no schedule yet"
         if watched > 0 {
             let summary: String =
-                "missed runs of \(Counted.text(watched, "job"))"
+                "whether \(Counted.text(watched, "job runs", "jobs run")) on time"
                 + (others > 0 ? "; \(others) more \(lack)" : "")
             object.member("summary", summary, to: &output)
         } else if rule.schedule != .none {
             let cause: String =
                 others > 0
-                ? "\(Counted.text(others, "job")) \(lack)" : "it has no active job"
-            object.member("summary", "no missed runs: \(cause)", to: &output)
+                ? "none is known yet for its \(Counted.text(others, "job"))"
+                : "it has no active job"
+            object.member(
+                "summary", "no schedule, so it cannot report a missed run: \(cause)", to: &output)
         }
         if let end = coverage.waitsUntil, now < end {
             object.member("waits_until", RFC3339.text(end), to: &output)

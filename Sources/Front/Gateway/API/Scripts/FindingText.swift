@@ -16,7 +16,7 @@ enum FindingText {
                 switch finding.problem {
                 case .failing: "failed" + (failureMessage.map { ": \($0)" } ?? ".")
                 case .overdue: "did not start on time."
-                case .hung: "had not stopped in time."
+                case .hung: "did not finish in time."
                 case .slower: "took too long."
                 }
             let monitor: String = finding.incidents.first?.monitorName ?? ""
@@ -41,11 +41,12 @@ enum FindingText {
                 ? "\(cause.count) runs\(host) have not been recorded. The first was due \(late) ago."
                 : "A run\(host) has not been recorded. It was due \(late) ago."
         case .hung:
-            let open: String = "A run\(host) has been open for \(age(of: finding.since, now: now))."
+            let open: String =
+                "A run\(host) started \(age(of: finding.since, now: now)) ago and has not reported its end."
             return cause.usualMicroseconds > 0 ? "\(open) Runs usually take \(usual)." : open
         case .slower:
             let recent: String = DurationText.text(microseconds: cause.recentMicroseconds)
-            return "The median duration has risen from \(usual) to \(recent)."
+            return "Runs used to take about \(usual), and now take about \(recent)."
         }
     }
 
