@@ -42,7 +42,7 @@ enum FileVerification {
             return .refused
         }
         try erasures.finish()
-        write(verdict.lines)
+        write(StandardStream.output.isTerminal ? verdict.plainLines : verdict.lines)
         try erasures.copyToStandardOutput()
         guard arguments.isSet("strict"), !verdict.isAllProven else { return .done }
         write(["\(path) fails --strict: not all of it is proven"])

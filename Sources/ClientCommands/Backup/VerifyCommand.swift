@@ -15,6 +15,7 @@ package enum VerifyCommand {
                 Needs no server and changes nothing. Exits with 1 if the check fails.
                 Without --key it finds damage. With --key it also finds deliberate changes, by comparing
                 the events with what Daybook signed. Exports (.tar) and proofs always need --key.
+                To get the key: curl -H "Authorization: Bearer TOKEN" -o log.vkey ADDRESS/tlog/vkey
                 """,
             flags: [
                 .json,

@@ -19,10 +19,15 @@ enum VerifyFlags {
             variable: "DAYBOOK_VERIFY_RECORDED_UNTIL"),
     ]
 
+    private static let keyAdvice: String =
+        "pass Daybook's public key, as in --key \"$(cat log.vkey)\". "
+        + "To get it: curl -H \"Authorization: Bearer TOKEN\" -o log.vkey "
+        + "ADDRESS/tlog/vkey"
+
     /// The keys of `--key` and `--witness`.
     static func keys(_ arguments: Arguments) throws(UsageError) -> TrustedKeys {
         guard let text = arguments.value("key") else {
-            throw UsageError("--key is missing: pass the log's public key, from /tlog/vkey")
+            throw UsageError("--key is missing: \(keyAdvice)")
         }
         var witnesses: [LogKey] = []
         for text in arguments.all("witness") {
@@ -58,7 +63,7 @@ enum VerifyFlags {
     /// Without a key nothing is compared with a checkpoint, and nothing may seem to have been.
     static func refuseCheckpointWithoutKey(_ arguments: Arguments) throws(UsageError) {
         for name in ["checkpoint", "tree"] where arguments.value(name) != nil {
-            throw UsageError("--\(name) requires --key: the log's public key, from /tlog/vkey")
+            throw UsageError("--\(name) requires --key: \(keyAdvice)")
         }
     }
 

@@ -45,6 +45,9 @@ struct FaultText: Equatable {
         let subject: String = isWhole ? "this" : Self.flag(of: name, among: given) ?? name
         let reason: String = detail.isEmpty || detail == "it is required" ? "" : ": \(detail)"
         switch kind {
+        case "wrong type" where name == "notes" && !detail.isEmpty:
+            return
+                #"notes must be a list in square brackets, such as "notes": ["text", {"error": 301}]"#
         case "wrong type" where !detail.isEmpty: return "\(subject) must be \(detail)"
         case "wrong type": return "\(subject) has the wrong type"
         case "unrecognized" where Self.isExpectation(detail),

@@ -17,7 +17,8 @@ package enum ExportCommand {
                 each export.
 
                 A .tar file proves to `daybook verify` that its events are unchanged. With --complete
-                it also proves that none is missing; --wait then defaults to 300.
+                it also proves that none is missing; --wait then defaults to 300. --complete goes by
+                when events reached Daybook: imported history counts on the day of its import.
                 """,
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
@@ -52,6 +53,14 @@ package enum ExportCommand {
     /// A complete export may have to wait for a compaction and then for a checkpoint.
     private static let completeWaitSeconds: UInt64 = 300
 
+    static let emptyHint: String =
+        "note: the export has no events. Try a longer period or fewer conditions; "
+        + "`daybook search` shows the newest events\n"
+    private static let emptyPeriodHint: String =
+        "note: nothing reached Daybook in this period. --complete goes by when events were "
+        + "recorded, so imported history counts on the day of its import. For the runs that "
+        + "started in a period, use --since and --before without --complete\n"
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
         try refuseTimesAsSequences(arguments)
         var query = try ReplayQuery(arguments)
@@ -72,7 +81,14 @@ package enum ExportCommand {
                 client: try HTTPClient(arguments), request: query.request, path: path,
                 patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
             download.isComplete = query.isComplete
+            if StandardStream.error.isTerminal {
+                StandardStream.error.write(
+                    "Daybook first signs the newest events, which can take a minute.\n")
+            }
             try download.carryOut()
+            if download.eventCount == 0 {
+                StandardStream.error.write(query.isComplete ? emptyPeriodHint : emptyHint)
+            }
             return .done
         }
         let format = try format(arguments.value("format"), path)
@@ -234,11 +250,16 @@ struct ExportFiles: ~Copyable, RowOutput {
         try file.write(text, 0..<text.count)
         try file.finish()
         progress?.clear()
-        guard let path else {
-            if let warning = export.warning { StandardStream.error.write("warning: \(warning)\n") }
-            return
+        if let path {
+            StandardStream.error.write("\(Self.name(fileCount, of: path)): \(export.summary)\n")
+        } else if StandardStream.error.isTerminal, !StandardStream.output.isTerminal {
+            StandardStream.error.write("\(export.summary)\n")
+        } else if let warning = export.warning {
+            StandardStream.error.write("warning: \(warning)\n")
         }
-        StandardStream.error.write("\(Self.name(fileCount, of: path)): \(export.summary)\n")
+        if export.rowCount == 0, path != nil || StandardStream.error.isTerminal {
+            StandardStream.error.write(ExportCommand.emptyHint)
+        }
     }
 
     /// `events.csv`, `events-2.csv`, …

@@ -110,7 +110,10 @@ final class JobRecorder {
         let reason: String = delivery?.failure?.description ?? sender.reasonForDelay
         if spoolProblem == nil, let spool {
             if delivery == nil, options.waitSeconds == 0 { return }
-            RunCommand.warn("this run is not confirmed yet, and waits in \(spool): \(reason)")
+            RunCommand.warn(
+                "the job has run, but Daybook has not confirmed its record: \(reason). The record "
+                    + "waits in \(spool), and is sent with the next run or by `daybook run --flush`"
+            )
         } else {
             RunCommand.warn("this run is not confirmed, and its result may be lost: \(reason)")
         }

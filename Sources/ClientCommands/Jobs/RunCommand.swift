@@ -7,10 +7,13 @@ package enum RunCommand {
         Command(
             words: ["run"], operands: "COMMAND…", operandCount: 1, isLastOptional: true,
             repeatsLast: true, isWrapper: true,
-            summary: "run a job, and record its start, stop, exit code and the end of its output",
+            summary: "run a job, and record its start, stop and exit code",
             details: """
                 The job keeps its input, output, signals and exit code, and starts even if Daybook is
                 down. Its record then waits in a local folder, the spool, until the next run or --flush.
+
+                The end of the job's output is recorded too, unless it goes to a terminal. To record it
+                there, add `2>&1 | cat` to the command line.
                 """,
             flags: flags + Flag.connection,
             examples: [

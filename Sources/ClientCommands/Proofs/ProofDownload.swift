@@ -1,3 +1,4 @@
+import Bytes
 import HTTPWire
 import Linux
 
@@ -12,6 +13,8 @@ struct ProofDownload {
     private static let signingSeconds: UInt64 = 90
     /// How long a complete export may take to begin: the gateway first looks for its removal records.
     private static let searchSeconds: UInt64 = 900
+    /// Bytes at the end of a tar that hold the counts of its manifest.
+    private static let tailBytes: Int = 4_096
 
     let client: HTTPClient
     let request: HTTPRequest
@@ -22,14 +25,15 @@ struct ProofDownload {
     var isComplete: Bool = false
     var damage: DamageWatch = .init()
 
+    /// The events in the file, once it is saved; nil if its manifest does not say.
+    var eventCount: UInt64?
+
     mutating func carryOut() throws {
         var attempts: UInt64 = 0
         var lastReason: String = ""
         while true {
             do {
-                let byteCount = try fetch()
-                StandardStream.error.write("\(path): \(byteCount) bytes\n")
-                return
+                return try fetch()
             } catch let interruption as Interruption {
                 // Each attempt goes on record, and that of a complete export reads much.
                 attempts += 1
@@ -52,7 +56,23 @@ struct ProofDownload {
         }
     }
 
-    private mutating func fetch() throws -> Int {
+    private func report(byteCount: Int, lacksUnsigned: Bool) {
+        let events: String = eventCount.map { Counted.text($0, "event") + ", " } ?? ""
+        StandardStream.error.write("\(path): \(events)\(byteCount) bytes\n")
+        guard lacksUnsigned else { return }
+        StandardStream.error.write(
+            "warning: the file lacks the newest events, because Daybook has not signed them yet. "
+                + "Export again later, or as CSV\n")
+    }
+
+    /// The manifest is the last member, and has the count behind everything that a user wrote.
+    private static func eventCount(inTail tail: [UInt8]) -> UInt64? {
+        guard let name = tail.ranges(of: Array("},\"events\":".utf8)).last else { return nil }
+        let digits: ArraySlice<UInt8> = tail[name.upperBound...].prefix { $0 != UInt8(ascii: ",") }
+        return UInt64(String(decoding: digits, as: UTF8.self))
+    }
+
+    private mutating func fetch() throws {
         var hasBegun: Bool = false
         do {
             let seconds: UInt64 = Self.signingSeconds + (isComplete ? Self.searchSeconds : 0)
@@ -82,9 +102,11 @@ struct ProofDownload {
             var file = try OutputFile(finishing: path)
             var byteCount = 0
             var bytes: [UInt8] = []
+            var tail: [UInt8] = []
             while try client.readBody(into: &bytes) {
                 try file.write(bytes, 0..<bytes.count)
                 byteCount += bytes.count
+                tail = Array((tail + bytes.suffix(Self.tailBytes)).suffix(Self.tailBytes))
                 bytes.removeAll(keepingCapacity: true)
                 guard byteCount > mostByteCount else { continue }
                 mostByteCount = byteCount
@@ -92,7 +114,8 @@ struct ProofDownload {
                 patience.progress(now: Clock.monotonicNanoseconds())
             }
             try file.finish()
-            return byteCount
+            eventCount = Self.eventCount(inTail: tail)
+            report(byteCount: byteCount, lacksUnsigned: head.value("daybook-unsigned") != nil)
         } catch let failure as HTTPFailure {
             if hasBegun { damage.noteBreak() } else { damage.noteFailure(nil) }
             throw Interruption(reason: "\(failure)")

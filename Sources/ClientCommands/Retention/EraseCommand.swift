@@ -135,7 +135,13 @@ package enum EraseCommand {
     }
 
     private static func eraseOne(_ id: String, _ arguments: Arguments) throws -> ExitCode {
-        let reason = try reason(arguments)
+        guard let reason = arguments.value("reason") else {
+            let word: String = Printable.text(ShellWord.quoted(id))
+            throw UsageError(
+                "--reason is missing: say why the event with the unique_id \(word) is to be erased. "
+                    + "To find the events that contain this text instead: "
+                    + "daybook erase --search \(word) --dry-run")
+        }
         try ErasureReceipt.validate(path: arguments.value("receipt"))
         let client = try HTTPClient(arguments)
         let answer = try JSONAnswer(try client.answer(to: ErasureRun.request(id, reason)))
@@ -145,7 +151,11 @@ package enum EraseCommand {
             StandardStream.output.write(json(answer, files) + [0x0A])
         } else {
             StandardStream.output.write(
-                "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))")
+                StandardStream.output.isTerminal
+                    ? "erased 1 event: \(Counted.text(events, "revision is", "revisions are")) "
+                        + "hidden\(ending(files))"
+                    : "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))"
+            )
         }
         try saveReceipt(of: [id], files, client, arguments)
         return .done
@@ -254,6 +264,14 @@ package enum EraseCommand {
         if !isTrial { try ErasureReceipt.validate(path: arguments.value("receipt")) }
         let client = try HTTPClient(arguments)
         let search = try ErasureSelection(arguments, client)
+        if !isTrial, StandardStream.output.isTerminal, !arguments.isSet("json"),
+            search.isQuoted(in: reason)
+        {
+            throw CommandFailure(
+                .refused,
+                "nothing was erased: --reason contains the text to be erased, and a reason is kept "
+                    + "for good. Give one without that text, such as a ticket number")
+        }
         search.printWarnings(
             reason: arguments.value("reason") ?? "", explains: !arguments.isSet("json"))
         guard isTrial || search.idleExclusions.isEmpty else {
@@ -337,10 +355,15 @@ package enum EraseCommand {
                 + "elsewhere\n"
                 + files.warnings(mayHave: bytes)
         }
+        // Programs read the second form from a pipe.
+        let counts: String =
+            StandardStream.output.isTerminal
+            ? "\(Counted.text(result.ids, "event")): "
+                + Counted.text(result.events, "revision is", "revisions are")
+            : "\(Counted.text(result.ids, "unique_id")): "
+                + Counted.text(result.events, "event is", "events are")
         StandardStream.output.write(
-            quotes.result + "erased \(Counted.text(result.ids, "unique_id")): "
-                + "\(Counted.text(result.events, "event is", "events are")) hidden\(end)"
-                + quotes.warnings)
+            quotes.result + "erased \(counts) hidden\(end)" + quotes.warnings)
     }
 }
 
@@ -375,11 +398,15 @@ final class MatchedEvents {
 
     func text(_ quotes: ErasedQuotes) -> String {
         let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
+        // Programs read the second form from a pipe.
+        let counts: String =
+            StandardStream.output.isTerminal
+            ? Counted.text(ids.count, "event") + " would be erased, with all revisions"
+            : "\(Counted.text(ids.count, "unique_id")) with "
+                + Counted.text(revisions, "revision that matches", "revisions that match")
         return ids.map { Printable.identifier($0) + "\n" }.joined() + quotes.preview
             + quotes.warnings
-            + "\(Counted.text(ids.count, "unique_id")) with "
-            + "\(Counted.text(revisions, "revision that matches", "revisions that match")); nothing was "
-            + "changed"
+            + "\(counts); nothing was changed"
             + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
     }
 

@@ -83,14 +83,18 @@ struct ErasureSelection {
         }
     }
 
+    /// Whether the reason contains a text that is to be erased.
+    func isQuoted(in reason: String) -> Bool {
+        (texts + (matches?.texts ?? [])).contains {
+            TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
+        }
+    }
+
     func printWarnings(reason: String, explains: Bool) {
         if explains { Warnings.print("selecting events with \(understood)") }
         for warning in idleExclusions { Warnings.print("warning: \(warning)") }
         let texts = texts + (matches?.texts ?? [])
-        let isQuoted: Bool = texts.contains {
-            TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
-        }
-        if isQuoted {
+        if isQuoted(in: reason) {
             StandardStream.error.write(
                 "warning: --reason contains the text to be erased, and a reason stays in the log "
                     + "for good\n")

@@ -7,6 +7,8 @@ import Records
 /// holds, so that one which broke off does not look whole.
 package struct EventExport: Sendable {
     package enum Format: String, CaseIterable, Sendable { case csv, ndjson, json }
+    /// Says why a run failed, from its notes and the index of the one that decided its outcome.
+    package typealias ReasonReader = @Sendable (_ notes: [UInt8], _ index: Int) -> String
 
     /// Rows of events in a table: with the header and the end as many as Excel and LibreOffice take.
     static let sheetRows: UInt64 = 1_048_574
@@ -16,8 +18,8 @@ package struct EventExport: Sendable {
     private let includesRemoved: Bool
     /// Whether a table has the column `outcome`.
     private let includesOutcome: Bool
-    /// Whether a table has the column `reason`.
-    private let includesReason: Bool
+    /// nil unless a table has the column `reason`.
+    private let reason: ReasonReader?
     private let rowLimit: UInt64
     private var sheet: EventSheet
     private var hasBegun = false
@@ -41,17 +43,17 @@ package struct EventExport: Sendable {
 
     package init(
         _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
-        includesOutcome: Bool = false, includesReason: Bool = false, rowLimit: UInt64? = nil
+        includesOutcome: Bool = false, reason: ReasonReader? = nil, rowLimit: UInt64? = nil
     ) {
         self.includesOutcome = includesOutcome
-        self.includesReason = includesReason
+        self.reason = reason
         self.includesRemoved = includesRemoved
         self.format = format
         self.ofAdministration = ofAdministration
         self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
         sheet = EventSheet(
             ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, includesReason: includesReason, guardsInnerSigns: true
+            includesOutcome: includesOutcome, reason: reason, guardsInnerSigns: true
         )
     }
 
@@ -68,7 +70,7 @@ package struct EventExport: Sendable {
     package var following: EventExport {
         EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, includesReason: includesReason, rowLimit: rowLimit)
+            includesOutcome: includesOutcome, reason: reason, rowLimit: rowLimit)
     }
 
     package var contentType: StaticString {

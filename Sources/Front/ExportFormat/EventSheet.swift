@@ -35,6 +35,7 @@ struct EventSheet {
     ]
 
     private let columns: [Column]
+    private let reason: EventExport.ReasonReader?
     private(set) var cells: SheetCells
     private var document = JSONDocument()
     /// The members of the columns, in their order.
@@ -44,16 +45,17 @@ struct EventSheet {
 
     /// The table of events always has the column `removed`. That of administrative events has it
     /// last and only with `includesRemoved`, because tars are verified against the one without.
-    /// `includesOutcome` and `includesReason` each add a last column to the table of events.
+    /// `includesOutcome` and `reason` each add a last column to the table of events.
     init(
         ofAdministration: Bool, includesRemoved: Bool, includesOutcome: Bool = false,
-        includesReason: Bool = false, guardsInnerSigns: Bool
+        reason: EventExport.ReasonReader? = nil, guardsInnerSigns: Bool
     ) {
         cells = SheetCells(guardsInnerSigns: guardsInnerSigns)
         let removed: [Column] = includesRemoved ? [("removed", "", .removal)] : []
         let outcome: [Column] = includesOutcome ? [("outcome", "outcome", .text)] : []
-        let reason: [Column] = includesReason ? [("reason", "", .reason)] : []
-        columns = ofAdministration ? Self.administration + removed : Self.events + outcome + reason
+        self.reason = reason
+        let why: [Column] = reason != nil ? [("reason", "", .reason)] : []
+        columns = ofAdministration ? Self.administration + removed : Self.events + outcome + why
         members = MemberFinder(columns.map(\.member))
     }
 
@@ -107,7 +109,7 @@ struct EventSheet {
             }
             return
         }
-        if column.content == .reason, let reason = FailureReason.text(of: document, row) {
+        if column.content == .reason, let reason = reason(of: row) {
             cells.append(text: Array(reason.utf8), to: &output)
             return
         }
@@ -125,6 +127,18 @@ struct EventSheet {
             JSONWriter.appendRaw(isCut ? ",1" : ",", to: &output)
         case .removal, .reason: break
         }
+    }
+
+    /// nil unless the parsed row is that of a failed run.
+    private func reason(of row: Span<UInt8>) -> String? {
+        let root: Int = document.root
+        guard let outcome = document.member("outcome", of: root, in: row),
+            document.equals(outcome, "failed", in: row),
+            let notes = document.member("notes", of: root, in: row),
+            let position = document.member("outcome_note", of: root, in: row),
+            let index = document.integer(position, from: row)
+        else { return nil }
+        return reason?(row.copy(document[notes].range), Int(clamping: index))
     }
 
     /// Appends a value as a text. True when it was cut.

@@ -15,8 +15,41 @@ package struct Verdict {
 
     package var lines: [String] {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
-        var lines: [String] = [headline, "log: \(signed.checkpoint.origin), signed with \(size)"]
-        lines += signed.witnessLines + periodLines
+        return [headline, "log: \(signed.checkpoint.origin), signed with \(size)"] + details
+    }
+
+    /// For a terminal: programs read the first two of `lines`.
+    package var plainLines: [String] {
+        let size: String = Counted.text(signed.checkpoint.root.size, "event")
+        let signer: String =
+            "Signed by \(signed.checkpoint.origin), which had recorded \(size) in all by then."
+        return [plainHeadline, signer] + details
+    }
+
+    private var plainHeadline: String {
+        let count: UInt64 = tally.eventCount
+        let events: String =
+            count == 0
+            ? "The file has no events."
+            : "The file has \(Counted.text(count, "event")), unchanged since being recorded."
+        let missing: UInt64 = unprovenLabels.reduce(0) { $0 + $1.count }
+        guard missing == 0 else {
+            return "\(events) It leaves out \(Counted.text(missing, "other event")), so it does "
+                + "not prove that none is missing."
+        }
+        guard period.isBeginningProven, period.isEndProven else {
+            return "\(events) Events may be missing at its beginning or end."
+        }
+        guard !period.sequences.isEmpty else {
+            return "\(events) Daybook recorded none in the time that it covers."
+        }
+        let removed: String =
+            tally.provenLeftOut.values.contains { $0 > 0 } ? ", apart from recorded removals" : ""
+        return "\(events) None is missing from what it covers\(removed)."
+    }
+
+    private var details: [String] {
+        var lines: [String] = signed.witnessLines + periodLines
         for reason in EvidenceRow.Reason.allCases {
             guard let count = tally.provenLeftOut[reason] else { continue }
             lines.append("left out (\(reason.rawValue)): \(count)")

@@ -1,4 +1,5 @@
 import ExportFormat
+import Monitoring
 import PeerWire
 import Queries
 import Records
@@ -43,7 +44,7 @@ struct ExportRequest {
         var export = EventExport(
             file.format, ofAdministration: filter.resources == .administration,
             includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome,
-            includesReason: file.includesReason)
+            reason: file.includesReason ? Self.reason : nil)
         export.countsErasures = filter.reach.acceptsErased
         export.query = requested
         var form = StreamForm(export)
@@ -59,6 +60,10 @@ struct ExportRequest {
         }
         isTar = file.isTar
         self.replay = replay
+    }
+
+    private static let reason: EventExport.ReasonReader = { notes, index in
+        RunNotes(notes).failure(note: index).message
     }
 
     private static func filter(

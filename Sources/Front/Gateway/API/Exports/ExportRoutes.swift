@@ -15,7 +15,7 @@ enum ExportRoutes {
         options: .streaming,
         response: .media("application/x-ndjson") + .media("text/csv") + .json(EventExport.schema)
             + .media("application/x-tar")
-    ) { request, _, state, _ throws(Refusal) in
+    ) { request, bytes, state, _ throws(Refusal) in
         let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query
         let details: [UInt8] = request.query.json(
@@ -23,9 +23,10 @@ enum ExportRoutes {
         let origin = ProofArchive.Origin(
             version: state.settings.version, madeAt: request.time.wall,
             madeBy: "\(request.credential.id)", request: details)
+        let mayWait: Bool = PreferredWait.seconds(request.head, bytes) ?? 0 > 0
         let plan: RequestPlan =
             export.isTar
-            ? .readLog(PeriodPlan(export.replay, origin, rules: state.logRules))
+            ? .readLog(PeriodPlan(export.replay, origin, rules: state.logRules, mayWait: mayWait))
             : .readLog(export.replay)
         // Older log rules have no records of exports.
         guard state.knowsOwners else { return plan }

@@ -21,7 +21,15 @@ package struct PeriodPlan: BufferedReader {
     /// A removal or erasure record that it needs, and that the last checkpoint did not have.
     private var unsignedRecord: Sequence?
 
-    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin, rules: LogRules) {
+    /// Whether the client has asked to wait for a signature.
+    private let mayWait: Bool
+    /// An export without an end, while it is unknown whether its checkpoint has all its events.
+    private var unchecked: (plan: ReplayPlan, search: UnsignedSearch)?
+    /// The last event before the export began, once it has waited for that to be signed.
+    private var newest: Sequence?
+
+    init(_ replay: ReplayPlan, _ origin: ProofArchive.Origin, rules: LogRules, mayWait: Bool) {
+        self.mayWait = mayWait
         ends = RunEnds(mayBePruned: rules >= .v4)
         self.replay = replay
         self.origin = origin
@@ -29,7 +37,9 @@ package struct PeriodPlan: BufferedReader {
 
     private var isComplete: Bool { replay.slice.form == .signedEvidence }
 
-    package var heldBytes: Int { removals?.search.heldBytes ?? 0 }
+    package var heldBytes: Int {
+        (removals?.search.heldBytes ?? 0) + (unchecked?.plan.form.heldBytes ?? 0)
+    }
 
     package var firstQuestion: Query.Subject? { .slice(replay.slice) }
     package var firstFetch: FetchItem? { .tree(question) }
@@ -37,6 +47,9 @@ package struct PeriodPlan: BufferedReader {
     package mutating func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
     ) throws(Refusal) -> [ExchangeAction] {
+        if case .slice(let slice) = input, let (plan, search) = unchecked {
+            return [check(plan, search, slice, context, state)]
+        }
         var ready: ReplayPlan?
         do throws(Refusal) {
             switch input {
@@ -61,9 +74,42 @@ package struct PeriodPlan: BufferedReader {
         } catch  where error.status == .notReady {
             return [wait(otherwise: state.refuse(error, on: .native, requestID: context.requestID))]
         }
-        if let ready { return [.carryOut(.readLog(ready))] }
+        if let ready { return [start(ready)] }
         if let refusal = refusal(under: state.logRules) { throw refusal }
         return [nextRead.map { .ask(.linearizable, .slice($0)) } ?? .fetch(.tree(question))]
+    }
+
+    /// An export without an end stops at the checkpoint, which may be older than its newest events.
+    private mutating func start(_ plan: ReplayPlan) -> ExchangeAction {
+        guard until == nil, let signed = plan.slice.until, newest.map({ $0 >= signed }) ?? true
+        else { return .carryOut(.readLog(plan)) }
+        let search = UnsignedSearch(plan.slice.filter, from: signed, until: newest?.advanced(by: 1))
+        unchecked = (plan, search)
+        return .ask(.linearizable, .slice(search.nextRead))
+    }
+
+    /// Waits once for unsigned events. If they stay unsigned, the response says that it lacks them.
+    private mutating func check(
+        _ plan: ReplayPlan, _ search: UnsignedSearch, _ slice: Slice, _ context: ReaderContext,
+        _ state: GatewayState
+    ) -> ExchangeAction {
+        var (plan, search): (ReplayPlan, UnsignedSearch) = (plan, search)
+        unchecked = nil
+        switch search.take(slice, isRecorded: state.knowsOwners) {
+        case .unfinished:
+            unchecked = (plan, search)
+            return .ask(.linearizable, .slice(search.nextRead))
+        case .nothing: return .carryOut(.readLog(plan))
+        case .found(let last) where mayWait && newest == nil:
+            (newest, removals) = (last, nil)
+            return .awaitSignature(
+                of: last, then: .readLog(self),
+                otherwise: state.refuse(
+                    Refusal(.notReady), on: .native, requestID: context.requestID))
+        case .found:
+            plan.form.lacksUnsigned = true
+            return .carryOut(.readLog(plan))
+        }
     }
 
     /// Waits for a checkpoint, once, if the client prefers that.

@@ -6,7 +6,7 @@ package struct ReplayPlan: Sendable {
     package let slice: SliceRequest
     /// It begins with so many matches before the end; nil: with the first.
     package let newest: UInt32?
-    package let form: StreamForm
+    package var form: StreamForm
     package let follow: Bool
     package let stale: Bool
     /// As of a read.

@@ -28,6 +28,8 @@ package struct StreamForm: Sendable {
     var isErasureListing: Bool = false
     /// Whether the reader wants no `written_by_name`.
     package var omitsNames: Bool = false
+    /// Whether a tar lacks events that are not signed yet.
+    var lacksUnsigned: Bool = false
     /// nil unless its filter has a query.
     var query: RequestedQuery?
     private var content = Content.rows
@@ -112,6 +114,7 @@ package struct StreamForm: Sendable {
         ]
         // Older gateways ignore the parameter, so clients look for this confirmation.
         if isCompleteExport { fields.append(("Daybook-Complete", "true")) }
+        if lacksUnsigned { fields.append(("Daybook-Unsigned", "true")) }
         return fields + (until.map { [("Daybook-Until", "\($0.value)")] } ?? [])
     }
 
