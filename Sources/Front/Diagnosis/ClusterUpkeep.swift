@@ -299,10 +299,10 @@ extension ClusterExamination {
         return [
             Finding(
                 .targetUnreadable,
-                problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") may not send to "
+                problem: "Daybook\(gateway.map { " at \($0.url)" } ?? "") may not send to "
                     + Self.list(names.prefix(10), of: names.count, "target"),
-                meaning: "The address is private or has no TLS. Restart the gateway, or "
-                    + "`daybook serve`, with --sink-allow and the target's host.",
+                meaning: "For safety, Daybook sends only to public https addresses. To allow this "
+                    + "one, add --sink-allow and its host name to the command that starts Daybook.",
                 command: daybook("target test \(first)"))
         ]
     }

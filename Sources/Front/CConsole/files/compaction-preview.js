@@ -35,7 +35,7 @@ export async function estimate(path, body, progress, signal) {
 export async function previewWarnings(policy, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), ask(`/v1/compactions/warnings?${new URLSearchParams({ policy })}`, { signal })]);
   // The dialog says in its own words that the ID of a deleted event is forgotten.
-  const sentences = [...found.warnings, ...found.lagging_readers].filter((text) => !text.includes("leaves no unique_id")).map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
+  const sentences = [...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }
 

@@ -64,7 +64,6 @@ async function dryRun(path, body, report, signal) {
       `${plural(total.kept, "version")} would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
     notes(["Each update of an event is one version, so a run usually has two: its start and its end. The numbers include Daybook's records of logins and changes.", "Events on legal hold are not removed.",
-      body.policy.startsWith("expire") && "If a deleted event is sent again, Daybook records it as a new one.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
       "The clean-up may remove more than this, for example if you release a hold first."], "soft")] };
 }

@@ -19,7 +19,7 @@ import { shellQuoted } from "./tokens.js";
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
 const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
 Set Variable [ $event ; Value: Get ( ScriptResult ) ]
-# Your steps. Take the error directly after the one that matters.
+# Your steps go here. Read the error number right after the step that can fail.
 Set Variable [ $error ; Value: Get ( LastError ) ]
 Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
@@ -110,16 +110,16 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download and run a small helper, which puts a table and then the scripts on your clipboard. The scripts send their events to ", code(address.apiURL), "."),
+    make("p", null, "Download this program and run it. It copies a table, and then the scripts, for you to paste into FileMaker. The scripts send their events to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
-      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table. If none does, make one."),
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table. If there is no such layout, create it."),
       make("li", null, "Press Enter in the terminal. Open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with the token."),
       make("li", null, "Let every privilege set run the scripts, view the layout, and view, create, edit and delete the table's records. Schedule ", code("Daybook Send Waiting"), " every minute."),
       make("li", null, "If the file has window triggers, let their scripts exit with True when ", code("Get ( LayoutTableName )"), " is ", code("DaybookWaiting"), "."),
       make("li", null, "Type these steps into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "These files have not been tried in FileMaker itself. Look through the scripts after pasting."),
+    make("p", { class: "soft" }, "These files have not been tried in FileMaker itself. Try them in a copy of your file first."),
     make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -43,10 +43,10 @@ package struct SinkReach: Sendable {
             return nil
         }
         guard isSecure else {
-            return "without TLS the host must be named by --sink-allow when the server starts"
+            return "the address does not use TLS; to allow it, start Daybook with --sink-allow HOST"
         }
         guard address.isPublic else {
-            return "\(address) is no public address, and --sink-allow does not name it"
+            return "\(address) is no public address; to allow it, start Daybook with --sink-allow HOST"
         }
         return nil
     }
