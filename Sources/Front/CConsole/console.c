@@ -120,6 +120,9 @@ static const unsigned char highlight_js[] = {
 static const unsigned char history_js[] = {
 #embed "files/history.js"
 };
+static const unsigned char hold_coverage_js[] = {
+#embed "files/hold-coverage.js"
+};
 static const unsigned char holds_js[] = {
 #embed "files/holds.js"
 };
@@ -337,6 +340,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(gateway_address_js, "gateway-address.js"),
     FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(history_js, "history.js"),
+    FILE_OF(hold_coverage_js, "hold-coverage.js"),
     FILE_OF(holds_js, "holds.js"),
     FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),

@@ -34,7 +34,6 @@ export async function estimate(path, body, progress, signal) {
 /** @param {string} policy @param {AbortSignal} signal */
 export async function previewWarnings(policy, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), ask(`/v1/compactions/warnings?${new URLSearchParams({ policy })}`, { signal })]);
-  // The dialog says in its own words that the ID of a deleted event is forgotten.
   const sentences = [...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }

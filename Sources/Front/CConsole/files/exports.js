@@ -97,7 +97,7 @@ async function save(query, choice, tell, signal) {
   const name = fileName(query, choice);
   offer(name, parts);
   const size = totals ? `: ${plural(totals.rows, choice.revisions === "newest" ? "event" : "row")}` : "";
-  tell(`${name} is saved${size}.${isTar(choice) && !asked.has("recorded_until") ? " Events of the last minute may not be in it yet." : ""}`);
+  tell(`${name} is saved${size}.${response.headers.has("Daybook-Unsigned") ? " It lacks the newest events, which Daybook has not signed yet." : ""}`);
   return totals;
 }
 
