@@ -68,6 +68,13 @@ struct ObservedScheduleTests {
         #expect(ObservedSchedule(runs, zone: .utc)?.summary == "daily at 03:00")
     }
 
+    @Test func `a job that runs for eighteen days in each quarter is not daily`() throws {
+        let start: Int = WrittenRuns.seconds("2026-03-01T03:00Z")
+        let days: [Int] = (0..<4).flatMap { 91 * $0..<91 * $0 + 18 }
+        let runs: [CountedRun] = days.map { WrittenRuns.run(start + $0 * 86_400) }
+        #expect(ObservedSchedule(runs, zone: .utc)?.summary != "daily at 03:00")
+    }
+
     @Test func `a pause counts from the end of the previous run`() throws {
         var start: Int = WrittenRuns.seconds("2027-01-01T00:00Z")
         let runs: [CountedRun] = (0..<600).map { (index: Int) -> CountedRun in

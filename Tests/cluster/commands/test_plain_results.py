@@ -44,6 +44,8 @@ def test_a_tar_that_cannot_wait_says_that_it_lacks_events(start_cluster):
     for headers in ([], [("Prefer", "wait=1")]):
         response = server.ask("GET", path, headers=headers)
         assert response.header("daybook-unsigned") == "true" and tar_events(response.body) == 0
+    unaffected = server.ask("GET", f"{path}&q=script:other")
+    assert unaffected.status == 200 and unaffected.header("daybook-unsigned") is None
 
 
 @pytest.fixture(scope="class")

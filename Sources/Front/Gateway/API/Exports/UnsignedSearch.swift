@@ -13,7 +13,7 @@ struct UnsignedSearch: Sendable {
 
     init(_ filter: EventFilter, from: Sequence, until: Sequence?) {
         nextRead = SliceRequest(
-            from: from, until: until, form: .moments, byteLimit: GatewayLimits.pageBytes,
+            from: from, until: until, form: .places, byteLimit: GatewayLimits.pageBytes,
             filter: filter)
         nextRead.matchLimit = 1
     }

@@ -47,12 +47,14 @@ struct RunTimes {
         return seconds <= Seconds.week ? starts[index] + Int(seconds) : nil
     }
 
-    /// The run that ended the latest pause of weeks, if the job came back from an outage then. A pause
-    /// between short bursts, or before a single day's runs, may be the job's habit.
+    /// The run that ended the only pause of weeks, if the job came back from an outage then. Repeated
+    /// pauses, one between short bursts, and one before a single day's runs may be the job's habit.
     var endOfOutage: Int? {
         let pauses: [Int] = (1..<count).filter { gap(before: $0) > LooseSchedule.longestOutage }
-        guard let end = pauses.last, last - starts[end] > Seconds.day / 2 else { return nil }
-        if pauses.count == 1, gap(before: end) > Self.longestSeason { return end }
+        guard pauses.count == 1, let end = pauses.last, last - starts[end] > Seconds.day / 2 else {
+            return nil
+        }
+        if gap(before: end) > Self.longestSeason { return end }
         /// For how long runs had come without more than a long weekend between them.
         func stretch(upTo index: Int) -> Int {
             let first: Int? = (1..<index + 1).last { gap(before: $0) > 4 * Seconds.day }

@@ -45,7 +45,8 @@ enum AccessLevel: String, CaseIterable {
 }
 
 extension UserChange {
-    /// Keeps the user out, and leaves no rights that a later record would bring back.
+    /// Keeps the user out, and clears the rights that a later record would bring back, except roles
+    /// from single sign-on.
     mutating func suspend(stored: UserRow?) {
         records = []
         roles = []
