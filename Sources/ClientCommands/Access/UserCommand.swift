@@ -212,8 +212,39 @@ package enum UserCommand {
                 answer.isTrue("assigned_roles_only", data)
                     ? WideningLines.ofIdleRecords : WideningLines.ofRecords)
         }
+        if StandardStream.error.isTerminal, !arguments.isSet("json") { explainAccess(arguments) }
         try RemainingTokens.settle(answer, arguments)
         return .done
+    }
+
+    private static func explainAccess(_ arguments: Arguments) {
+        guard let level = arguments.value("access") else { return }
+        if level == "none" {
+            Warnings.print(
+                "The user is suspended. `daybook user update` with --access undoes this.")
+        } else if let slug = arguments.value("application"), lacksTheEvents(slug, arguments) {
+            Warnings.print(
+                "warning: the user will see no events yet: \(slug) has none. The stored events "
+                    + "belong to another application, or to none.")
+            Warnings.print(
+                "For another application, use `daybook user update` with --access and --application."
+            )
+            Warnings.print(
+                "Events without an application cannot be moved: record new ones with "
+                    + "--application \(slug), or with a token of \(slug).")
+        }
+    }
+
+    /// Whether there are events, and none in the application. False if a short search cannot tell.
+    private static func lacksTheEvents(_ slug: String, _ arguments: Arguments) -> Bool {
+        var query = SearchQuery(filter: "application:\(slug)")
+        query.seconds = 2
+        guard let client = try? HTTPClient(arguments),
+            let own = try? SearchPage(try client.answer(to: query.request)), own.rows.isEmpty,
+            own.next == nil
+        else { return false }
+        query.filters = []
+        return (try? SearchPage(try client.answer(to: query.request)))?.rows.isEmpty == false
     }
 
     /// The body of a creation or a change.

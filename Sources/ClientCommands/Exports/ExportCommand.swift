@@ -71,6 +71,7 @@ package enum ExportCommand {
         let wait =
             try arguments.waitSeconds()
             ?? (query.isComplete ? completeWaitSeconds : Patience.standardSeconds)
+        arguments.warnOfEmptyPeriod()
         let isTar: Bool =
             arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
         let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
@@ -83,7 +84,7 @@ package enum ExportCommand {
             download.isComplete = query.isComplete
             if StandardStream.error.isTerminal {
                 StandardStream.error.write(
-                    "Daybook first signs the newest events, which can take a minute.\n")
+                    "Waiting up to a minute for Daybook to sign the newest events.\n")
             }
             try download.carryOut()
             if download.eventCount == 0 {

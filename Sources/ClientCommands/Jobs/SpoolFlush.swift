@@ -36,8 +36,9 @@ enum SpoolFlush {
         if summary.otherConnections > 0 {
             throw CommandFailure(
                 .refused,
-                "some runs are meant for another gateway, token or --application, or for the cluster "
-                    + "before a restore: flush with their flags, or add --adopt to send them with these"
+                "some runs were not sent: they were saved with another address, token or "
+                    + "--application, or before a restore. Repeat this command with the flags that "
+                    + "those runs had, or add --adopt to send them to this server with this token"
             )
         }
         if spool.setAsideCount > 0 { return .refused }

@@ -79,6 +79,7 @@ package enum MonitorCommand {
     ]
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {
+        try MonitorFlags.requireKinds(arguments)
         let body: [UInt8] = try MonitorFlags.body(name: arguments.positional[0], arguments) ?? []
         var created: JSONAnswer?
         let request = IdempotentRequest.post("/v1/monitors", body)
@@ -93,6 +94,7 @@ package enum MonitorCommand {
     }
 
     private static func update(_ arguments: Arguments) throws -> ExitCode {
+        try MonitorFlags.requireKinds(arguments)
         guard let body = try MonitorFlags.body(name: nil, arguments) else {
             throw UsageError("nothing to change: give a setting, or --clear")
         }
@@ -109,6 +111,7 @@ package enum MonitorCommand {
 
     private static func preview(_ arguments: Arguments) throws -> ExitCode {
         let name: String = arguments.positional.first ?? "preview"
+        try MonitorFlags.requireKinds(arguments)
         let body: [UInt8] = try MonitorFlags.body(name: name, arguments) ?? []
         let request: HTTPRequest = IdempotentRequest.post("/v1/monitor-previews", body)
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in

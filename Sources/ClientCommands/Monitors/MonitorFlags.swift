@@ -80,6 +80,22 @@ enum MonitorFlags {
     static let clear: Flag = .repeated(
         "clear", "FLAG", "remove the setting of this flag, such as cron or notify; repeatable")
 
+    /// Refuses the bare name of a stored target, and says how to write it.
+    static func requireKinds(_ arguments: Arguments) throws {
+        let names: [String] = arguments.all("notify").filter { !$0.contains { "@:".contains($0) } }
+        guard !names.isEmpty, let client = try? HTTPClient(arguments),
+            let list = try? JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/targets")))
+        else { return }
+        for target in list.elements("details", list.document.root) {
+            let name: String = list.text("name", target)
+            guard names.contains(name), let kind = list.optionalText("kind", target) else {
+                continue
+            }
+            throw CommandFailure(
+                .refused, "--notify needs the target's kind too: write --notify \(kind):\(name)")
+        }
+    }
+
     /// A JSON object with the settings that are given; nil if it would be empty.
     static func body(name: String?, _ arguments: Arguments) throws(UsageError) -> [UInt8]? {
         let cleared: [String] = try clearedFlags(arguments)

@@ -38,7 +38,7 @@ struct MonitorText {
                 monitor.runs,
             ])
             for case let note? in [
-                monitor.watches.map { "watches \($0)" }, monitor.waiting, monitor.muting,
+                monitor.coverage, monitor.waiting, monitor.muting,
                 monitor.text("error"),
             ] {
                 notes.append("\(monitor.name): \(note)")
@@ -95,9 +95,22 @@ struct MonitorText {
         response.member("watches", node).flatMap { response.optionalText("summary", $0) }
     }
 
+    /// A stated schedule counts as one even if no run has ever matched the query.
+    private var coverage: String? {
+        guard StandardStream.output.isTerminal, let counts = response.member("watches", node),
+            let scheduled = Int(response.text("scheduled", counts)), scheduled > 0
+        else { return watches.map { "watches \($0)" } }
+        let others: Int = Int(response.text("unscheduled", counts)) ?? 0
+        let text: String =
+            "alerts when an expected run is missing (\(Counted.text(scheduled, "schedule")))"
+        guard others > 0 else { return text }
+        return "\(text); \(Counted.text(others, "job has", "jobs have")) no schedule yet"
+    }
+
     private var waiting: String? {
         response.member("watches", node).flatMap { response.optionalText("waits_until", $0) }.map {
-            "after a start or an outage, missed and hung runs can wait until \(Self.local($0))"
+            "alerts about missed and hung runs may be delayed until \(Self.local($0)), "
+                + "because monitoring has just started or was interrupted"
         }
     }
 

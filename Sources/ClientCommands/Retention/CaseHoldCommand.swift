@@ -122,7 +122,7 @@ enum CaseHoldCommand {
         return .done
     }
 
-    private static func holds(_ client: HTTPClient) throws -> (response: JSONAnswer, rows: [Int]) {
+    static func holds(_ client: HTTPClient) throws -> (response: JSONAnswer, rows: [Int]) {
         let response = try JSONAnswer(
             try client.answer(to: HTTPRequest(target: "/v1/case-holds")))
         return (response, response.elements("case_holds", response.document.root))

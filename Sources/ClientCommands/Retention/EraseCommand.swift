@@ -37,8 +37,8 @@ package enum EraseCommand {
             ] + Flag.connection,
             examples: [
                 "daybook erase nightly-import-17 --reason 'request 12' --wait",
-                "daybook erase --query ada@example.com --dry-run",
-                "daybook erase --query ada@example.com --at-most 1277 --reason 'request 12'",
+                "daybook erase --query notes.email:ada@example.com --dry-run",
+                "daybook erase --query notes.email:ada@example.com --at-most 7 --reason 'request 12'",
                 "daybook erase --query script:Test --before 2026-01-01 --dry-run",
                 "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
             ], isDestructive: { !$0.isSet("dry-run") }, run: run)
@@ -283,6 +283,11 @@ package enum EraseCommand {
         }
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
+            if StandardStream.output.isTerminal, !arguments.isSet("json") {
+                let preview = ErasurePreviewText(matched, client)
+                StandardStream.output.write(preview.text(quotes, texts: search.allTexts))
+                return .done
+            }
             StandardStream.output.write(
                 arguments.isSet("json")
                     ? matched.json(quotes, understood: search.understood)
@@ -396,14 +401,12 @@ final class MatchedEvents {
         add(id, UInt64(answer.text("sequence", root)) ?? 0)
     }
 
+    /// Programs read this from a pipe.
     func text(_ quotes: ErasedQuotes) -> String {
         let advice: String = ". To erase them: --at-most \(max(ids.count, 1)) --reason TEXT\n"
-        // Programs read the second form from a pipe.
         let counts: String =
-            StandardStream.output.isTerminal
-            ? Counted.text(ids.count, "event") + " would be erased, with all revisions"
-            : "\(Counted.text(ids.count, "unique_id")) with "
-                + Counted.text(revisions, "revision that matches", "revisions that match")
+            "\(Counted.text(ids.count, "unique_id")) with "
+            + Counted.text(revisions, "revision that matches", "revisions that match")
         return ids.map { Printable.identifier($0) + "\n" }.joined() + quotes.preview
             + quotes.warnings
             + "\(counts); nothing was changed"

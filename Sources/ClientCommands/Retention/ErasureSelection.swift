@@ -2,6 +2,7 @@ import JSON
 import Linux
 import Queries
 import Records
+import Times
 
 /// What the selecting flags of an erasure find: events, and the cluster's own records.
 struct ErasureSelection {
@@ -83,9 +84,34 @@ struct ErasureSelection {
         }
     }
 
+    var allTexts: [String] { texts + (matches?.texts ?? []) }
+
+    /// Filters and the members of notes are compared whole.
+    private var matchesInsideWords: Bool {
+        guard (term ?? "").isEmpty else { return true }
+        guard let matches, !matches.texts.isEmpty else { return false }
+        guard let typed = try? TypedQuery(matches.query, now: .now, times: TimeReading()) else {
+            return true
+        }
+        var labels: [String] = []
+        var words: [String] = []
+        for term in typed.query.expression.terms {
+            switch term {
+            case .word(let text), .text(let text):
+                words.append(String(decoding: text.folded, as: UTF8.self))
+            case .member(let member):
+                let path: [String] = member.path.map { String(decoding: $0, as: UTF8.self) }
+                labels.append(path.joined(separator: ".").lowercased() + ":")
+            default: break
+            }
+        }
+        // `customer:ada` stands for the member, and for that text with its label.
+        return words.contains { word in !labels.contains { word.hasPrefix($0) } }
+    }
+
     /// Whether the reason contains a text that is to be erased.
     func isQuoted(in reason: String) -> Bool {
-        (texts + (matches?.texts ?? [])).contains {
+        allTexts.contains {
             TextCondition(term: $0, in: .all).isFound(in: Array(reason.utf8))
         }
     }
@@ -93,13 +119,12 @@ struct ErasureSelection {
     func printWarnings(reason: String, explains: Bool) {
         if explains { Warnings.print("selecting events with \(understood)") }
         for warning in idleExclusions { Warnings.print("warning: \(warning)") }
-        let texts = texts + (matches?.texts ?? [])
         if isQuoted(in: reason) {
             StandardStream.error.write(
                 "warning: --reason contains the text to be erased, and a reason stays in the log "
                     + "for good\n")
         }
-        if explains, !texts.isEmpty {
+        if explains, matchesInsideWords {
             StandardStream.error.write(
                 "note: text also matches inside longer words, as ada@ does in nada@. Read the events "
                     + "with `daybook search` before you erase them\n")

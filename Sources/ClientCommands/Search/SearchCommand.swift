@@ -60,6 +60,7 @@ package enum SearchCommand {
                 "hint: a name with spaces needs quotes: --query \(ShellWord.quoted(quoted))")
         }
         arguments.warnOfUnknownApplications()
+        arguments.warnOfEmptyPeriod()
     }
 
     /// `script:"Stock sync"` for `script:Stock sync`; nil if the query has any other form.
@@ -225,8 +226,11 @@ package enum SearchCommand {
 
     /// The beginning of the notes, on one line.
     private static func notes(_ row: Int, _ answer: JSONAnswer) -> String {
+        let isTerminal: Bool = StandardStream.output.isTerminal
         let notes: [String] = answer.elements("notes", row).prefix(notesWidth).map {
-            answer.document.string($0, from: answer.bytes.span) ?? answer.raw($0)
+            isTerminal
+                ? NoteText.readable($0, answer)
+                : answer.document.string($0, from: answer.bytes.span) ?? answer.raw($0)
         }
         let words: [Substring] = notes.joined(separator: "; ").prefix(4 * notesWidth)
             .split(whereSeparator: \.isWhitespace)

@@ -74,6 +74,14 @@ extension Arguments {
                 + alternative)
     }
 
+    /// Warns if no event can lie between `--since` and `--before`.
+    func warnOfEmptyPeriod() {
+        guard let since = value("since"), since == value("before") else { return }
+        Warnings.print(
+            "warning: --since and --before are the same, so the period is empty. For one day, "
+                + "give the next day as --before")
+    }
+
     /// After an empty result: names the applications in the selection that do not exist.
     func warnOfUnknownApplications() {
         let query = try? TypedQuery(value("query") ?? "", now: .now, times: TimeReading())

@@ -1,3 +1,4 @@
+import Bytes
 import ClientCommands
 import Linux
 import Records
@@ -85,9 +86,13 @@ enum CommandLineProgram {
     ) throws(UsageError) {
         let count = arguments.positional.count
         if count > command.operandCount, !command.repeatsLast {
+            let words: String = ShellWord.quoted(arguments.positional.joined(separator: " "))
+            let advice: String =
+                command.name == "search"
+                ? ": put several words in quotes, as in daybook search --query \(words)" : ""
             throw UsageError(
                 "unexpected argument \"\(arguments.positional[command.operandCount])\" for "
-                    + "`\(command.name)`")
+                    + "`\(command.name)`\(advice)")
         }
         let least = command.operandCount - (command.isLastOptional ? 1 : 0)
         if count < least { throw UsageError("\(command.operands) is missing") }
@@ -95,12 +100,18 @@ enum CommandLineProgram {
 
     /// Words that people try, and the command that does what they want.
     private static let guesses: [String: String] = [
-        "log": "search", "logs": "search", "find": "search",
+        "log": "search", "logs": "search", "find": "search", "query": "search",
+        "import": "append",
         "failed": "search --query outcome:failed", "failures": "search --query outcome:failed",
         "errors": "search --query outcome:failed",
     ]
 
     private static func unknown(_ words: [String]) -> UsageError {
+        if words.starts(with: ["user", "revoke"]) {
+            return UsageError(
+                "unknown command user revoke; to suspend a user: "
+                    + "daybook user update EMAIL --access none --revoke-tokens")
+        }
         let group = CommandNames.verbs(of: words[0]).map { "\(words[0]) \($0.verb)" }
         if !group.isEmpty {
             return UsageError("expected one of: \(group.joined(separator: ", "))")
