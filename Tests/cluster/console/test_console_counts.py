@@ -245,7 +245,7 @@ def test_starts_in_distant_years_leave_the_pages_working(scene):
                 distant.shows(year)
                 distant.row(year).click()
                 shown = "19(69|70)" if year == "1970" else year
-                expect(page.locator("#lead")).to_contain_text(re.compile(f"It started on .* {shown}, "))
+                expect(page.locator("#lead")).to_contain_text(re.compile(f"This run started on .* {shown}, "))
 
 
 def test_of_many_events_the_newest_are_counted_first_and_marked_as_a_part(scene):

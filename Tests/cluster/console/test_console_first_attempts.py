@@ -43,6 +43,11 @@ class TestFirstAttempts:
             press(page, "Preview")
             expect(page.locator("#preview")).to_have_text("No event would be erased.")
             expect(page.get_by_role("dialog")).to_contain_text("Under a legal hold, and not erased (1)")
+            page.keyboard.press("Escape")
+            expect(page.locator("#cases")).to_contain_text("audit (for the events that happened from 1 Mar 2020")
+            page.goto(visit.address("#/event/march-1"))
+            expect(page.locator("#held")).to_contain_text("on legal hold for “Audit”")
+            expect(page.get_by_role("link", name="Erase …")).to_have_count(0)
         erasure = {"unique_id": "march-1", "reason": "test"}
         assert visit.server.ask("POST", "/v1/erasures", erasure).status == 409
         visit.server.call("DELETE", "/v1/case-holds/Audit")
@@ -61,7 +66,19 @@ class TestFirstAttempts:
             expect(page.locator("#history")).to_contain_text("Recorded by Daybook")
             expect(page.locator("#history")).to_contain_text("started 5 Mar 2020")
             expect(page.locator(".around")).to_contain_text("started 5 Mar 2020")
+            expect(page.locator('.around a[href$="/march-0"]')).to_have_count(1)
             visit.look(page, "imported-event")
+
+    def test_a_viewer_of_an_application_without_events_is_said_to_see_nothing(self, visit, march):
+        visit.server.append([*march, event("unowned")])
+        with visit.page(visit.server.admin_token, "#/people") as page:
+            press(page, "Add a user")
+            choice = page.get_by_role("dialog").locator("select[name=application]")
+            choice.select_option("planoauth")
+            expect(page.locator("#no-events")).to_contain_text("planoauth has no events. Events sent with the first")
+            visit.look(page, "viewer-without-events")
+            choice.select_option("planox2")
+            expect(page.locator("#no-events")).to_be_empty()
 
     def test_a_login_after_no_access_draws_the_page_and_changes_says_so(self, visit, march):
         visit.server.append(march)

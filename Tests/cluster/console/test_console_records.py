@@ -107,7 +107,7 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
         (
             "Created a monitor",
             "nightly",
-            re.compile("query: script:Nightly.*Alerts when a script fails 2 times in a row"),
+            re.compile("query: script:Nightly.*Sends an alert when a script fails 2 times in a row"),
         ),
         ("Dismissed a problem", "Brüchig", "“Failing”"),
         ("Undid a dismissal", "Brüchig", "“Failing”"),

@@ -86,7 +86,7 @@ def day_label(day):
 
 def runs_title(day, runs, is_missed=False):
     failed = sum(1 for run in runs if run.error)
-    remarks = f", {failed} failed" * bool(failed) + ", did not run when due" * is_missed
+    remarks = f", {failed} failed" * bool(failed) + ", overdue" * is_missed
     return f"{day_label(day)}: {len(runs)} run{'s' * (len(runs) != 1)}{remarks}"
 
 
@@ -172,7 +172,7 @@ def compare_overview(site, page, zone):
     missed = (stopped + timedelta(days=1)).astimezone(ZoneInfo(zone)).date()
     for address, shown, sums in rows:
         days = by_day(site.runs, script_of(address), zone, now, 14)
-        expected = [runs_title(*day, script_of(address) == DEAD and day[0] == missed) for day in days.items()]
+        expected = [runs_title(*day, script_of(address) == DEAD and day[0] >= missed) for day in days.items()]
         assert shown == expected, f"the days of {address}"
         runs = [run for day in days.values() for run in day]
         assert sums == [len(runs), sum(1 for run in runs if run.error)], f"the sums of {address}"

@@ -61,7 +61,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         page.get_by_role("navigation").get_by_role("link", name="Scripts").click()
         page.get_by_role("link", name="backup", exact=True).click()
         press(page, "Monitor this script")
-        page.get_by_role("checkbox", name="ntfy", exact=True).check()
+        expect(page.get_by_role("checkbox", name="ntfy", exact=True)).to_be_checked()
         page.get_by_label("Expected runs").select_option("interval")
         page.get_by_text("More options").click()
         for label, seconds in (("A run at least every", "5"), ("A run may be late by", "1")):
@@ -73,7 +73,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         assert "backup" in message["title"] and "db1" in message["message"], message
         page.reload()
         expect(page.locator("#alerts")).to_contain_text("every 5 seconds on db1")
-        expect(page.locator("#alerts")).to_contain_text("ntfyDelivered")
+        expect(page.locator("#alerts")).to_contain_text("about any script or as a test: Delivered")
         expect(page.locator("#runs-chart .day-bars .missed")).to_have_count(1)
         visit.look_twice(page, "script-alerts")
         page.goto(visit.address("#/monitors"))

@@ -1,10 +1,11 @@
 // Administrative records in words.
 
 import { EVERYTHING, NONE } from "./access.js";
-import { gainText } from "./directory.js";
+import { REACHES, gainText } from "./directory.js";
 import { plural } from "./dom.js";
 import { ruleText } from "./monitor-text.js";
 import { PROBLEMS } from "./problems.js";
+import { targetName } from "./targets.js";
 import { whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -75,10 +76,20 @@ export function actionText(action, details) {
 }
 
 /** @param {string} name */
-const fieldText = (name) => name.replaceAll("_", " ");
+const fieldText = (name) => (name === "reach" ? "applies to" : name.replaceAll("_", " "));
 
 /** @param {unknown} value */
 const valueText = (value) => [value ?? []].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ");
+
+/**
+ * A field's value in the words of the form that sets it.
+ * @param {string} name @param {unknown} value
+ */
+function fieldValueText(name, value) {
+  if (name === "reach") return REACHES[String(value)] ?? valueText(value);
+  if (name !== "targets") return valueText(value);
+  return valueText(value).replace(/(\w+):([^\s,]+)/g, (_, kind, target) => targetName(kind, target));
+}
 
 /**
  * The changes of a user's access in the words of People, and the other changes.
@@ -110,7 +121,7 @@ export function changeTexts({ action, details }, roleName) {
 }
 
 /**
- * A line for each changed field, such as "reach: own → all", and for each gain of access. A personal or secret field has
+ * A line for each changed field, such as "time zone: UTC → Europe/Vienna", and for each gain of access. A personal or secret field has
  * no values. What was created or deleted has one line, without the settings that are off.
  * @param {string} action @param {Row} details @returns {string[]}
  */
@@ -123,7 +134,7 @@ function fieldTexts(action, details) {
     const unsaid = changes.filter(([name]) => !(action.startsWith("monitors/") && details.per && RULE_FIELDS.includes(name)));
     return [facts(Object.fromEntries(unsaid.map(([name, change]) => [name, change.changed ? word : change[side] || false]))), ...gains];
   }
-  return [...changes.map(([name, change]) => `${fieldText(name)}: ${change.changed ? "changed" : `${valueText(change.old) || "none"} → ${valueText(change.new) || "none"}`}`), ...gains];
+  return [...changes.map(([name, change]) => `${fieldText(name)}: ${change.changed ? "changed" : `${fieldValueText(name, change.old) || "none"} → ${fieldValueText(name, change.new) || "none"}`}`), ...gains];
 }
 
 /**
@@ -196,5 +207,5 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
  */
 function facts(details, showsFalse = false) {
   return Object.entries(details).filter(([, value]) => value !== undefined && (showsFalse || value !== false) && value !== "" && value?.length !== 0)
-    .map(([name, value]) => `${fieldText(name)}: ${valueText(value)}`).join(" · ");
+    .map(([name, value]) => `${fieldText(name)}: ${fieldValueText(name, value)}`).join(" · ");
 }

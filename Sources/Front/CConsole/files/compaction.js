@@ -13,9 +13,9 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "They are removed entirely. Only this choice stops Daybook's data from growing forever." },
-  { value: "newer-than", title: "Empty old events", hint: "Their content is deleted. Their IDs are kept, so the same event is not recorded twice." },
-  { value: "latest", title: "Keep only each event's newest version", hint: "You lose the history of changes, but no event." },
+  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. Only this choice stops Daybook's data from growing forever." },
+  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Only their IDs stay, so that an old event that is sent again is not recorded twice." },
+  { value: "latest", title: "Keep only each event's newest version", hint: "Every event stays, but you can no longer see what it said before it was changed." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
@@ -61,11 +61,11 @@ async function dryRun(path, body, report, signal) {
   const freed = total.before - total.after;
   return { removed, parts: [
     make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
-      `${plural(total.kept, "version")} would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
+      `${plural(total.kept, "version")} of events would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["Each update of an event is one version, so a run usually has two: its start and its end. The numbers include Daybook's records of logins and changes.", "Events on legal hold are not removed.",
+    notes(["Daybook stores a new version of an event whenever it changes, usually at a run's start and at its end. These numbers also count Daybook's own records of logins and changed settings.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
-      "The clean-up may remove more than this, for example if you release a hold first."], "soft")] };
+      "More may be removed than this preview shows, for example if you first release a legal hold."], "soft")] };
 }
 
 /** @param {number} expired @param {number} compacted */

@@ -19,7 +19,7 @@ import { shellQuoted } from "./tokens.js";
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
 const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
 Set Variable [ $event ; Value: Get ( ScriptResult ) ]
-# Your steps go here. Read the error number right after the step that can fail.
+# Your steps go here. The next line must directly follow the step that can fail.
 Set Variable [ $error ; Value: Get ( LastError ) ]
 Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
@@ -55,7 +55,7 @@ export async function showConnect(_, signal) {
 
 function tokenSource() {
   return make("p", { id: "token-source" }, "The three ways below need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
-    ? ["Make one under ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make one for you.");
+    ? ["Make a token under ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make a token for you.");
 }
 
 /** @param {string} id @param {string} title @param {string} summary @param {(Child | Child[])[]} parts */
@@ -77,19 +77,19 @@ const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} 
 
 /** @param {Address} address */
 function collectorWay(address) {
-  return way("collector", "Read FileMaker Server's logs", "Records scheduled runs and their errors. No script has to change.",
+  return way("collector", "Read FileMaker Server's logs", "Records the scripts that FileMaker Server runs on a schedule, and their errors. You do not have to change any script.",
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
-    notes(["Run this on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
-      "Make a token of the kind “Collect logs”, and save it in `/etc/daybook/token`.",
-      "The file `collect.state` remembers how far the logs were read, so always start the command in the same folder.",
-      "To see first what it would record, use `--dry-run` in place of `--follow` and `--state`."]));
+    notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
+      "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
+      "Always start the command in the same folder: it notes there, in the file `collect.state`, how far it has read.",
+      "To try the command without recording anything, replace `--follow --state collect.state` with `--dry-run`."]));
 }
 
 /** @param {Address} address */
 function jobWay(address) {
   return way("job", "Wrap a job in daybook run", "Records the start, stop, exit code and last output of any command on Linux.",
     commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"),
-    notes(["Put in your job's name, and its command after `--`. Save the token in `/etc/daybook/token`.",
+    notes(["Replace `Nightly backup` with your job's name, and `/usr/local/bin/backup` with its command. Save your token in the file `/etc/daybook/token`.",
       "The job runs even if Daybook is down, and its events are sent later."]));
 }
 
@@ -97,7 +97,7 @@ function jobWay(address) {
 function scriptsWay(templates, address) {
   const parts = typeof templates === "string" ? [make("p", { class: "bad", role: "alert" }, `The scripts could not be loaded. ${templates}`)]
     : pasteSteps(fillTemplates(templates, address), address);
-  return way("filemaker", "Paste scripts into a FileMaker file", "Records the scripts that you choose, also on people's computers, with account and outcome.", parts);
+  return way("filemaker", "Paste scripts into a FileMaker file", "Records who ran a script and whether it worked, on the server or on people's computers.", parts);
 }
 
 /** @param {Files} files @param {Address} address */
@@ -110,16 +110,19 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download this program and run it. It copies a table, and then the scripts, for you to paste into FileMaker. The scripts send their events to ", code(address.apiURL), "."),
+    make("p", null, "Download the helper below, and run it on a computer with FileMaker Pro. The helper puts Daybook's table on the clipboard, and later Daybook's scripts, so that you can paste them. The scripts send their events to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
-      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. Check that a layout ", code("DaybookWaiting"), " shows the new table. If there is no such layout, create it."),
-      make("li", null, "Press Enter in the terminal. Open Scripts > Script Workspace, click into the list of scripts, and paste."),
-      make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with the token."),
-      make("li", null, "Let every privilege set run the scripts, view the layout, and view, create, edit and delete the table's records. Schedule ", code("Daybook Send Waiting"), " every minute."),
-      make("li", null, "If the file has window triggers, let their scripts exit with True when ", code("Get ( LayoutTableName )"), " is ", code("DaybookWaiting"), "."),
-      make("li", null, "Type these steps into each script that you want recorded.")),
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", where events wait until they are sent. If FileMaker does not add a layout of the same name for that table, add one yourself."),
+      make("li", null, "Press Enter in the helper's window to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
+      make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with your token."),
+      make("li", null, "Under File > Manage > Security, let every privilege set run Daybook's scripts and view the layout ", code("DaybookWaiting"), ". Also let every privilege set view, create, edit and delete records in that table."),
+      make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),
+      make("li", null, "Type the steps below into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "These files have not been tried in FileMaker itself. Try them in a copy of your file first."),
+    make("p", { class: "soft" }, "Daybook's table and scripts have not been tried in FileMaker itself. Try them in a copy of your file first."),
+    make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
+      make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To skip that window, begin each trigger's script with these steps:"),
+      make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),
     make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -27,16 +27,18 @@ function dayLabel({ date }) { return `${WEEKDAY.format(new Date(date))} ${dateLa
 export function runsText(runs, failures) { return `${plural(runs, "run")}${failures ? `, ${failures.toLocaleString("en")} failed` : ""}`; }
 
 /** @param {Day} day */
-function dayText({ runs, failures, isMissed }) { return `${runsText(runs, failures)}${isMissed ? ", did not run when due" : ""}`; }
+function dayText({ runs, failures, isMissed }) { return `${runsText(runs, failures)}${isMissed ? ", overdue" : ""}`; }
 
 /**
- * Marks the days with a due time that the server names. That is the first one of each problem or incident.
+ * Marks the first missed time of each problem or incident, which is all that the server names, and each later day without a run while the problem lasts.
  * @param {Row} script @param {Day[]} days @param {string[]} [reported] @returns {Day[]}
  */
 function withMisses(script, days, reported = []) {
-  const overdue = [...script.details, ...script.dismissed].filter((detail) => detail.problem === "overdue" && detail.due_at);
-  const times = [...reported, ...overdue.map((detail) => detail.due_at)].map(Date.parse);
-  return days.map((day) => ({ ...day, isMissed: times.some((time) => Date.parse(day.start) <= time && time < Date.parse(day.end)) }));
+  const dueTimes = (/** @type {Row[]} */ details) => details.filter((detail) => detail.problem === "overdue" && detail.due_at).map((detail) => Date.parse(detail.due_at));
+  const times = [...reported.map(Date.parse), ...dueTimes([...script.details, ...script.dismissed])];
+  const overdueSince = Math.min(...dueTimes(script.details));
+  return days.map((day) => ({ ...day,
+    isMissed: (!day.runs && overdueSince < Date.parse(day.end)) || times.some((time) => Date.parse(day.start) <= time && time < Date.parse(day.end)) }));
 }
 
 /**
@@ -74,7 +76,7 @@ export function smallBars(script, report) {
     make("a", { href: dayAddress(script, day), tabindex: -1, title: `${dayLabel(day)}: ${dayText(day)}` }, runSegments(day, top)))));
 }
 
-export function runsLegend() { return legends(legend("total", "runs"), legend("failures", "failed"), legend("missed", "did not run")); }
+export function runsLegend() { return legends(legend("total", "runs"), legend("failures", "failed"), legend("missed", "overdue")); }
 
 /** @param {Row} report of one script @param {string[]} reported due times that monitors have reported as missed */
 export function runsChart(report, reported) {

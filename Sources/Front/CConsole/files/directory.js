@@ -46,7 +46,7 @@ export async function readApplications(signal) {
   const rows = await listAll("applications", signal);
   const slugs = rows.length ? rows.map((row) => String(row.slug)).sort() : [who().application].filter(Boolean);
   const usual = [who().application, (await settings()).application, lastApplication(), FIRST_APPLICATIONS[0]].find((slug) => slugs.includes(slug));
-  return { rows, options: slugs.map((slug) => [slug, applicationName(slug, { rows })]), usual: usual ?? slugs[0] ?? "" };
+  return { rows, options: slugs.map((slug) => [slug, optionText(slug, rows)]), usual: usual ?? slugs[0] ?? "" };
 }
 
 /**
@@ -64,13 +64,19 @@ export function applicationName(slug, { rows }) {
   return isNamed(row) ? `${row?.name} (${slug})` : String(slug);
 }
 
+/** @param {string} slug @param {Row[]} rows */
+function optionText(slug, rows) {
+  const name = applicationName(slug, { rows });
+  return FIRST_APPLICATIONS.indexOf(name) > 0 ? `${name} (built in, rarely needed)` : name;
+}
+
 /**
  * Explains the built-in applications, if a list offers them.
  * @param {Applications} applications
  */
 export function applicationsNote({ options }) {
   return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
-    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. If you have only one FileMaker solution, keep the one that is chosen.");
+    && make("p", { class: "soft application-note" }, "Daybook can keep several FileMaker solutions apart, and calls each an application. If you have only one solution, leave this choice as it is.");
 }
 
 /**

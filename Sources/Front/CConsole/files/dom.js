@@ -91,3 +91,11 @@ export function plural(count, thing) {
   const things = /[^aeiou]y$/.test(thing) ? `${thing.slice(0, -1)}ies` : `${thing}s`;
   return `${count.toLocaleString("en")} ${count === 1 ? thing : things}`;
 }
+
+/**
+ * A text whose durations, such as "1 min 48 s", each stay on one line.
+ * @param {string} text
+ */
+export function withWholeDurations(text) {
+  return text.split(/(\b\d[\d.]* (?:ms|s|min|h|d)\b(?: \d+ (?:s|min|h)\b)?)/).map((part, index) => (index % 2 ? make("span", { class: "unbroken" }, part) : part));
+}

@@ -40,7 +40,7 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'Text also matches inside words, and in any case: "Anna Berger" finds "Hanna Bergers" too.';
-const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. Each backup still has the events until you update it with `daybook backup`.";
+const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. Your backups still contain the erased events. To remove them from a backup, run `daybook backup` again with that backup's folder.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
@@ -88,7 +88,7 @@ async function preview(given, report, signal) {
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "It cannot be undone, and these event IDs cannot be used again.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "The text is also erased from old alert settings.",
-    query ? "Only the events listed here are erased." : "If an event ID contains a person's name, it may remain in Daybook's list of past searches. To erase it there, use `daybook erase --search`.",
+    query ? "Only the events listed here are erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 

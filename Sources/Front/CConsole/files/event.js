@@ -6,6 +6,7 @@ import { copy, find, make, offer } from "./dom.js";
 import { compareWithEarlier, readEarlierRuns, runBars } from "./earlier-runs.js";
 import { backToEvents, lastSearch } from "./events.js";
 import { historySection, readHistory } from "./history.js";
+import { heldText } from "./holds.js";
 import { indented } from "./json.js";
 import { notesTable } from "./notes-table.js";
 import { decidingMembers, explainOutcome, failureReason, isFailed } from "./outcome.js";
@@ -29,23 +30,30 @@ export async function showEvent(id, signal) {
   const row = revisions[revisions.length - 1];
   document.title = `${row.script_name ?? "Removed event"} – Daybook`;
   if (row.erased || row.compacted) return showRemoved(row, signal);
-  const lead = make("p", { class: "lead", id: "lead" }, row.start_time_utc && `It started on ${whole(row.start_time_utc)}.`, zoneDoubt(revisions[0]));
+  const lead = make("p", { class: "lead", id: "lead" }, row.start_time_utc && `This run started on ${whole(row.start_time_utc)}.`, zoneDoubt(revisions[0]));
   const runs = make("div");
   const around = make("section");
   const history = historySection(revisions);
   // The start and the stop of an ordinary run are no news.
   const isPlainRun = row.revision === 2 && row.stop_time && !revisions[0].stop_time;
   const canSearch = may("audit_events_fmp/index");
+  const buttons = actions(row, path);
   find("main").replaceChildren(make("p", { class: "crumbs" }, backToEvents(), canSearch && make("a", { href: scriptAddress(row) }, "All runs of this script")),
     make("h1", null, heading(row), reason(row)), lead, (!isPlainRun && history) || "", runs,
-    make("div", { class: "pair" }, make("section", null, notesTable(row, lastSearch()), make("h2", null, "Details"), sent(row), actions(row, path), proof(row)), around),
+    make("div", { class: "pair" }, make("section", null, notesTable(row, lastSearch()), make("h2", null, "Details"), sent(row), buttons, proof(row)), around),
     (isPlainRun && history) || "");
   const drawRuns = (/** @type {Row[]} */ earlier) => {
     if (!earlier.length) return;
     lead.append(make("span", null, compareWithEarlier(row, earlier)));
     runs.replaceChildren(runBars(row, earlier));
   };
-  await Promise.all([canSearch && row.start_time_utc && readEarlierRuns(row, signal).then(drawRuns).catch(warnIn(runs, "Earlier runs", signal)),
+  const showHold = (/** @type {string} */ text) => {
+    if (!text) return;
+    for (const link of buttons.querySelectorAll("a")) link.remove();
+    buttons.before(make("p", { id: "held" }, text, " ", make("a", { href: "#/retention" }, "Show the holds")));
+  };
+  // If the holds cannot be read, the buttons stay: the server refuses to erase a held event.
+  await Promise.all([may("holds/index") && heldText(revisions, signal).then(showHold, () => {}), canSearch && row.start_time_utc && readEarlierRuns(row, signal).then(drawRuns).catch(warnIn(runs, "Earlier runs", signal)),
     may("events/replay") && neighbours(row, around, signal).catch(warnIn(around, "Other events", signal))]);
 }
 
@@ -136,7 +144,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "The check passed: this event's checksum is in the log that this server signed. To prove its content to others, export it as a signed archive. "
+      const said = canCheck() ? "The signature is valid: Daybook has signed its record of this event. To prove to others what the event says, export it as a signed archive. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
@@ -151,8 +159,10 @@ function proof(row) {
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
 async function neighbours(row, place, signal) {
   const found = await list(`/v1/events?from=${Math.max(row.sequence - 10, 0)}&until=${row.sequence + 11}`, signal);
-  place.append(make("h2", null, "Events just before and after"), make("p", { class: "soft" }, "The time on the left is when Daybook recorded each one."),
-    make("ol", { class: "around" }, found.filter((other) => other.unique_id).map((other) => make("li", null,
+  // An event is listed once, by its newest revision among these.
+  const newest = new Map(found.map((other) => [other.unique_id, other]));
+  place.append(make("h2", null, "Events just before and after"), make("p", { class: "soft" }, "The time on the left is when Daybook recorded the event."),
+    make("ol", { class: "around" }, found.filter((other) => other.unique_id && newest.get(other.unique_id) === other).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
       make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`,
         isLate(other) && make("div", { class: "soft" }, `started ${moment(other.start_time_utc)}`)),

@@ -104,7 +104,7 @@ async function save(query, choice, tell, signal) {
 /** @param {Query} query @param {Choice} choice */
 function explain(query, choice) {
   const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
-  if (!isTar(choice)) return `${choice.format === "csv" ? "Each row says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
+  if (!isTar(choice)) return `${choice.format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
   return `${PROVES[choice.format]}${isByStart ? " An archive has the events that Daybook recorded in this period. A run that started then but was imported later is left out." : ""}`;
 }
 

@@ -31,7 +31,7 @@ export function parseAddress(text) {
     apiURL: `${scheme}://${host}${port ? `:${port}` : ""}${base}/api/v1/`,
     // Without a port, `--to` would mean 7400.
     to: `${scheme}://${host}:${port ?? (scheme === "https" ? 443 : 80)}${base}`,
-    warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. For another machine, enter the address by which it reaches Daybook." : unencrypted,
+    warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. If your server or job is on another machine, enter Daybook's network address instead." : unencrypted,
   };
 }
 

@@ -135,7 +135,7 @@ function changeItem({ name, before, after }) {
 /** @param {Line} line */
 function lineRow({ row, person, changes, remark }) {
   if (!row) return make("tr", { class: "gap" }, make("td", { colspan: 3 }, remark));
-  return make("tr", null, make("td", { class: "time" }, whole(row.recorded_at),
+  return make("tr", null, make("td", { class: "time", "data-title": "Recorded by Daybook" }, whole(row.recorded_at),
     row.revision === 1 && isLate(row) && make("div", { class: "soft" }, `started ${moment(row.start_time_utc)}`)),
     make("td", { class: "who" }, person ? [`${person.name}: ${valueText(person)}`, make("small", null, `sent by ${sender(row)}`)] : sender(row)),
     make("td", { class: "what" }, remark && make("div", { class: "soft" }, remark), changes.map(changeItem)));

@@ -74,3 +74,12 @@ export async function readCaseHeld(signal) {
     return { ids: [], isComplete: false };
   }
 }
+
+/**
+ * Whether a hold covers the event with these revisions.
+ * @param {Scope} scope @param {Row[]} revisions
+ */
+export function covers({ application, script_name: script, recorded_since: since, recorded_until: until }, revisions) {
+  return revisions.some((row) => (!application || row.application === application) && (!script || row.script_name === script)
+    && (!since || Date.parse(row.recorded_at) >= Date.parse(since)) && (!until || Date.parse(row.recorded_at) < Date.parse(until)));
+}

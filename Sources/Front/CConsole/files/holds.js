@@ -5,7 +5,7 @@ import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { findByIDs } from "./erasure-search.js";
 import { checkbox, errorText, field, formDialog, pause, reasonField, sectionHead, select } from "./forms.js";
-import { findMissed, readCovered } from "./hold-coverage.js";
+import { covers, findMissed, readCovered } from "./hold-coverage.js";
 import { agreed, table } from "./lists.js";
 import { may } from "./session.js";
 import { fromField, moment, whole, zoneName } from "./time.js";
@@ -20,6 +20,7 @@ import { fromField, moment, whole, zoneName } from "./time.js";
 /** Holds that are listed until the user asks for all. */
 const SHOWN_HOLDS = 50;
 const TYPING_MILLISECONDS = 300;
+const REASON_BYTES = 1000;
 
 /** The case hold that was added last in this tab. */
 let newCase = "";
@@ -34,6 +35,17 @@ export async function listHolds(signal) {
     hasMore = page.more && page.holds.length > 0;
   }
   return holds;
+}
+
+/**
+ * Says that an event is held; "" if it is not.
+ * @param {Row[]} revisions @param {AbortSignal} signal
+ */
+export async function heldText(revisions, signal) {
+  const [holds, { case_holds: cases }] = await Promise.all([listHolds(signal), ask("/v1/case-holds", { signal })]);
+  const names = cases.filter((/** @type {Scope} */ hold) => covers(hold, revisions)).map((/** @type {Row} */ hold) => `“${hold.name}”`);
+  const isHeld = names.length > 0 || holds.some((hold) => hold.unique_id === revisions[revisions.length - 1].unique_id);
+  return isHeld ? `This event is on legal hold${names.length ? ` for ${names.join(", ")}` : ""}, so it cannot be removed or erased.` : "";
 }
 
 /** @param {Button} button @param {AbortSignal} signal */
@@ -53,9 +65,24 @@ export async function holdsSection(button, signal) {
       button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), ""))];
 }
 
+/** @param {Scope} scope */
+function periodText({ recorded_since: since, recorded_until: until }) {
+  return [since && `from ${whole(since)}`, until && `before ${whole(until)}`].filter(Boolean).join(" and ");
+}
+
+/**
+ * A widened hold names other times than those that were asked for, so its reason keeps them if there is room.
+ * @param {string} reason @param {Scope} typed @param {Scope} saved
+ */
+function withAskedPeriod(reason, typed, saved) {
+  const longer = `${reason} (for the events that happened ${periodText(typed)}, ${zoneName()})`;
+  return periodText(typed) !== periodText(saved) && new Blob([longer]).size <= REASON_BYTES ? longer : reason;
+}
+
 /** @param {Row} hold */
-function scopeText({ application, script_name: script, recorded_since: since, recorded_until: until }) {
-  const period = [since && `from ${whole(since)}`, until && `before ${whole(until)}`].filter(Boolean).join(" and ");
+function scopeText(hold) {
+  const { application, script_name: script } = hold;
+  const period = periodText(hold);
   return ["all events", application && `of ${application}`, script && `with the script "${script}"`, period && `recorded ${period}`].filter(Boolean).join(" ");
 }
 
@@ -156,7 +183,7 @@ async function planCase(typed, widens, signal) {
 
 /** @param {CasePlan} plan */
 function planParts({ scope, count, isEmpty, missed }) {
-  return [missed && make("p", { class: "warn" }, `Daybook recorded ${missed} of this period at another time, for example in an import. A hold goes by the time of recording.`),
+  return [missed && make("p", { class: "warn" }, `Daybook recorded ${missed} of this period at another time, for example in an import. A hold protects events by when Daybook recorded them, not by when they happened.`),
     make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
       !count ? "The events could not be counted." : isEmpty ? "This would hold no event now. Check the script's name and the dates." : `This will hold ${count}.`)),
     make("p", null, `The hold covers ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", future ones too"}. You can release the hold later, but not edit it.`)];
@@ -203,7 +230,7 @@ async function holdCase(signal) {
     const shown = plan;
     if (!shown) throw new Error("Nothing was held yet. Wait for the count, then choose Hold.");
     if (shown.isEmpty && !given.has("anyway")) throw new Error("Nothing was held: correct the fields, or tick the box.");
-    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...shown.scope } });
+    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: withAskedPeriod(String(given.get("reason")), read(given), shown.scope), ...shown.scope } });
     newCase = String(given.get("name"));
     say(`Case ${newCase} ${!shown.count ? "is saved. Check its count in the list" : shown.isEmpty ? "is saved, but holds no event" : `holds ${shown.count}`}`);
   });

@@ -1,7 +1,7 @@
 // Incidents as rows of a table. They hold no text of events, so names come from their runs, while those exist.
 
 import { ask } from "./api.js";
-import { make, plural, say } from "./dom.js";
+import { make, plural, say, withWholeDurations } from "./dom.js";
 import { formDialog, pause } from "./forms.js";
 import { PROBLEMS, dismissDetails, dismissalEffect, problemBadge, timeElement, timeText } from "./problems.js";
 import { eventAddress } from "./rows.js";
@@ -68,10 +68,10 @@ function incidentRow(incident, page) {
     make("td", { class: "kind" }, problemBadge(incident.problem)),
     make("td", { class: "who" }, run ? make("a", { href: scriptAddress(run), title: run.script_name }, nameOf(run.script_name)) : make("i", { class: "soft" }, "script unknown"),
       run && make("small", null, placeOf(run, page.namesApplications))),
-    make("td", { class: "what" }, make("p", null, make("span", { class: "sentence" }, incident.reason ?? causeText(incident)), make("small", null, "Alert raised ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
+    make("td", { class: "what" }, make("p", null, make("span", { class: "sentence" }, withWholeDurations(incident.reason ?? causeText(incident))), make("small", null, "Alert raised ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
       link(run, incident.problem === "overdue" ? "Open the last run" : "Open the run")))),
     make("td", { class: "state" }, closedAt ? [closing && incident.ending === "withdrawn" ? "Ended, but not recovered" : ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Open the run that ended it"))]
-      : make("small", null, incident.notified_at ? ["Queued for sending ", timeElement(incident.notified_at)] : "No message sent"),
+      : make("small", null, incident.notified_at ? ["Message created ", timeElement(incident.notified_at)] : "No message sent"),
       make("small", null, `monitor ${incident.monitor}`)),
     !closedAt && may("scripts/dismiss") && may("audit_events_fmp/index") && make("td", { class: "act" }, run && make("button", {
       class: "quiet", "data-key": `dismiss ${incident.id}`, "aria-label": `Dismiss: ${run.script_name} (${PROBLEMS[incident.problem]?.label.toLowerCase()})`, onclick: () => dismiss(incident, page),
@@ -85,7 +85,7 @@ function incidentRow(incident, page) {
  * @param {Row} incident
  */
 function causeText({ problem, count, due_at: due, usual_seconds: usual, limit_seconds: limit, recent_seconds: recent }) {
-  const usually = usual ? ` It usually takes ${duration(usual).replaceAll(" ", "\u00a0")}.` : "";
+  const usually = usual ? ` It usually takes ${duration(usual)}.` : "";
   const tooLong = limit ? `longer than its limit of ${duration(limit)}` : "much longer than usual";
   switch (problem) {
     case "failing": return count > 1 ? `${plural(count, "run")} in a row failed.` : "A run failed.";

@@ -117,7 +117,8 @@ async function openForm(title, monitor, isNew, save) {
     replaceKeepingFocus(chats, targetFields([...readFields(form).delivery.targets, `${added.kind}:${added.name}`], available, add));
     update();
   };
-  const chats = make("div", null, targetFields(monitor.targets ?? [], available, add));
+  const only = isNew && available?.targets.length === 1 && available.details?.[0];
+  const chats = make("div", null, targetFields(monitor.targets ?? (only?.kind ? [`${only.kind}:${only.name}`] : []), available, add));
   const asksForRuns = isNew && !monitor.title;
   const more = make("details", null, make("summary", null, "More options"), !asksForRuns && queryField(monitor), furtherFields(monitor, isNew));
   const form = /** @type {HTMLFormElement} */ (make("form", null, asksForRuns && queryField(monitor),

@@ -36,8 +36,8 @@ export function ruleText(monitor) {
   ].filter(Boolean).map(String);
   if (!parts.length) return "It sends no alerts.";
   return [
-    `Alerts when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
-    stated ? `Expects a run ${stated}.` : monitor.observed_schedule && "Daybook learns the schedule from earlier runs.",
+    `Sends an alert when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
+    stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns from earlier runs when each script should run.",
     monitor.grace_seconds > 0 && `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`,
     monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "All its runs count as one script.",
   ].filter(Boolean).join(" ");
@@ -48,7 +48,12 @@ export function ruleText(monitor) {
  * @param {Row} monitor
  */
 export function coverageText({ watches }) {
-  return Boolean(watches?.summary) && make("small", { class: watches.scheduled ? "watches" : "watches warn" }, `Watches ${watches.summary}.`);
+  return Boolean(watches?.summary) && make("small", { class: watches.scheduled ? "watches" : "watches warn" }, `This monitor watches ${watches.summary}.`);
+}
+
+/** @param {Row} monitor */
+export function waitText({ watches }) {
+  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Because Daybook has just started or was unavailable, alerts about missed and hanging runs may wait until ", timeElement(watches.waits_until), ".");
 }
 
 /**
@@ -60,7 +65,7 @@ export function recipients({ targets }, available, notifications = []) {
     const [kind, name] = target.split(":");
     if (isChatTarget(target)) {
       const detail = available?.details?.find((/** @type {Row} */ row) => row.name === name);
-      return make("div", null, targetName(kind, name), detail && make("small", null, deliveryText(detail)));
+      return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Its last message, about any script or as a test: ", deliveryText(detail)));
     }
     const failure = notifications.find((row) => row.recipient === target && !row.read_at);
     return make("div", null, target, failure && make("small", { class: "bad" }, "Mail failed ", timeElement(failure.created_at), `: ${failure.reason}`));
@@ -75,7 +80,7 @@ export function recipients({ targets }, available, notifications = []) {
 export function deliveryWarnings(targets, available) {
   const missing = targets.filter(isChatTarget).map((target) => target.split(":")[1]).filter((name) => available && !available.targets.includes(name));
   return [
-    !targets.length && "This monitor tells nobody yet. Its alerts only appear in this console.",
+    !targets.length && "This monitor tells nobody yet. Its alerts appear only on the Alerts page.",
     available && !available.mail && !targets.every(isChatTarget) && NO_MAIL,
     ...missing.map((name) => `This server has no target named ${name}.`),
   ].filter(Boolean).map((text) => make("p", { class: "warn" }, withCode(String(text))));
@@ -103,7 +108,7 @@ export function previewParts(preview) {
     preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `The next run is due ${whole(preview.next_due[0])} (${currentZone()}).`),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
-      : make("p", { id: "preview-count" }, `In the last ${days} it would have raised `, make("b", null, plural(total, "alert")), ` for ${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")}.`),
+      : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), ` (${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")} checked).`),
     !preview.complete && make("p", { class: "warn" }, "Not all runs could be read, so these numbers may be wrong."),
   ];
 }

@@ -6,7 +6,7 @@ import { formDialog, select } from "./forms.js";
 import { addReasons, incidentTable } from "./incidents.js";
 import { agreed } from "./lists.js";
 import { ALL_SCRIPTS, createMonitor, editMonitor, monitorOfScript, monitorPath, readTargets, testMonitor } from "./monitor-form.js";
-import { NOT_EVALUATED, coverageText, recipients, ruleText } from "./monitor-text.js";
+import { NOT_EVALUATED, coverageText, recipients, ruleText, waitText } from "./monitor-text.js";
 import { mute, quietText, removeQuietTime, unmute } from "./mute.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
@@ -89,7 +89,7 @@ function primary(button) {
 
 function introduction() {
   return make("div", { class: "empty" }, make("p", null, "There are no monitors yet, so nobody is told when a script does not run."),
-    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower. It also tells you when the script works again."));
+    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower. The monitor also tells you when the script works again."));
 }
 
 /** @param {Row[]} monitors @param {Row | null} available @param {ButtonMaker} button */
@@ -110,7 +110,7 @@ function monitorRow(monitor, available, button) {
     make("td", { class: "what" }, ruleText(monitor),
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
       coverageText(monitor),
-      Boolean(monitor.watches?.waits_until) && make("small", { class: "warn" }, "Daybook was just started or unavailable. Alerts about missed and hanging runs may wait until ", timeElement(monitor.watches.waits_until)),
+      waitText(monitor),
       monitor.next_due?.length > 0 && make("small", null, "The next run is due ", timeElement(monitor.next_due[0])),
       (monitor.quiet_times ?? []).map((/** @type {Row} */ quiet) => make("small", { class: quiet.active ? "quiet-time warn" : "quiet-time" }, quietText(quiet), " ",
         button("monitors/mute", "Remove", () => removeQuietTime(monitor, quiet), { name: `mute ${quiet.id} of ${monitor.name}` }))),

@@ -13,9 +13,9 @@ import { isExpired } from "./tokens.js";
 
 const TOOLS = [
   { value: "cron", title: "cron", hint: "Linux or macOS, with curl", text: cronLine,
-    steps: "Paste the line into `crontab -e`. Replace the time and `/usr/local/bin/backup` with your job's. It reports the start, the exit code and the end of the output." },
+    steps: "Paste the line into `crontab -e`. In that line, replace the schedule and `/usr/local/bin/backup` with your job's schedule and command. Daybook then records the job's start, its exit code and the end of its output." },
   { value: "powershell", title: "PowerShell", hint: "Windows' Task Scheduler", text: powerShellScript,
-    steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. It reports the start, the exit code and the end of the output." },
+    steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. Daybook then records the job's start, its exit code and the end of its output." },
   { value: "borgmatic", title: "borgmatic", hint: "The backup program", text: borgmaticSettings,
     steps: "Add this to borgmatic's configuration. From version 1.8 on, leave out the line `hooks:` and move the other lines two spaces to the left. It reports the start, success or failure, and its log." },
 ];
@@ -38,11 +38,11 @@ export async function pingParts(signal) {
     key = secret;
     made.replaceChildren(make("p", null, make("b", null, `The key of ${host}`), " is filled in below. Copy it now: nobody can see it again."), copyBlock(key, "Ping key", "ping-key"));
     draw();
-  }) : make("p", null, "An administrator can make a ping key for your host.");
+  }) : make("p", null, "Ask an administrator for a ping key, the secret part of the address that your job calls.");
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
-    " (opens in a new tab). Open it there and choose “Monitor this script” to be told when it fails or does not run.");
-  const more = /** @type {HTMLElement} */ (notes(["One key serves all jobs on a host. For another job, change the job's name above and copy the text again.",
-    "If a program asks for a Healthchecks.io URL, give it this URL."]));
+    " (opens in a new tab). Open the job there and choose “Monitor this script” to be told when it fails or does not run.");
+  const more = /** @type {HTMLElement} */ (notes(["All jobs on one machine can use the same ping key. For another job, change the job's name above and copy the text again.",
+    "Programs that can report to the service Healthchecks.io can use the address above instead."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");
     draw();

@@ -1,7 +1,7 @@
 // The four problems of scripts: their names, their rows, and dismissing them.
 
 import { ask } from "./api.js";
-import { make, plural } from "./dom.js";
+import { make, plural, withWholeDurations } from "./dom.js";
 import { eventAddress } from "./rows.js";
 import { linkedRow, nameOf, placeOf } from "./script-data.js";
 import { identity, runsAddress, scriptAddress, scriptKey } from "./script-links.js";
@@ -153,6 +153,6 @@ function describe({ script, problem }) { return `${script.script_name} (${PROBLE
  */
 function explanation({ problem, message, since, due_at: due, host_name: host, unique_id: id }) {
   const needsHost = host && !message.includes(` on ${host}`);
-  return make("p", null, make("span", { class: "sentence" }, message), make("small", null, due ? "Due " : "Since ", timeElement(due ?? since), needsHost ? [" on ", nameOf(host)] : null,
+  return make("p", null, make("span", { class: "sentence" }, withWholeDurations(message)), make("small", null, due ? "Due " : "Since ", timeElement(due ?? since), needsHost ? [" on ", nameOf(host)] : null,
     id ? [" · ", make("a", { href: eventAddress(id) }, problem === "overdue" ? "Open the last run" : "Open the run")] : null));
 }

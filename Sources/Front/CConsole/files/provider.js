@@ -40,7 +40,7 @@ async function draw(test, signal) {
   const button = (text, act, more) => make("button", { ...more, onclick: async () => { if (await act()) await draw(test && { ...test, isOutdated: true }, signal); } }, text);
   if (!provider.configured) {
     return show("Sign-in", LEAD, make("div", { class: "admin prose" },
-      make("p", null, "At your provider, register Daybook as a web application with the redirect address below. Then enter the client ID and client secret that you get."),
+      make("p", null, "At your sign-in provider, such as Microsoft or Google, register Daybook as a web application with the redirect address below. Then enter the client ID and client secret that you get."),
       !isSecureContext && make("p", { class: "warn" }, "Single sign-on needs HTTPS. Open this page by its https:// address first."),
       copyBlock(consoleAddress(), "Redirect address", "redirect-address"), make("div", { class: "actions" }, button("Set up a provider", () => editProvider(provider), { class: "main" }))));
   }

@@ -4,7 +4,7 @@ import { ask, call, list } from "./api.js";
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
 import { createMonitor, editMonitor, monitorOfScript, readTargets, testMonitor } from "./monitor-form.js";
-import { NOT_EVALUATED, recipients, ruleText, statedText } from "./monitor-text.js";
+import { NOT_EVALUATED, recipients, ruleText, statedText, waitText } from "./monitor-text.js";
 import { quietText } from "./mute.js";
 import { timeElement } from "./problems.js";
 import { replayParameters } from "./query.js";
@@ -91,8 +91,8 @@ export function alertSection(report, alerts, reload) {
     make("div", { class: "title" }, make("h2", null, "Alerts"), !hasOwn && button("monitors/create", "Monitor this script", () => createMonitor(monitorOfScript(script)))),
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
-      recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), silences(monitor),
-      make("small", null, "Set in the monitor ", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? ". " : ", which can watch other scripts too. ", ruleText(monitor)),
+      recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
+      make("small", null, "On the Alerts page, these settings are listed as “", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? "”. " : "”, and can apply to other scripts too. ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
 }
@@ -118,7 +118,7 @@ function expectations({ script, as_of: now }, monitors) {
   if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), make("small", null, due(monitor.next_due?.[0]))));
   const { schedule, schedule_count: count } = script;
   if (!schedule) return make("span", null, "At no fixed time, as far as Daybook can tell from its runs.");
-  return make("div", null, scheduleText(schedule), " on ", nameOf(schedule.host_name), make("small", null, schedule.expectation !== "stated" && "Daybook learned this from earlier runs. ",
+  return make("div", null, scheduleText(schedule), " on ", nameOf(schedule.host_name), make("small", null, schedule.expectation !== "stated" && "Daybook learned this schedule from earlier runs. ",
     !schedule.retired && due(schedule.next_due), count > 1 && `${count.toLocaleString("en")} hosts have a schedule. They are listed below.`));
 }
 
@@ -133,7 +133,8 @@ function whereText({ query, per }, { hosts, host_count: count }) {
 /** @param {Row} monitor @param {Row[]} incidents the newest first */
 function lastAlert(monitor, incidents) {
   const time = incidents.find((incident) => incident.monitor === monitor.name && incident.notified_at)?.notified_at;
-  return Boolean(time) && make("small", null, "The last alert about this script was queued for sending ", timeElement(time), ".");
+  return time ? make("small", null, "The last message about this script was created ", timeElement(time), ".")
+    : monitor.targets.length > 0 && make("small", null, "No recent message about this script is on record.");
 }
 
 /** @param {Row} monitor */

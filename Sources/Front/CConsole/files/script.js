@@ -65,7 +65,8 @@ function figures(script) {
   const figure = (/** @type {string} */ name, /** @type {(Child | Child[])[]} */ ...value) => make("div", null, make("dt", null, name), make("dd", null, ...value));
   return make("dl", { class: "key-figures" },
     figure("Last run", runLink(last), " ", outcomeText(last), script.host_count > 1 && make("span", { class: "soft" }, " on ", nameOf(last.host_name)), lastRunRemark(script)),
-    figure("Usually takes", duration(script.median_seconds)), figure("95% finish within", duration(script.p95_seconds)));
+    // The problem above gives the durations before and now; these would mix both.
+    !findings([script], "details", "slower").length && [figure("Usually takes", duration(script.median_seconds)), figure("95% finish within", duration(script.p95_seconds))]);
 }
 
 /** @param {string} id @param {string} title @param {Child} aside @param {Child[]} content */

@@ -170,7 +170,7 @@ export function fromField(field) {
 }
 
 /**
- * A schedule's times of day by today's clocks of the zone that is shown, such as ", which is 05:00 in Berlin". Empty if they are the same.
+ * A schedule's times of day by today's clocks of the zone that is shown, such as ", which is 05:00 in Berlin". Empty if they are the same, or the runs go on all day.
  * @param {string} schedule in words @param {string} timeZone the schedule's
  */
 export function shownClock(schedule, timeZone) {
@@ -182,7 +182,8 @@ export function shownClock(schedule, timeZone) {
   }
   const times = [...schedule.matchAll(/(\d\d?):(\d\d)/g)].map(([, hour, minute]) => (Number(hour) * 60 + Number(minute)) * 60000 + shift)
     .map((time) => `${new Date(time).toISOString().slice(11, 16)}${time < 0 ? " the day before" : time >= DAY ? " the next day" : ""}`);
-  return shift && times.length ? `, which is ${times.join(", ")} in ${zoneName().split(",")[0]}` : "";
+  const isAllDay = times.length === 1 && /every (\d+ )?(hour|minute)/.test(schedule);
+  return shift && times.length && !isAllDay ? `, which is ${times.join(", ")} in ${zoneName().split(",")[0]}` : "";
 }
 
 /**

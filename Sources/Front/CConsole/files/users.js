@@ -1,13 +1,14 @@
 // Adding, changing and deleting users.
 
 import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel } from "./access.js";
-import { call } from "./api.js";
+import { call, list } from "./api.js";
 import { applicationName, applicationsNote } from "./directory.js";
 import { make, say } from "./dom.js";
 import { checkbox, choices, copyBlock, field, formDialog, openDialog, radios, select, showFields } from "./forms.js";
 import { agreed } from "./lists.js";
 import { consoleAddress } from "./provider-login.js";
 import { who } from "./session.js";
+import { quote } from "./syntax.js";
 import { offerRevocation } from "./tokens.js";
 
 /**
@@ -48,7 +49,7 @@ function describe(user, given, members, { roles, applications, provider }) {
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  return [title ? `${name} will be ${title} of ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other application"}.`
+  return [title ? `${name} will be ${title} of the application ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other"}.`
     : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
   user && title && before?.application !== application && !members.password && "If they are logged in for another application, they have to log in again.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
@@ -105,6 +106,20 @@ function readAccess(user, given, roles, changesAll) {
   return { access: `${application}/${level}` };
 }
 
+/**
+ * Warns of an application without events in a store that has some; "" otherwise.
+ * @param {string} slug @param {People} people @param {AbortSignal} signal
+ */
+async function emptinessText(slug, { applications, authority }, signal) {
+  if (!authority.reachesAll("events/replay")) return "";
+  const newest = async (/** @type {string} */ query) => (await list(`/v1/events?newest=1&q=${encodeURIComponent(query)}`, signal))[0];
+  if (await newest(`application:${quote(slug)}`)) return "";
+  const other = await newest("script:*");
+  if (!other) return "";
+  return `This person will see nothing for now, because ${applicationName(slug, applications)} has no events. ${other.application
+    ? `The newest event belongs to ${applicationName(other.application, applications)}.` : "Events sent with the first administrator's token belong to no application, so only Full access shows them."}`;
+}
+
 /** @param {Row | null} user @param {People} people */
 export async function editUser(user, people) {
   const { users, roles, applications, authority } = people;
@@ -116,7 +131,17 @@ export async function editUser(user, people) {
   const mayEnd = user && (changesAll || (user.assigned_roles_only && !user.cluster_administrator && !user.mapped_roles?.length && user.roles.every((/** @type {string} */ name) => names.includes(name))));
   const offered = [...LEVELS, EVERYTHING, NONE, CUSTOM].filter((choice) => choice.value === before.level || choice === CUSTOM
     || (choice === EVERYTHING ? authority.administersCluster : choice === NONE ? mayEnd : mayChoose));
-  const application = make("div", null, select("application", "Application", applications.options, before.application ?? applications.usual), applicationsNote(applications));
+  const emptiness = make("p", { class: "warn", id: "no-events", "aria-live": "polite" });
+  const application = make("div", null, select("application", "Application", applications.options, before.application ?? applications.usual), applicationsNote(applications), emptiness);
+  let checking = new AbortController();
+  const checkEvents = () => {
+    checking.abort();
+    const { signal } = checking = new AbortController();
+    emptiness.textContent = "";
+    emptinessText(application.querySelector("select")?.value ?? "", people, signal).then((text) => { if (!signal.aborted) emptiness.textContent = text; }, () => {});
+  };
+  application.onchange = checkEvents;
+  checkEvents();
   const custom = customFields(user, names, changesAll);
   // The mark of a new user comes with a level.
   if (!user) custom.querySelector('[name="assigned_roles_only"]')?.parentElement?.remove();
@@ -143,6 +168,7 @@ export async function editUser(user, people) {
     if (members.access && result?.email && result.suspended === undefined) throw new Error("The user was saved without this access, because the server runs an older release. Reload the page.");
     Object.assign(saved, result, { password: members.password });
   });
+  checking.abort();
   if (isDone && user) await offerRevocation(saved.email ?? user.email, saved.active_tokens);
   if (isDone && !user) await (saved.suspended ? say(`${saved.email} was added, without access`) : showLogin(saved, people.provider));
   return isDone;

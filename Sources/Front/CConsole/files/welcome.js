@@ -99,8 +99,8 @@ function zoneStep(setup) {
   const row = stored(setup.application);
   showSettings(row);
   return { name: "zone", title: "Set up your application", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
-    make("p", null, "An application is a group of events with its own users, such as one FileMaker solution. FileMaker sends times without a time zone, so Daybook needs to know yours."),
-    actionForm([settings, make("p", { class: "soft" }, "In events and commands, this application is always called ", slugName, ". A new time zone applies only to new events."),
+    make("p", null, "Daybook calls your FileMaker solution an application. FileMaker sends times without a time zone, so Daybook needs to know yours."),
+    actionForm([settings, make("p", { class: "soft" }, "Whatever name you choose, some pages show your application under its built-in name, ", slugName, ". Changing the time zone does not change events that are already recorded."),
       make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Choose another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));
@@ -128,7 +128,7 @@ function tokenStep(setup, tokens) {
 /** @param {Setup} setup @param {HTMLElement} arrival @returns {Step} */
 function eventStep({ application }, arrival) {
   const secret = secrets.get(application);
-  const source = may("tokens/create") ? "A token is shown only once: if you have none, make one in the step before." : who().kind === "session" && "An administrator can make one for you.";
+  const source = may("tokens/create") ? "A token is shown only once: if you have none, make one in the step before." : who().kind === "session" && "An administrator can make a token for you.";
   return { name: "event", title: "Record the first event", done: "", parts: [
     secret ? [make("p", null, "This is the token. Copy it now: it is not shown again."), copyBlock(secret, "Token", "secret")]
       : make("p", null, "In the command below, replace ", make("code", null, "$DAYBOOK_TOKEN"), ` with a token for the application ${application}. `, source),
