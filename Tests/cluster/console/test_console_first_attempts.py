@@ -134,5 +134,5 @@ class TestFirstAttempts:
             page.get_by_role("radio", name="Delete old events").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(page.get_by_role("dialog")).to_contain_text("records it as a new one")
+            expect(page.get_by_role("dialog")).to_contain_text("it is recorded as new")
             expect(page.get_by_role("dialog")).not_to_contain_text("unique_id")
