@@ -51,7 +51,8 @@ class TestChanges:
         server.call("POST", "/v1/monitors", {"name": "nightly", "query": "script:Nightly"})
         page.reload()
         row = row_with(page, "Changed a role")
-        for text in ("applies to: this application → all applications", f"permissions: {SEARCH} → ", f"→ {MARKUP}", "from 127.0.0.1"):
+        reach = "applies to: this application → all applications"
+        for text in (reach, f"permissions: {SEARCH} → ", f"→ {MARKUP}", "from 127.0.0.1"):
             expect(row).to_contain_text(text)
         expect(row_with(page, "Changed a user").get_by_role("cell").last).to_have_text("password: changed")
         expect(page.locator(".changes img, .changes script")).to_have_count(0)
