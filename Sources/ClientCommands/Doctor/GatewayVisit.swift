@@ -249,8 +249,8 @@ struct GatewayVisit {
     private static func restart(of endpoint: Endpoint) -> (advice: String, command: String) {
         guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
             return (
-                " In a cluster, the service is daybook-gateway. If you started Daybook by hand, "
-                    + "start it that way again.", "systemctl restart daybook-serve"
+                " On a single server, the service is daybook-serve. If you started Daybook by hand, "
+                    + "start it that way again.", "systemctl restart daybook-gateway"
             )
         }
         let service: String? = ["daybook-gateway", "daybook-serve"].first {

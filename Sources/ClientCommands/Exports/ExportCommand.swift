@@ -57,7 +57,7 @@ package enum ExportCommand {
         "note: the export has no events. Try a longer period or fewer conditions; "
         + "`daybook search` shows the newest events\n"
     private static let emptyPeriodHint: String =
-        "note: nothing reached Daybook in this period. --complete goes by when events were "
+        "note: the file has no events of this period. --complete goes by when events were "
         + "recorded, so imported history counts on the day of its import. For the runs that "
         + "started in a period, use --since and --before without --complete\n"
 
