@@ -145,7 +145,7 @@ class TestEvents:
         with console.page(console.cluster.token) as page:
             page.goto(f"{console.url}#/event/run-100")
             expect(page.get_by_role("heading", level=1)).to_contain_text("on fms-01 failed after")
-            expect(page.locator("#lead")).to_contain_text("finished runs before it took")
+            expect(page.locator("#lead")).to_contain_text("finished runs took")
             expect(page.locator(".runs li")).to_have_count(17)
             expect(page.locator(".around [aria-current]")).to_have_count(1)
             expect(page.locator(".history tbody tr")).to_have_count(2)

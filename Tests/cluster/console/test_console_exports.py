@@ -38,7 +38,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert any(line.get("unique_id") == "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("It does not prove that none is missing")
+            expect(page.locator("#about")).to_contain_text("but not that it has all of them")
             expect(page.locator("#about")).to_contain_text("imported later is left out")
             expect(page.locator("form [role=status]")).to_contain_text("daybook-recorded-")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()

@@ -30,11 +30,12 @@ def add_viewer(visit, email):
 
 class TestFirstAttempts:
     def test_a_hold_covers_runs_that_were_imported_later(self, visit, march):
-        visit.server.append(march)
+        april = MARCH | {"start_time": "2020-04-05T10:00:00Z"}
+        visit.server.append([event("april-0", **april), *march, event("april-1", **april)])
         with visit.page(visit.server.admin_token, "#/retention") as page:
             fill_hold(page, "Imported")
-            expect(page.locator("#coverage")).to_contain_text("3 events of this period at another time")
-            expect(page.locator("#coverage")).to_contain_text("This will hold 3 events.")
+            expect(page.locator("#coverage")).to_contain_text("3 events happened in this period, but reached")
+            expect(page.locator("#coverage")).to_contain_text("This protects 3 events from deletion.")
             visit.look_twice(page, "hold-imported")
             press(page, "Hold")
             expect(page.locator("#said")).to_have_text("Case Audit holds 3 events")

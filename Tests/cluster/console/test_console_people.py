@@ -43,7 +43,7 @@ class TestColleague:
         page.get_by_label("E-mail address").fill(EMAIL)
         expect(page.get_by_role("radio", name="Viewer")).to_be_checked()
         page.get_by_role("combobox", name="Application").select_option(label="Web shop (shop)")
-        sentence = f"{EMAIL} will be Viewer of the application Web shop (shop), and will see no other."
+        sentence = f"{EMAIL} will be Viewer of the application Web shop (shop), and will see no other application."
         expect(page.get_by_role("dialog").get_by_role("status")).to_have_text(sentence)
         visit.look_twice(page, "add-viewer")
         press(page, "Add")

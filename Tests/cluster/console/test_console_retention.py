@@ -92,7 +92,7 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
             page.get_by_label("Script").fill(script)
             page.get_by_label("From (").fill("2020-03-01T00:00")
             if name == "4711":
-                expect(page.locator("#coverage")).to_contain_text("This will hold 2 events.")
+                expect(page.locator("#coverage")).to_contain_text("This protects 2 events from deletion.")
                 visit.look(page, "case")
             else:
                 page.get_by_label("Save the hold anyway").check()

@@ -7,12 +7,12 @@ import { applicationName } from "./directory.js";
 /** The levels that are for one application. */
 export const LEVELS = [
   { value: "viewer", title: "Viewer", hint: "Sees one application's scripts and events. Changes nothing." },
-  { value: "editor", title: "Editor", hint: "Can also add and correct that application's events. Daybook keeps what an event said before a correction." },
+  { value: "editor", title: "Editor", hint: "Can also add and correct that application's events. When an event is corrected, Daybook also keeps the original." },
   { value: "administrator", title: "Administrator", hint: "Can also erase that application's events, and change its settings and who has access." },
 ];
-export const EVERYTHING = { value: "everything", title: "Full access", hint: "Does everything in all applications, such as adding people and setting up alerts." };
+export const EVERYTHING = { value: "everything", title: "Full access", hint: "Can do everything in Daybook, including adding people and setting up alerts." };
 export const NONE = { value: "none", title: "No access", hint: "Can no longer log in. What this person did stays on record." };
-export const CUSTOM = { value: "custom", title: "Custom", hint: "Combine rights yourself, for example to give access to several applications." };
+export const CUSTOM = { value: "custom", title: "Custom", hint: "Choose the roles yourself, for example to give access to several applications." };
 
 /** @param {unknown} level */
 export const findLevel = (level) => LEVELS.find(({ value }) => value === level);

@@ -37,7 +37,7 @@ const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke:
 /** @type {Record<string, string>} */
 const REFUSALS = {
   "unknown-user": "no such user", "no-password": "the user has no password", "wrong-password": "wrong password", "no-role": "the user has no role there",
-  "wrong-secret": "wrong secret", suspended: "the user is set to No access", throttled: "too many failed attempts", unknown: "no such token or session",
+  "wrong-secret": "wrong secret", suspended: "their access was taken away", throttled: "too many failed attempts", unknown: "no such token or session",
   "email-registered": "another user has the address", "rejected-answer": "the provider's response was rejected", "provider-unavailable": "the provider could not be asked",
   "passwords-off": "the password was right, but passwords are off",
   "last-administrator": "the last administrator with a password cannot be linked",
@@ -164,7 +164,8 @@ export function detailsText(record) {
 
 /** @param {Row} details of refused logins or credentials, which are counted together */
 function refusals({ reason, newcomer, count, first_at: first, last_at: last }) {
-  return `${plural(count, reason === "suspended" ? "request" : "attempt")}: ${newcomer ? `the provider gives ${newcomer} no role` : REFUSALS[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
+  const refused = reason === "suspended" ? `Daybook turned this user away ${plural(count, "time")}` : plural(count, "attempt");
+  return `${refused}: ${newcomer ? `the provider gives ${newcomer} no role` : REFUSALS[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
 }
 
 /**

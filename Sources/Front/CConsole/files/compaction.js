@@ -13,9 +13,9 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. Only this choice stops Daybook's data from growing forever." },
-  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Only their IDs stay, so that an old event that is sent again is not recorded twice." },
-  { value: "latest", title: "Keep only each event's newest version", hint: "Every event stays, but you can no longer see what it said before it was changed." },
+  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. With the other choices, disk use keeps growing." },
+  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Daybook keeps only their IDs, so importing them again does not bring them back." },
+  { value: "latest", title: "Keep only each event's newest version", hint: "All events are kept, but their history of changes is deleted." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
@@ -24,7 +24,7 @@ const INTERVALS = [3600, 21_600, 86_400, 604_800];
 function policyText(policy) {
   const [kind, days] = policy.split(":");
   if (kind === "latest") return "the earlier versions of each event are emptied, and the newest is kept";
-  return `everything recorded more than ${plural(Number(days), "day")} ago is ${kind === "expire" ? "deleted" : "emptied"}`;
+  return `every event that reached Daybook more than ${plural(Number(days), "day")} ago is ${kind === "expire" ? "deleted" : "emptied"}`;
 }
 
 /** @param {Row} schedule */
@@ -63,9 +63,9 @@ async function dryRun(path, body, report, signal) {
     make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
       `${plural(total.kept, "version")} of events would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["Daybook stores a new version of an event whenever it changes, usually at a run's start and at its end. These numbers also count Daybook's own records of logins and changed settings.", "Events on legal hold are not removed.",
+    notes(["A run is usually saved twice, when it starts and when it ends, and each save is one version. The totals above include logins to Daybook and changes to its settings.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
-      "More may be removed than this preview shows, for example if you first release a legal hold."], "soft")] };
+      "The clean-up may delete more than is shown here, for example if a legal hold ends before it runs."], "soft")] };
 }
 
 /** @param {number} expired @param {number} compacted */

@@ -19,7 +19,7 @@ import { shellQuoted } from "./tokens.js";
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
 const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
 Set Variable [ $event ; Value: Get ( ScriptResult ) ]
-# Your steps go here. The next line must directly follow the step that can fail.
+# Your steps go here. Put the one whose error you want recorded last.
 Set Variable [ $error ; Value: Get ( LastError ) ]
 Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
@@ -40,7 +40,7 @@ export async function showConnect(_, signal) {
     try {
       const address = parseAddress(input.value.trim());
       Object.assign(remark, { textContent: address.warning, className: "warn" });
-      ways.replaceChildren(way("ping", "Ping from any job", "The job calls a web address when it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
+      ways.replaceChildren(way("ping", "Ping from any job", "You add one line to your job, and it tells Daybook each time the job runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
         tokenSource(), collectorWay(address), jobWay(address), scriptsWay(templates, address));
     } catch (error) {
       Object.assign(remark, { textContent: errorText(error), className: "bad" });
@@ -55,7 +55,7 @@ export async function showConnect(_, signal) {
 
 function tokenSource() {
   return make("p", { id: "token-source" }, "The three ways below need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
-    ? ["Make a token under ", make("a", { href: "#/people" }, "People"), "."] : "An administrator can make a token for you.");
+    ? ["Make a token under ", make("a", { href: "#/people" }, "Settings > People"), "."] : "An administrator can make a token for you.");
 }
 
 /** @param {string} id @param {string} title @param {string} summary @param {(Child | Child[])[]} parts */
@@ -81,7 +81,7 @@ function collectorWay(address) {
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always start the command in the same folder: it notes there, in the file `collect.state`, how far it has read.",
+      "Always run the command from the same folder. It saves its place in the logs there, in the file `collect.state`.",
       "To try the command without recording anything, replace `--follow --state collect.state` with `--dry-run`."]));
 }
 
@@ -113,14 +113,14 @@ function pasteSteps(files, address) {
     make("p", null, "Download the helper below, and run it on a computer with FileMaker Pro. The helper puts Daybook's table on the clipboard, and later Daybook's scripts, so that you can paste them. The scripts send their events to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
-      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", where events wait until they are sent. If FileMaker does not add a layout of the same name for that table, add one yourself."),
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", in which FileMaker keeps events until it has sent them to Daybook. If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
       make("li", null, "Press Enter in the helper's window to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with your token."),
       make("li", null, "Under File > Manage > Security, let every privilege set run Daybook's scripts and view the layout ", code("DaybookWaiting"), ". Also let every privilege set view, create, edit and delete records in that table."),
       make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),
       make("li", null, "Type the steps below into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "Daybook's table and scripts have not been tried in FileMaker itself. Try them in a copy of your file first."),
+    make("p", { class: "soft" }, "The makers of Daybook have not tested this table and these scripts in FileMaker. Try them in a copy of your file first."),
     make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
       make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To skip that window, begin each trigger's script with these steps:"),
       make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),

@@ -37,7 +37,7 @@ export function compareWithEarlier(row, earlier) {
   const seconds = durations(earlier);
   const [shortest, longest] = [duration(Math.min(...seconds)), duration(Math.max(...seconds))];
   const range = shortest !== longest ? `${shortest} to ${longest}` : seconds.length > 1 ? `${shortest} each` : shortest;
-  return [...failureStreak([...earlier, row]), ...withWholeDurations(seconds.length ? ` The ${seconds.length > 1 ? `${seconds.length} finished runs` : "finished run"} before it took ${range}.` : "")];
+  return [...failureStreak([...earlier, row]), ...withWholeDurations(seconds.length ? ` The previous ${seconds.length > 1 ? `${seconds.length} finished runs` : "finished run"} took ${range}.` : "")];
 }
 
 /** @param {Row[]} runs that end with the event's own */
@@ -46,7 +46,7 @@ function failureStreak(runs) {
   while (first > 0 && isFailed(runs[first - 1])) first -= 1;
   const count = runs.length - first;
   if (!count) return [];
-  if (count === 1) return [" It ", make("b", null, "failed"), first ? ", but the run before it did not." : "."];
+  if (count === 1) return [" It ", make("b", null, "failed"), first ? ", unlike the previous run." : "."];
   return [" It ", make("b", null, "failed"), `, as has every run since ${moment(runs[first].start_time_utc)} (${first ? "" : "at least "}${count} in a row).`];
 }
 

@@ -19,8 +19,8 @@ import { zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "It proves that no event of the period was changed or secretly left out. The file also lists who changed users and settings. An auditor checks it with the command daybook verify --strict.",
-  tar: "It proves that the events in it were not changed. It does not prove that none is missing. An auditor checks it with the command daybook verify.",
+  complete: "The archive proves that no event of the period was changed or secretly left out. The file also lists who changed users and settings. Your auditor can check it by running “daybook verify --strict”.",
+  tar: "The archive proves that its events were not changed, but not that it has all of them. Your auditor can check it by running “daybook verify”.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -72,7 +72,7 @@ async function promise(query, choice, signal) {
   if (!count && isExact) return "No event matches, so the file would be empty.";
   if (!count) {
     const isEmpty = complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(chosen)}&newest=1`, signal)).length;
-    return isEmpty ? "The file would be empty: Daybook recorded no matching event in this period." : "Daybook cannot tell in advance how many events the file will have.";
+    return isEmpty ? "The file would be empty, because no matching event reached Daybook between these dates." : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
   return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
@@ -105,7 +105,7 @@ async function save(query, choice, tell, signal) {
 function explain(query, choice) {
   const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
   if (!isTar(choice)) return `${choice.format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
-  return `${PROVES[choice.format]}${isByStart ? " An archive has the events that Daybook recorded in this period. A run that started then but was imported later is left out." : ""}`;
+  return `${PROVES[choice.format]}${isByStart ? " The archive has only events that reached Daybook between these dates. For runs that were imported later, choose the spreadsheet, or the time “Any time”." : ""}`;
 }
 
 /**

@@ -3,16 +3,24 @@
 import { ask, lines, list } from "./api.js";
 import { may } from "./session.js";
 import { quote } from "./syntax.js";
-import { toISO } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
  * @typedef {{ application?: string, script_name?: string, recorded_since?: string, recorded_until?: string }} Scope
- * @typedef {{ times: Map<string, number>, isComplete: boolean }} Found `times`: by unique_id, when the first matching revision was recorded
+ * @typedef {{ times: Map<string, number>, isComplete: boolean }} Found `times`: by unique_id, when the first matching revision was recorded, in microseconds
  */
 
 /** Revisions that one count reads. */
 const READ_LIMIT = 50_000;
+
+/**
+ * An import records thousands of events in a second, so a hold's bounds need more digits than a `Date` has.
+ * @param {string} time
+ */
+const microseconds = (time) => Date.parse(time) * 1000 + Number((/\.\d{3}(\d{1,3})/.exec(time)?.[1] ?? "").padEnd(3, "0"));
+
+/** @param {number} time in microseconds */
+const exactISO = (time) => new Date(Math.floor(time / 1000)).toISOString().replace("Z", `${String(time % 1000).padStart(3, "0")}Z`);
 
 /** @param {Scope} scope @param {Row} [more] conditions */
 function replayPath({ application, script_name, recorded_since, recorded_until }, more = {}) {
@@ -29,7 +37,7 @@ export async function readCovered(scope, signal, more) {
   const times = new Map();
   let count = 0;
   await lines(replayPath(scope, more), (row) => {
-    if (row.unique_id && !row.erased && !times.has(row.unique_id)) times.set(row.unique_id, Date.parse(row.recorded_at));
+    if (row.unique_id && !row.erased && !times.has(row.unique_id)) times.set(row.unique_id, microseconds(row.recorded_at));
     count += 1;
     if (count >= READ_LIMIT) reading.abort();
   }, reading.signal).catch((error) => { if (count < READ_LIMIT) throw error; });
@@ -51,11 +59,10 @@ export async function findMissed(scope, covered, signal) {
   const isComplete = found.every((side) => side.isComplete);
   const unread = isComplete ? [] : await list(replayPath(timeless, { ...started, newest: "1" }), signal);
   // A past period in which nothing was recorded adds nothing to the hold.
-  const own = covered.times.size || !until || Date.parse(until) > Date.now() ? [since ? Date.parse(since) : 0, until ? Date.parse(until) - 1 : 0] : [];
-  const times = [...missed.values(), ...unread.map((row) => Date.parse(row.recorded_at)), ...own.filter(Boolean)].sort((one, other) => one - other);
-  const second = (/** @type {number} */ time) => Math.floor(time / 1000) * 1000;
+  const own = covered.times.size || !until || Date.parse(until) > Date.now() ? [since ? microseconds(since) : 0, until ? microseconds(until) - 1 : 0] : [];
+  const times = [...missed.values(), ...unread.map((row) => microseconds(row.recorded_at)), ...own.filter(Boolean)].sort((one, other) => one - other);
   return { count: missed.size, isComplete,
-    scope: { ...timeless, recorded_since: since && toISO(second(times[0])), recorded_until: until && toISO(second(times[times.length - 1]) + 1000) } };
+    scope: { ...timeless, recorded_since: since && exactISO(times[0]), recorded_until: until && exactISO(times[times.length - 1] + 1) } };
 }
 
 /**
@@ -81,5 +88,5 @@ export async function readCaseHeld(signal) {
  */
 export function covers({ application, script_name: script, recorded_since: since, recorded_until: until }, revisions) {
   return revisions.some((row) => (!application || row.application === application) && (!script || row.script_name === script)
-    && (!since || Date.parse(row.recorded_at) >= Date.parse(since)) && (!until || Date.parse(row.recorded_at) < Date.parse(until)));
+    && (!since || microseconds(row.recorded_at) >= microseconds(since)) && (!until || microseconds(row.recorded_at) < microseconds(until)));
 }

@@ -58,7 +58,7 @@ export async function holdsSection(button, signal) {
   holds.length > most ? make("p", { class: "actions" }, make("button", { onclick: () => fill(holds.length) }, `Show all ${plural(holds.length, "hold")}`)) : "");
   fill(SHOWN_HOLDS);
   return [sectionHead("Legal holds", button("holds/create", "Hold an event", () => holdEvent("")), button("holds/create", "Hold many events", () => holdCase(signal))),
-    make("p", { class: "admin prose" }, "Events on hold cannot be removed or erased, for example during an audit or a lawsuit."),
+    make("p", { class: "admin prose" }, "A legal hold stops events from being deleted. Use it for an audit or a lawsuit."),
     holds.length + cases.length === 0 && make("p", { id: "no-holds", class: "soft" }, "No event is on hold."), holds.length > 0 && list,
     cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Versions of events", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
       hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
@@ -82,8 +82,10 @@ function withAskedPeriod(reason, typed, saved) {
 /** @param {Row} hold */
 function scopeText(hold) {
   const { application, script_name: script } = hold;
-  const period = periodText(hold);
-  return ["all events", application && `of ${application}`, script && `with the script "${script}"`, period && `recorded ${period}`].filter(Boolean).join(" ");
+  const { recorded_since: since, recorded_until: until } = hold;
+  const isInstant = since && until && whole(since) === whole(until);
+  const period = isInstant ? `on ${whole(since)}` : periodText(hold);
+  return [isInstant ? "events" : "all events", application && `of ${application}`, script && `with the script "${script}"`, period && `recorded ${period}`].filter(Boolean).join(" ");
 }
 
 /**
@@ -183,10 +185,10 @@ async function planCase(typed, widens, signal) {
 
 /** @param {CasePlan} plan */
 function planParts({ scope, count, isEmpty, missed }) {
-  return [missed && make("p", { class: "warn" }, `Daybook recorded ${missed} of this period at another time, for example in an import. A hold protects events by when Daybook recorded them, not by when they happened.`),
+  return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period, but reached Daybook outside it, for example by import.`),
     make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
-      !count ? "The events could not be counted." : isEmpty ? "This would hold no event now. Check the script's name and the dates." : `This will hold ${count}.`)),
-    make("p", null, `The hold covers ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", future ones too"}. You can release the hold later, but not edit it.`)];
+      !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
+    make("p", null, `${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : "Matching events that arrive later are protected too. "}You can release the hold later, but not edit it.`)];
 }
 
 /** @param {AbortSignal} signal */
@@ -196,7 +198,7 @@ async function holdCase(signal) {
   const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
     recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
-  const [widen, consent] = [checkbox("widen", "Include the events of this period that were recorded at another time", true), checkbox("anyway", "Save the hold anyway")];
+  const [widen, consent] = [checkbox("widen", "Protect them too, with any other events that reached Daybook in between", true), checkbox("anyway", "Save the hold anyway")];
   const preview = make("div", { id: "coverage", role: "status" });
   let [counting, counted] = [new AbortController(), ""];
   /** @type {CasePlan | undefined} */

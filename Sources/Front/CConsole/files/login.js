@@ -131,7 +131,7 @@ async function logInWithPassword(given, preferred) {
 }
 
 const passwordHelp = () => make("div", { class: "help" },
-  make("p", null, make("b", null, "Just installed Daybook? "), "Choose ", make("i", null, "Use a token"), " to create the first user."),
+  make("p", null, make("b", null, "Just installed Daybook? "), "To create the first user, click “Use a token” and paste the token from the file admin-token."),
   make("details", null, make("summary", null, "Forgot your password?"),
     make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, choose ", make("i", null, "Use a token"), " and set it there yourself.")));
 

@@ -80,7 +80,7 @@ export function recipients({ targets }, available, notifications = []) {
 export function deliveryWarnings(targets, available) {
   const missing = targets.filter(isChatTarget).map((target) => target.split(":")[1]).filter((name) => available && !available.targets.includes(name));
   return [
-    !targets.length && "This monitor tells nobody yet. Its alerts appear only on the Alerts page.",
+    !targets.length && "Nobody receives this monitor's alerts yet. They appear only on the Alerts page.",
     available && !available.mail && !targets.every(isChatTarget) && NO_MAIL,
     ...missing.map((name) => `This server has no target named ${name}.`),
   ].filter(Boolean).map((text) => make("p", { class: "warn" }, withCode(String(text))));

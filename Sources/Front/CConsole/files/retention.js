@@ -49,7 +49,7 @@ async function render(activity, signal) {
     make("div", { id: "schedule", class: "admin prose" }, schedule ? describeSchedule(schedule, cluster) : make("p", null, "The setting cannot be read at the moment."), activity),
     ...holds,
     may(ERASE) && sectionHead("Erase personal data", mayPreviewErasure() && button(ERASE, "Erase events", () => erase({}, signal))),
-    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "You see a preview first. Erased events are hidden at once and then deleted from disk. Daybook keeps who erased them, when and why."),
+    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "You see a preview first. Erased events are hidden at once and then deleted from disk. Daybook logs who erased the events, when and why."),
       notes([!mayPreviewErasure() && "Your role does not allow the preview. Erase on the command line, with `daybook erase EVENT_ID`."], "soft")));
 }
 

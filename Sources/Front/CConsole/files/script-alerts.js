@@ -92,7 +92,7 @@ export function alertSection(report, alerts, reload) {
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
       recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
-      make("small", null, "On the Alerts page, these settings are listed as “", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? "”. " : "”, and can apply to other scripts too. ", ruleText(monitor)),
+      make("small", null, "On the Alerts page, this monitor is called “", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? "”. " : "”, and it can watch other scripts too. ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
 }
@@ -134,7 +134,7 @@ function whereText({ query, per }, { hosts, host_count: count }) {
 function lastAlert(monitor, incidents) {
   const time = incidents.find((incident) => incident.monitor === monitor.name && incident.notified_at)?.notified_at;
   return time ? make("small", null, "The last message about this script was created ", timeElement(time), ".")
-    : monitor.targets.length > 0 && make("small", null, "No recent message about this script is on record.");
+    : monitor.targets.length > 0 && make("small", null, "Daybook has sent no alert about this script recently.");
 }
 
 /** @param {Row} monitor */

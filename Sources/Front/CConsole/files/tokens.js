@@ -24,7 +24,7 @@ const PRESETS = [
   { value: "post", title: "Post events", hint: "For a FileMaker server or a job that records its runs. It reads nothing.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
-  { value: "collect", title: "Collect logs", hint: "For reading FileMaker Server's logs into Daybook. This token can also import past runs without sending alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
+  { value: "collect", title: "Collect logs", hint: "For reading FileMaker Server's logs into Daybook. With this token you can also import old runs, which then trigger no alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
   { value: "admin", title: "Administer", hint: "Full access to everything. Keep it safe.", permissions: ["*"] },
   { value: "custom", title: "Custom", hint: "Choose the permissions one by one.", permissions: [] },
 ];

@@ -49,9 +49,9 @@ function describe(user, given, members, { roles, applications, provider }) {
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  return [title ? `${name} will be ${title} of the application ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other"}.`
+  return [title ? `${name} will be ${title} of the application ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other application"}.`
     : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
-  user && title && before?.application !== application && !members.password && "If they are logged in for another application, they have to log in again.",
+  user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
   user && !user.has_password && !user.linked && !members.password && "They need a password to log in.",
   user && members.password && "The new password logs them out everywhere.",
