@@ -84,7 +84,7 @@ package enum ExportCommand {
             download.isComplete = query.isComplete
             if StandardStream.error.isTerminal {
                 StandardStream.error.write(
-                    "Waiting up to a minute for Daybook to sign the newest events.\n")
+                    "If Daybook has to sign new events first, this takes about a minute.\n")
             }
             try download.carryOut()
             if download.eventCount == 0 {

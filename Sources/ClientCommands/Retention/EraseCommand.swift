@@ -37,8 +37,8 @@ package enum EraseCommand {
             ] + Flag.connection,
             examples: [
                 "daybook erase nightly-import-17 --reason 'request 12' --wait",
-                "daybook erase --query notes.email:ada@example.com --dry-run",
-                "daybook erase --query notes.email:ada@example.com --at-most 7 --reason 'request 12'",
+                "daybook erase --query ada@example.com --dry-run",
+                "daybook erase --query ada@example.com --at-most 7 --reason 'request 12'",
                 "daybook erase --query script:Test --before 2026-01-01 --dry-run",
                 "daybook erase --ids-from ids.txt --reason 'request 12' --receipt receipt.tar",
             ], isDestructive: { !$0.isSet("dry-run") }, run: run)

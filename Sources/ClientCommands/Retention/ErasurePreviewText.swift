@@ -45,6 +45,9 @@ struct ErasurePreviewText {
             try replay.carryOut()
             keep(covered.ids)
         }
+        // An application's administrator is not shown the holds that span all applications.
+        let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
+        knowsAllHolds = (caller.optionalText("application", caller.document.root) ?? "").isEmpty
     }
 
     private mutating func keep(_ ids: [String]) {

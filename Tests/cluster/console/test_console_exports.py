@@ -39,7 +39,7 @@ class TestTars:
             found = lines(download(page, "tar"), "events")
             assert any(line.get("unique_id") == "started-long-ago" for line in found), found
             expect(page.locator("#about")).to_contain_text("but not that it has all of them")
-            expect(page.locator("#about")).to_contain_text("imported later is left out")
+            expect(page.locator("#about")).to_contain_text("only events that reached Daybook")
             expect(page.locator("form [role=status]")).to_contain_text("daybook-recorded-")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             expect_strict(download(page, "complete"), key)

@@ -72,7 +72,7 @@ async function promise(query, choice, signal) {
   if (!count && isExact) return "No event matches, so the file would be empty.";
   if (!count) {
     const isEmpty = complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(chosen)}&newest=1`, signal)).length;
-    return isEmpty ? "The file would be empty, because no matching event reached Daybook between these dates." : "Daybook cannot tell in advance how many events the file will have.";
+    return isEmpty ? "The file would be empty, because no event matches." : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
   return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;

@@ -84,8 +84,8 @@ function scopeText(hold) {
   const { application, script_name: script } = hold;
   const { recorded_since: since, recorded_until: until } = hold;
   const isInstant = since && until && whole(since) === whole(until);
-  const period = isInstant ? `on ${whole(since)}` : periodText(hold);
-  return [isInstant ? "events" : "all events", application && `of ${application}`, script && `with the script "${script}"`, period && `recorded ${period}`].filter(Boolean).join(" ");
+  const period = isInstant ? `within the second ${whole(since)}` : periodText(hold);
+  return [isInstant ? "events" : "all events", application && `of ${application}`, script && `with the script "${script}"`, period && `that reached Daybook ${period}`].filter(Boolean).join(" ");
 }
 
 /**
@@ -188,7 +188,7 @@ function planParts({ scope, count, isEmpty, missed }) {
   return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period, but reached Daybook outside it, for example by import.`),
     make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
       !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
-    make("p", null, `${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : "Matching events that arrive later are protected too. "}You can release the hold later, but not edit it.`)];
+    make("p", null, `It applies to ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", also those that arrive later"}. You can release the hold later, but not edit it.`)];
 }
 
 /** @param {AbortSignal} signal */
@@ -226,7 +226,7 @@ async function holdCase(signal) {
   widen.hidden = consent.hidden = true;
   await formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
     make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
-      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), widen, preview, consent],
+      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), preview, widen, consent],
   (given) => { recount(given); return ""; },
   async (given) => {
     const shown = plan;

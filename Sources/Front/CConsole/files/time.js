@@ -182,7 +182,7 @@ export function shownClock(schedule, timeZone) {
   }
   const times = [...schedule.matchAll(/(\d\d?):(\d\d)/g)].map(([, hour, minute]) => (Number(hour) * 60 + Number(minute)) * 60000 + shift)
     .map((time) => `${new Date(time).toISOString().slice(11, 16)}${time < 0 ? " the day before" : time >= DAY ? " the next day" : ""}`);
-  const isAllDay = times.length === 1 && /every (\d+ )?(hour|minute)/.test(schedule);
+  const isAllDay = times.length === 1 && /every (hour|(\d+ )?minute)/.test(schedule);
   return shift && times.length && !isAllDay ? `, which is ${times.join(", ")} in ${zoneName().split(",")[0]}` : "";
 }
 

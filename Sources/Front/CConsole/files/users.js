@@ -117,7 +117,7 @@ async function emptinessText(slug, { applications, authority }, signal) {
   const other = await newest("script:*");
   if (!other) return "";
   return `This person will see nothing for now, because ${applicationName(slug, applications)} has no events. ${other.application
-    ? `The newest event belongs to ${applicationName(other.application, applications)}.` : "Events sent with the first administrator's token belong to no application, so only Full access shows them."}`;
+    ? `The newest event belongs to ${applicationName(other.application, applications)}.` : "The newest event belongs to no application, so only Full access shows it."}`;
 }
 
 /** @param {Row | null} user @param {People} people */
