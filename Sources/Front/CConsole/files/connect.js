@@ -19,7 +19,7 @@ import { shellQuoted } from "./tokens.js";
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
 const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
 Set Variable [ $event ; Value: Get ( ScriptResult ) ]
-# Your steps go here. Put the one whose error you want recorded last.
+# Your own steps go here. Daybook records the error of the last one.
 Set Variable [ $error ; Value: Get ( LastError ) ]
 Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
@@ -81,8 +81,7 @@ function collectorWay(address) {
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always run the command from the same folder. It saves its place in the logs there, in the file `collect.state`.",
-      "To try the command without recording anything, replace `--follow --state collect.state` with `--dry-run`."]));
+      "Always run the command from the same folder, so that it remembers how far it has read."]));
 }
 
 /** @param {Address} address */
@@ -110,11 +109,11 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download the helper below, and run it on a computer with FileMaker Pro. The helper puts Daybook's table on the clipboard, and later Daybook's scripts, so that you can paste them. The scripts send their events to ", code(address.apiURL), "."),
+    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. It copies a table and some scripts to the clipboard, for you to paste into your file. The scripts send their events to ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
       make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", in which FileMaker keeps events until it has sent them to Daybook. If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
-      make("li", null, "Press Enter in the helper's window to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
+      make("li", null, "Go back to Terminal or PowerShell, and press Enter to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with your token."),
       make("li", null, "Under File > Manage > Security, let every privilege set run Daybook's scripts and view the layout ", code("DaybookWaiting"), ". Also let every privilege set view, create, edit and delete records in that table."),
       make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),

@@ -105,7 +105,7 @@ async function save(query, choice, tell, signal) {
 function explain(query, choice) {
   const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
   if (!isTar(choice)) return `${choice.format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
-  return `${PROVES[choice.format]}${isByStart ? " The archive has only events that reached Daybook between these dates. For runs that were imported later, choose the spreadsheet, or the time “Any time”." : ""}`;
+  return `${PROVES[choice.format]}${isByStart ? " The archive has only events that reached Daybook between these dates. To include runs that were imported later, export a spreadsheet instead." : ""}`;
 }
 
 /**

@@ -188,7 +188,7 @@ function planParts({ scope, count, isEmpty, missed }) {
   return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period, but reached Daybook outside it, for example by import.`),
     make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
       !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
-    make("p", null, `It applies to ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", also those that arrive later"}. You can release the hold later, but not edit it.`)];
+    make("p", null, `The hold applies to ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", also those that arrive later"}. You can release the hold later, but not edit it.`)];
 }
 
 /** @param {AbortSignal} signal */

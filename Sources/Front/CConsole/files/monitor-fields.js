@@ -119,7 +119,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. If you enter an address, Daybook shows how to set it up." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Enter your mail address to see the setup instructions." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }), "The sender's address.")));
 }
 

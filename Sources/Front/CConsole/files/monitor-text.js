@@ -53,7 +53,7 @@ export function coverageText({ watches }) {
 
 /** @param {Row} monitor */
 export function waitText({ watches }) {
-  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Because Daybook has just started or was unavailable, alerts about missed and hanging runs may wait until ", timeElement(watches.waits_until), ".");
+  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Daybook came online only minutes ago, so alerts about missed and hanging runs may wait until ", timeElement(watches.waits_until), ".");
 }
 
 /**

@@ -57,7 +57,7 @@ export async function showScripts(parameters, signal) {
   };
   draw(first);
   find("main").replaceChildren(make("div", { class: "page-head" }, make("h1", null, "Scripts"), status,
-    make("a", { href: "#/connect" }, "Connect a server or job"), filterForm(filter, first, apply, signal)),
+    ["tokens/create", "audit_events_fmp/create"].some(may) && make("a", { href: "#/connect" }, "Connect a server or job"), filterForm(filter, first, apply, signal)),
     keepFresh(reload, signal), problems.undoBanner, results);
 }
 

@@ -12,7 +12,7 @@ import { timeElement } from "./problems.js";
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. In the app, subscribe to a topic, which is a name that you make up. Paste the topic's URL here, such as https://ntfy.sh/TOPIC. If your topic is protected, type “Authorization: Bearer” and your ntfy token on a second line.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, subscribe to a topic, which is a name that you make up. Paste the topic's URL here, such as https://ntfy.sh/TOPIC. If ntfy asks for an access token, add a second line like “Authorization: Bearer tk_abc123”.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
   slack: "In Slack, add an app with an Incoming Webhook for your channel, and paste the webhook's URL.",
   teams: "In Teams, make a workflow that posts to your channel when a webhook request is received, and paste its URL.",
