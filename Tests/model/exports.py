@@ -87,7 +87,7 @@ def check_export(world, read):
     left_out = left_out_bounds(model, read, query, resource, required)
     ranges, left_out["expired"] = expired_bounds(model, read, query, resource)
     if form == "csv":
-        check_table(model, response.body, required, optional, left_out, ranges, "columns" in given)
+        check_table(model, response.body, required, optional, left_out, ranges, given.get("columns", ""))
     else:
         check_json(model, response, form, required, optional, left_out, ranges)
     count_use(world, "export", query, len(required))
@@ -190,10 +190,11 @@ def table_cell(text: str) -> str:
     return re.sub(r'(^ *|;[ "]*)(?=[=+@-])', r"\1'", text)
 
 
-def check_table(model, body, required, optional, left_out, ranges, has_outcome):
+def check_table(model, body, required, optional, left_out, ranges, columns):
+    added: list[str] = columns.split(",") if columns else []
     *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
-    places: list[int] = [index for index, name in enumerate(last) if name.startswith("outcome")]
-    expect(places, [len(last) - 1] * has_outcome, "a table has wrong columns")
+    expect([name for name in last if name.startswith(("outcome", "reason"))], added, "a table has wrong columns")
+    expect(list(last)[len(last) - len(added) :], added, "a table's added columns are not the last")
     expect(
         last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
     )
@@ -208,9 +209,11 @@ def check_table(model, body, required, optional, left_out, ranges, has_outcome):
     expect(is_incomplete in (least > 0, most > 0), True, "a table is wrong about being complete")
     for row in rows:
         entry = model.log[row["sequence"]]
-        for name in (*TABLE_COLUMNS, *["outcome"] * has_outcome):
+        for name in (*TABLE_COLUMNS, *added[:1]):
             cell: str = table_cell(entry.visible_row().get(name, ""))
             expect(row.get(name, ""), cell, f"a table has a wrong `{name}`")
+        is_failed: bool = row.get("outcome") == "failed"
+        expect(bool(row.get("reason")) and not is_failed, False, "a run that did not fail has a reason")
         expect(row.get("removed") or "live", entry.state, "a table has a wrong `removed`")
 
 

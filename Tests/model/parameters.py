@@ -126,7 +126,7 @@ PARAMETERS = {
     "/v1/export": REPLAY
     | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest", "history")}
     | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE}
-    | {"columns": one_of("outcome")},
+    | {"columns": one_of("outcome", "outcome,reason")},
     "/v1/sso": {"check": FLAG},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
