@@ -106,6 +106,7 @@ export function previewParts(preview) {
   const days = plural(preview.days, "day");
   return [
     preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `The next run is due ${whole(preview.next_due[0])} (${currentZone()}).`),
+    preview.next_due?.length > 0 && make("p", { class: "soft" }, "Runs that were missed before you save raise no alert."),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), ` (${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")} checked).`),
