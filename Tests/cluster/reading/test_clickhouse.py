@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import secrets
 import subprocess
 from pathlib import Path
@@ -80,10 +81,12 @@ class Recipe:
 
     def files_with(self, text):
         found = []
-        for path in (self.terminal.directory / "clickhouse").rglob("*"):
-            with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-                if text.encode() in path.read_bytes():
-                    found.append(path.name)
+        # The engine removes merged parts meanwhile, and only os.walk passes over a folder that is gone.
+        for folder, _, names in os.walk(self.terminal.directory / "clickhouse"):
+            for name in names:
+                with contextlib.suppress(FileNotFoundError):
+                    if text.encode() in Path(folder, name).read_bytes():
+                        found.append(name)
         return found
 
     def post_personal(self):
