@@ -201,7 +201,7 @@ class TestStoringAndErasing:
 
     def test_a_held_event_stays(self, cluster):
         succeed(cluster, "POST", "/v1/holds", {"unique_id": "recovered", "reason": "case 7"})
-        assert "recovered: held" in erase(cluster, "erika", 1, code=1)
+        assert "recovered: It is under a legal hold" in erase(cluster, "erika", 1, code=1)
         succeed(cluster, "DELETE", "/v1/holds/recovered")
 
     def test_no_file_has_the_text_and_the_receipt_verifies(self, cluster, scratch):
