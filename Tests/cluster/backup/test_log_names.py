@@ -285,7 +285,7 @@ class TestRunningClients:
 
     def test_a_running_import_stops_and_goes_back_to_line_1(self, server, overtaken):
         overtaken.writer.feed(events("late", 1))
-        overtaken.writer.expect_failure("cluster; go on with --from-line 1\n")
+        overtaken.writer.expect_failure("(other-log); go on with --from-line 1\n")
         assert "late-0" not in stored(server), "an event went into the other log"
         assert json.loads(overtaken.checkpoint.read_text())["next_line"] == 1
 
