@@ -195,7 +195,7 @@ class TestSkips:
             (("resume", "hook", "--from", "20261101"), "beyond the end", 1),
             (("update", "hook", "--address", f"ftp://{receiver.address}"), "is no URL", 1),
             (("update", "hook", "--enable", "newline-framing"), "only for a syslog sink", 1),
-            (("update", "hook", "--filter", "colour:red"), "filters", 1),
+            (("update", "hook", "--filter", "colour:red"), "--filter is not valid", 1),
             (("update", "none", "--no-search"), "none of this name", 1),
             (("resend", "hook", "--from", "5", "--until", "4"), "not before from", 1),
             (("update", "hook"), "nothing to update", 2),
