@@ -76,7 +76,7 @@ class TestFirstAttempts:
             press(page, "Add a user")
             choice = page.get_by_role("dialog").locator("select[name=application]")
             choice.select_option("planoauth")
-            expect(page.locator("#no-events")).to_contain_text("planoauth has no events. Events sent with the first")
+            expect(page.locator("#no-events")).to_contain_text("planoauth has no events. The newest event belongs to no")
             visit.look(page, "viewer-without-events")
             choice.select_option("planox2")
             expect(page.locator("#no-events")).to_be_empty()
