@@ -46,7 +46,8 @@ package struct SinkReach: Sendable {
             return "the address does not use TLS; to allow it, start Daybook with --sink-allow HOST"
         }
         guard address.isPublic else {
-            return "\(address) is no public address; to allow it, start Daybook with --sink-allow HOST"
+            return
+                "\(address) is no public address; to allow it, start Daybook with --sink-allow HOST"
         }
         return nil
     }
