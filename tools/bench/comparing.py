@@ -4,11 +4,13 @@ Daybook, Redis, NATS JetStream and PostgreSQL run beside each other, with three 
 when an event is durable on two. nginx answers 200 to the same request and stores nothing. One thread of
 load asks them in turns: for one event a request from so many clients (1,64,256), for bulks of 1,000
 events from four, and for all events in their order. Figures are medians of the rounds; Daybook's ratio to
-each stands behind its events a second. tools/setup --peers installs the others.
+each stands behind its events a second. Each --program gets a cluster and a column of ratios, in the order
+given. tools/setup --peers installs the others.
 """
 
 import argparse
 import json
+import os
 import signal
 import statistics
 import subprocess
@@ -19,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 import peer_servers
-from measuring import ROOT, Failure, measured
+from measuring import DEFAULT_PROGRAM, ROOT, Failure, measured
 from peer_servers import System
 
 FIGURES = ("events_per_second", "cpu_us_per_event", "p50_ms", "p99_ms")
@@ -49,13 +51,14 @@ def in_turns(systems: list[System], run: Run, rounds: int, seconds: int) -> list
     return rows
 
 
-def show(rows: list[dict[str, Any]]) -> None:
-    own = rows[0]["events_per_second"]
+def show(rows: list[dict[str, Any]], program_count: int) -> None:
+    """The first rows are those of the programs."""
+    rates = [row["events_per_second"] for row in rows[:program_count]]
     for row in rows:
-        ratio = own / row["events_per_second"]
+        ratios = " ".join(f"{rate / row['events_per_second']:>6.2f}" for rate in rates)
         print(
             f"{row['mode']:<7}{row.get('clients', 1):>4}  {row['system']:<11}"
-            f"{row['events_per_second']:>10,.0f} events/s {ratio:>6.2f}  {row['cpu_us_per_event']:>8.2f} CPU-µs"
+            f"{row['events_per_second']:>10,.0f} events/s {ratios}  {row['cpu_us_per_event']:>8.2f} CPU-µs"
             f"{row['p50_ms']:>10.2f} ms p50{row['p99_ms']:>10.2f} ms p99",
             flush=True,
         )
@@ -71,6 +74,8 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="of each system")
     parser.add_argument("--seconds", type=int, default=5, metavar="S", help="of each run")
     parser.add_argument("--ports", type=int, default=7700, metavar="BASE")
+    parser.add_argument("--program", action="append", metavar="PATH", help="repeat it to compare builds")
+    parser.add_argument("--no-build", action="store_true", help="take what is built")
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -78,19 +83,24 @@ def main() -> int:
         clients = [int(number) for number in options.clients.split(",")]
     except ValueError:
         parser.error(f"{options.clients}: numbers with commas, such as 1,64")
+    for program in options.program or []:
+        if not os.access(program, os.X_OK):
+            parser.error(f"{program} is no program")
+    programs = [os.path.abspath(program) for program in options.program or [DEFAULT_PROGRAM]]
     try:
-        subprocess.run([ROOT / "tools" / "build", "daybook", "bench"], check=True, stdout=sys.stderr)
+        if not options.no_build:
+            subprocess.run([ROOT / "tools" / "build", "daybook", "bench"], check=True, stdout=sys.stderr)
         with tempfile.TemporaryDirectory(prefix="peers-") as name:
             directory = Path(name)
             # Not every server runs as root.
             directory.chmod(0o755)
-            with peer_servers.running(directory, options.ports) as systems:
+            with peer_servers.running(directory, options.ports, programs) as systems:
                 for run in runs(clients):
                     rows = in_turns(systems, run, options.rounds, options.seconds)
                     if options.json:
                         print(json.dumps(rows), flush=True)
                     else:
-                        show(rows)
+                        show(rows, len(programs))
     except (Failure, subprocess.CalledProcessError) as failure:
         print(f"tools/bench/peers: {failure}", file=sys.stderr)
         return 1

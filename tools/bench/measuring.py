@@ -10,6 +10,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 LOAD = ROOT / ".build" / "release" / "bench"
+DEFAULT_PROGRAM = os.environ.get("DAYBOOK_TEST_BINARY", str(ROOT / ".build" / "release" / "daybook"))
 
 
 class Failure(Exception):

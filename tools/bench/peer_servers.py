@@ -6,6 +6,7 @@ nginx stores nothing: it answers 200 to the same request.
 """
 
 import contextlib
+import itertools
 import json
 import os
 import pwd
@@ -25,6 +26,7 @@ sys.path.insert(0, str(ROOT / "cluster"))
 
 NODES = range(3)
 START_SECONDS = 60
+PORTS_PER_SYSTEM = 20
 
 
 def program(name: str, *places: str) -> str:
@@ -46,10 +48,22 @@ def until(ready: Callable[[], bool], what: str) -> None:
         time.sleep(0.1)
 
 
-def carry_out(*command: str | Path, place: Path = ROOT, user: str | None = None) -> None:
+def carry_out(
+    *command: str | Path,
+    place: Path = ROOT,
+    user: str | None = None,
+    environment: dict[str, str] | None = None,
+) -> None:
     """Runs a command to its end."""
     result = subprocess.run(
-        command, cwd=place, user=user, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        command,
+        cwd=place,
+        user=user,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     if result.returncode:
         raise Failure(f"{Path(command[0]).name}: {(result.stderr or result.stdout).strip()}")
@@ -117,11 +131,18 @@ class System:
 
 
 class Daybook(System):
-    name = "daybook"
     wire = "http"
 
+    def __init__(self, directory: Path, port: int, name: str, binary: str) -> None:
+        self.name = name
+        super().__init__(directory, port)
+        # cluster/run finds its processes by this name.
+        self.binary = self.directory / "daybook"
+        self.binary.symlink_to(binary)
+
     def cluster(self, verb: str) -> None:
-        carry_out(ROOT / "cluster" / "run", verb, "--ports", str(self.port))
+        environment = os.environ | {"DAYBOOK_TEST_BINARY": str(self.binary)}
+        carry_out(ROOT / "cluster" / "run", verb, "--ports", str(self.port), environment=environment)
 
     def start(self) -> None:
         if (ROOT / ".cluster" / str(self.port)).exists():
@@ -263,17 +284,23 @@ class Nginx(System):
         return super().options | {"token-file": str(self.directory / "nginx.conf")}
 
 
-SYSTEMS: tuple[type[System], ...] = (Daybook, Redis, Nats, PostgreSQL, Nginx)
+PEERS: tuple[type[System], ...] = (Redis, Nats, PostgreSQL, Nginx)
 
 
 @contextlib.contextmanager
-def running(directory: Path, port: int) -> Iterator[list[System]]:
-    """All systems, ready, each with ports of its own."""
+def running(directory: Path, port: int, programs: list[str]) -> Iterator[list[System]]:
+    """A Daybook for each program and then the peers, ready, each with ports of its own."""
+    ports = itertools.count(port, PORTS_PER_SYSTEM)
+    systems: list[System] = [
+        Daybook(directory, next(ports), f"daybook-{number}" if len(programs) > 1 else "daybook", binary)
+        for number, binary in enumerate(programs, 1)
+    ]
+    systems += [kind(directory, next(ports)) for kind in PEERS]
     started: list[System] = []
     try:
-        for place, kind in enumerate(SYSTEMS):
-            started.append(kind(directory, port + 20 * place))
-            started[-1].start()
+        for system in systems:
+            started.append(system)
+            system.start()
         yield started
     finally:
         for system in reversed(started):
