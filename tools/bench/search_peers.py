@@ -67,6 +67,11 @@ class Peers:
         sql: str = f"select notes from runs where notes is not null limit 1 offset {self.year.runs // 3}"
         return str(json.loads(self.duckdb.execute(sql).fetchone()[0])[0]["order"])
 
+    def unique_ids(self, condition: str) -> list[str]:
+        """`rowid` numbers the runs in the order of their starts."""
+        rows: list[Any] = self.duckdb.execute(f"select unique_id from runs where {condition}").fetchall()
+        return [row[0] for row in rows]
+
     def _generate(self) -> None:
         runs, seed, scripts = self.year.runs, self.year.seed, self.year.scripts
         script: str = f"i % {scripts}" if scripts else "draw(i, 2, 1 + draw(i, 3, 300))"

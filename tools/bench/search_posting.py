@@ -75,7 +75,10 @@ def main(port: int, rate: int) -> None:
             stop.set()
     seconds: list[float] = [one for future in posts for one in future.result()]
     percentiles: list[float] = statistics.quantiles(seconds, n=100, method="inclusive")
-    rates: dict[str, float] = {"posts_per_second": len(seconds) / (time.monotonic() - began)}
+    rates: dict[str, float] = {
+        "posts": len(seconds),
+        "posts_per_second": len(seconds) / (time.monotonic() - began),
+    }
     print(json.dumps(rates | {"p50_ms": percentiles[49] * 1000, "p99_ms": percentiles[98] * 1000}))
 
 

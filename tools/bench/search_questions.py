@@ -65,14 +65,16 @@ def text(term: str, attribute: str) -> dict[str, Any]:
     return {"search.term": term, "search.attributes": [attribute]}
 
 
+REPORT: Question = Question(
+    "runs and seconds by script",
+    f"select count(*), sum(date_diff('millisecond', start_time, stop_time)) from runs {LARGEST}",
+    {"by": ["script_name"], "page.size": PAGE},
+)
+
+
 def compared_questions(order_number: str) -> list[Question]:
-    by_script: dict[str, Any] = {"by": ["script_name"], "page.size": PAGE}
     return [
-        Question(
-            "runs and seconds by script",
-            f"select count(*), sum(date_diff('millisecond', start_time, stop_time)) from runs {LARGEST}",
-            by_script,
-        ),
+        REPORT,
         Question(
             "one host by day",
             f"{COUNT} where host_name = 'fms-3.example.net' group by date_trunc('day', start_time)",
@@ -108,7 +110,7 @@ def compared_questions(order_number: str) -> list[Question]:
         Question(
             "errors by script",
             f"{COUNT} where notes ilike '%error 301%' {LARGEST}",
-            by_script,
+            REPORT.parameters,
             text("error 301", "notes"),
             'notes:"error 301"',
         ),

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -84,6 +85,22 @@ class Store:
             while lines := file.readlines(WINDOW * 1024):
                 client.call_all(Request("POST", path, line, headers) for line in lines)
 
+    @contextlib.contextmanager
+    def copy(self) -> Iterator["Store"]:
+        """A temporary copy of the stopped store, on the same disk. Copies of a cluster share its ports."""
+        with tempfile.TemporaryDirectory(prefix="copy-", dir=self.directory.parent) as name:
+            shutil.copytree(self.directory, name, dirs_exist_ok=True)
+            os.sync()
+            yield Store(Path(name), self.node_count)
+
+    def erase(self, program: str, unique_ids: list[str]) -> None:
+        """Returns when the events are gone from the disks."""
+        (self.directory / "ids").write_text("\n".join(unique_ids) + "\n")
+        self._run(
+            *(program, "erase", "--ids-from", "ids", "--reason", "benchmark", "--wait"),
+            *("--to", f"http://127.0.0.1:{self.port}", "--token-file", str(self._token_file("admin-token"))),
+        )
+
     # Servers
 
     def _commands(self) -> list[list[str]]:
@@ -128,8 +145,11 @@ class Store:
 
     def token(self, name: str) -> str:
         """`token` posts, and `admin-token` reads."""
+        return self._token_file(name).read_text().strip()
+
+    def _token_file(self, name: str) -> Path:
         is_in_data: bool = name == "admin-token" and self.node_count == 1
-        return (self.directory / ("serve" if is_in_data else "") / name).read_text().strip()
+        return self.directory / ("serve" if is_in_data else "") / name
 
     def connect(self, token: str = "admin-token") -> contextlib.closing[Client]:
         return contextlib.closing(Client(self.port, self.token(token)))

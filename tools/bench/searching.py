@@ -1,14 +1,16 @@
 """Asks Daybook, ClickHouse and DuckDB the same questions about a year of script runs, in turns.
 
 Times are medians, and all systems must give the same counts. Needs tools/build, or DAYBOOK_TEST_BINARY,
-and tools/setup --peers. The method is in docs/performance.md.
+and tools/setup --peers. The method is in docs/performance.md. Each program works on its own copy of one
+loaded store. --live times the first report after an erasure in every part of the log, and after a start
+without column files, while events arrive. Recovery is the time until a report takes at most three times
+the settled one. Posts are timed until then, also during the erasure.
 """
 
 import argparse
 import contextlib
 import json
 import os
-import shutil
 import signal
 import statistics
 import sys
@@ -19,7 +21,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from measuring import ROOT, Failure
+from measuring import DEFAULT_PROGRAM, Failure
+from search_live import DEFAULT_RATE, LiveMeasurement, show_live
 from search_peers import Peers, Year
 from search_posting import posting
 from search_questions import PAGE, SEARCHES, Incomplete, Question, comparable, compared_questions
@@ -127,28 +130,27 @@ class Measurement:
         return row
 
 
-def measure(folder: Path, options: argparse.Namespace) -> dict[str, Any]:
-    year: Year = Year(options.runs, options.seed, options.scripts)
-    folder = folder.resolve() / year.name
-    folder.mkdir(parents=True, exist_ok=True)
+def compare(kept: Store, peers: Peers, options: argparse.Namespace) -> list[dict[str, Any]]:
     with contextlib.ExitStack() as stack:
-        peers: Peers = stack.enter_context(contextlib.closing(Peers(folder, year)))
-        store: Store = Store(
-            folder / f"daybook-{options.nodes}-{'single' if options.singly else 'bulk'}", options.nodes
-        )
-        store.load(options.program[0], peers.events, options.singly)
-        kept: Store = store
-        if options.posting:
-            # The kept store must not grow.
-            store = Store(Path(stack.enter_context(tempfile.TemporaryDirectory(dir=folder))), options.nodes)
-            shutil.copytree(kept.directory, store.directory, dirs_exist_ok=True)
-            os.sync()
         measurements: list[Measurement] = [
-            Measurement(name, store, peers, options) for name in options.program
+            Measurement(program, stack.enter_context(kept.copy()), peers, options)
+            for program in options.program
         ]
         turns: int = options.rounds if len(measurements) > 1 else 1
         for measurement in measurements * turns:
             measurement.run(options.rounds // turns)
+        return [measurement.result() for measurement in measurements]
+
+
+def measure(folder: Path, options: argparse.Namespace) -> dict[str, Any]:
+    year: Year = Year(options.runs, options.seed, options.scripts)
+    folder = folder.resolve() / year.name
+    folder.mkdir(parents=True, exist_ok=True)
+    with contextlib.closing(Peers(folder, year)) as peers:
+        kept: Store = Store(
+            folder / f"daybook-{options.nodes}-{'single' if options.singly else 'bulk'}", options.nodes
+        )
+        kept.load(options.program[0], peers.events, options.singly)
         kinds: dict[str, int] = kept.bytes_by_kind()
         sizes: dict[str, int] = {
             "events as JSON": allocated_bytes(peers.events),
@@ -157,7 +159,12 @@ def measure(folder: Path, options: argparse.Namespace) -> dict[str, Any]:
         sizes |= {f"Daybook: {kind}": size for kind, size in kinds.items() if 2 * size >= options.runs}
         sizes |= {peer: allocated_bytes(path) for peer, path in peers.files.items()}
         return {
-            "programs": [measurement.result() for measurement in measurements],
+            "programs": [] if options.live_only else compare(kept, peers, options),
+            "live": [
+                LiveMeasurement(program, kept, peers, options).run()
+                for program in options.program
+                if options.live or options.live_only
+            ],
             "bytes_per_run": {name: size / options.runs for name, size in sizes.items()},
         }
 
@@ -182,6 +189,8 @@ def show(results: dict[str, Any]) -> None:
                 )
             )
         print()
+    for result in results["live"]:
+        show_live(result)
     print("bytes a run")
     for name, size in results["bytes_per_run"].items():
         print(f"{name:28}{size:12,.0f}")
@@ -203,14 +212,19 @@ def parse_options() -> argparse.Namespace:
     add("--cold", action="store_true", help="restart without the page cache before each question")
     add("--singly", action="store_true", help="load with one request for each event")
     add("--scripts", type=int, default=0, metavar="N", help="so many distinct script names")
+    add("--live", action="store_true", help=f"also the live cases, with --posting or {DEFAULT_RATE} posts/s")
+    add("--live-only", action="store_true", help="the live cases without the questions")
+    add("--seconds", type=float, default=30, metavar="S", help="of the settled live case (default: 30)")
+    add("--limit", type=float, default=90, metavar="S", help="give up on a recovery then (default: 90)")
     add("--json", action="store_true")
     options: argparse.Namespace = parser.parse_args()
     if options.runs < PAGE or options.rounds < 1 or options.posting < 0:
         parser.error(f"--runs needs at least {PAGE}, --rounds 1 and --posting 0")
     if not 0 <= options.scripts <= options.runs:
         parser.error("--scripts must be between 0 and --runs")
-    default: str = os.environ.get("DAYBOOK_TEST_BINARY", str(ROOT / ".build" / "release" / "daybook"))
-    options.program = [os.path.abspath(program) for program in options.program or [default]]
+    if options.live_only and options.within is not None:
+        parser.error("--within is about the questions, which --live-only leaves out")
+    options.program = [os.path.abspath(program) for program in options.program or [DEFAULT_PROGRAM]]
     for program in options.program:
         if not os.access(program, os.X_OK):
             parser.error(f"{program} is no program: run tools/build")

@@ -4,7 +4,7 @@ import functools
 from pathlib import Path
 
 import pytest
-from support.harness import ROOT
+from support.harness import BINARY, ROOT
 from support.program import daybook
 
 
@@ -26,6 +26,23 @@ class TestKeptStore:
         (events,) = scratch.glob("*/events.ndjson")
         events.write_text("".join(events.read_text().splitlines(keepends=True)[10:]))
         assert "the counts differ" in search(code=1).stderr
+
+
+def test_two_programs_are_measured_live_on_copies_of_one_store(search, scratch):
+    def kept_files():
+        return {path: path.stat().st_mtime_ns for path in scratch.glob("*/daybook-1-bulk/**/*")}
+
+    brief = ("--seconds", "0", "--limit", "0", "--json")
+    alone = search("--live-only", *brief).json
+    assert (len(alone["programs"]), len(alone["live"])) == (0, 1)
+    before = kept_files()
+    both = search("--live", "--program", BINARY, "--program", BINARY, *brief).json
+    assert before and kept_files() == before
+    assert [result["mean_ratio"] > 0 for result in both["programs"]] == [True, True]
+    for result in both["live"]:
+        settled, erased, without = result["cases"]
+        assert settled["report_ratio"] == settled["p99_ratio"] == 1
+        assert erased["erasure_s"] > 0 and without["posts"] > 0
 
 
 def test_three_nodes_under_posts_answer_the_queries_about_distinct_scripts(search):
