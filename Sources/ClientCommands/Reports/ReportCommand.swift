@@ -68,8 +68,8 @@ package enum ReportCommand {
         guard kind.every != nil || !arguments.isSet("empty-buckets") else {
             throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
         }
-        let answer = try JSONAnswer(
-            try HTTPClient(arguments).answer(to: try request(kind, arguments)))
+        let client = try HTTPClient(arguments)
+        let answer: JSONAnswer = try client.report(try request(kind, arguments))
         guard !arguments.isSet("json") else {
             StandardStream.output.write(answer.bytes + [0x0A])
             return .done

@@ -48,7 +48,7 @@ struct ScriptRequests {
             value.map { "\(name)=\(PercentEncoding.encode($0))" }
         }
         let target: String = path + "?" + pairs.joined(separator: "&")
-        return try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
+        return try client.report(HTTPRequest(target: target))
     }
 
     /// The first page of the overview, with the rows of all pages. Each page is of its own moment, so a

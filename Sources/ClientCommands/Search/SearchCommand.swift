@@ -47,8 +47,10 @@ package enum SearchCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try SearchQuery(arguments)
         let client = try HTTPClient(arguments)
-        return arguments.isSet("count")
-            ? try count(query, client, arguments) : try list(query, client, arguments)
+        guard arguments.isSet("count") else { return try list(query, client, arguments) }
+        return try SlowReportNotice.during(client, mayDraw: false) {
+            try count(query, client, arguments)
+        }
     }
 
     private static func explainEmptyResult(_ arguments: Arguments) {

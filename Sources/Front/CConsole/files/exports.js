@@ -6,6 +6,7 @@ import { errorText } from "./forms.js";
 import { isEdge, periodChoice, periodSlug } from "./period.js";
 import { address, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
 import { may, who } from "./session.js";
+import { explainIfSlow } from "./slow-reports.js";
 import { zoneName } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
@@ -65,7 +66,7 @@ function fileName(query, choice) {
  */
 async function promise(query, choice, signal) {
   const chosen = selection(query, choice);
-  const { count, complete } = await call("audit_events_fmp/counts", { ...bodyParameters(chosen), "page.seconds": 20 }, signal);
+  const { count, complete } = await explainIfSlow(call("audit_events_fmp/counts", { ...bodyParameters(chosen), "page.seconds": 20 }, signal), signal);
   // An export shows events as they were at the period's end. A search lacks those that were revised since.
   const isPast = Date.parse(replayParameters(chosen).get("recorded_until") ?? "") < Date.now();
   const isExact = complete && !isPast && !isTar(choice);

@@ -2,6 +2,7 @@
 
 import { Refusal, ask } from "./api.js";
 import { find, make } from "./dom.js";
+import { explainIfSlow } from "./slow-reports.js";
 import { currentZone, shownClock, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -12,7 +13,7 @@ import { currentZone, shownClock, whole } from "./time.js";
  */
 export function readReport(path, parameters, signal) {
   const query = Object.entries({ ...parameters, time_zone: currentZone() }).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
-  return ask(`${path}?${query.join("&")}`, { signal });
+  return explainIfSlow(ask(`${path}?${query.join("&")}`, { signal }), signal);
 }
 
 /**

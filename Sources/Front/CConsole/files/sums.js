@@ -4,6 +4,7 @@
 import { Refusal, ask, call, list } from "./api.js";
 import { bodyParameters } from "./query.js";
 import { may, who } from "./session.js";
+import { explainIfSlow } from "./slow-reports.js";
 import { EARLIEST, LATEST, currentZone } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row @typedef {import("./bars.js").Bar} Bar */
@@ -93,9 +94,9 @@ function withoutBuckets(error) {
 export async function count(query, { rows, isAll }, seconds, signal, since) {
   // Nothing newer matches than the first row: it need not be looked at.
   const recorded = [`recorded_until:${new Date(Date.parse(rows[0].recorded_at) + 1).toISOString()}`, ...(since ? [`recorded_since:${since}`] : [])];
-  const request = (/** @type {object} */ more, /** @type {string[]} */ filters = []) => call("audit_events_fmp/counts", {
+  const request = (/** @type {object} */ more, /** @type {string[]} */ filters = []) => explainIfSlow(call("audit_events_fmp/counts", {
     ...bodyParameters({ ...query, filters: [...query.filters, ...recorded, ...filters] }), "page.seconds": seconds, ...more,
-  }, signal);
+  }, signal), signal);
   const grouping = { by: Object.keys(FACETS), "page.size": VALUES };
   const bucketing = (/** @type {string} */ every) => ({ every, time_zone: currentZone(), empty_buckets: true });
   const starts = isAll ? rows.map((row) => Date.parse(row.start_time_utc)) : [NaN];

@@ -22,7 +22,7 @@ package enum ClusterStatus {
         .optional("sinks", .array(SinkJSON.schema)),
         .required("doubted_settings", .array(ReportedWarning.schema)),
         .optional("certificates", .array(CertificateRow.schema)),
-        .optional("one_process", .flag),
+        .optional("one_process", .flag), .optional("slow_reports", SlowReports.schema),
         .optional("gateway_sends_mail", .flag), .optional("gateway_library_error", .text()),
         .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
         .optional("survives_node_loss", .nullable(.flag)),
@@ -65,6 +65,7 @@ package enum ClusterStatus {
         object.member("term", statuses.map(\.term).max()?.value ?? 0, to: &output)
         object.member("serves", leader?.serves ?? false, to: &output)
         object.member("disks_full", disksAreFull(nodes), to: &output)
+        leader.flatMap(SlowReports.init)?.append(&object, to: &output)
         TopologyEncoder.append(topology, &object, to: &output)
         let newest = statuses.max { $0.commit < $1.commit }
         object.member("commit", newest?.commit.value ?? 0, to: &output)

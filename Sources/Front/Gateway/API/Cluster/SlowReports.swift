@@ -1,0 +1,62 @@
+import JSON
+import Ledger
+import PeerWire
+import Records
+
+/// The member `slow_reports` of `GET /v1/cluster`: the leader, which answers all reports, lacks
+/// column files. The console and the command line show its message while a report waits.
+struct SlowReports {
+    static let schema: Schema = .object([
+        .required("message", .text()), .required("percent", .integer()),
+        .optional("waits_for", .words(["upgrade", "room", "repair"])),
+    ])
+
+    /// Why the files will not all be written unless somebody acts.
+    private enum Obstacle: String { case upgrade, room, repair }
+
+    private let percent: UInt64
+    private let obstacle: Obstacle?
+
+    /// nil if at most one file is missing, as is usual after each seal.
+    init?(_ leader: NodeStatus) {
+        guard let missing = leader.columns?.missingSegments, missing > 1 else { return nil }
+        // The open segment never has a file.
+        let total = UInt64(max(leader.storage.segments, 1) - 1)
+        percent = (total - min(UInt64(missing), total)) * 100 / max(total, 1)
+        obstacle = Self.obstacle(of: leader)
+    }
+
+    private static func obstacle(of leader: NodeStatus) -> Obstacle? {
+        if leader.rules.version < .v4 { return .upgrade }
+        let disk: DiskSpace = leader.storage.disk
+        // `ColumnSchedule` needs twice the sum of the watermark and a segment. No status has the
+        // size of a segment, but the watermark is that of ten.
+        let spare: UInt64 = disk.free / 2 - min(disk.watermark, disk.free / 2)
+        if leader.shortage != nil || spare < disk.watermark / 10 { return .room }
+        return leader.storage.care.damaged.isEmpty ? nil : .repair
+    }
+
+    /// Without an obstacle it fits one line of a terminal.
+    private var message: String {
+        let work: String = "prepare events for counting (\(percent)% done)"
+        return switch obstacle {
+        case nil: "Reports are slow while Daybook prepares events for counting (\(percent)% done)."
+        case .upgrade:
+            "Reports are slow: Daybook cannot \(work) until an administrator runs "
+                + "`daybook upgrade finish`."
+        case .room: "Reports are slow: Daybook is short of disk space to \(work)."
+        case .repair:
+            "Reports are slow: Daybook needs damaged files repaired to \(work). "
+                + "An administrator should run `daybook doctor`."
+        }
+    }
+
+    func append(_ cluster: inout JSONObjectWriter, to output: inout [UInt8]) {
+        cluster.name("slow_reports", to: &output)
+        var object = JSONObjectWriter(to: &output)
+        object.member("message", message, to: &output)
+        object.member("percent", percent, to: &output)
+        if let obstacle { object.member("waits_for", obstacle.rawValue, to: &output) }
+        object.close(to: &output)
+    }
+}
