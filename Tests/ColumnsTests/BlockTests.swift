@@ -110,9 +110,32 @@ struct BlockTests {
         let column = IntegerColumn(
             layout: layout,
             packed: layout.interleave(layout.planes(of: values, at: rows, rowCount: 7)))
-        var found: [UInt64] = values.map { _ in 0 }
-        column.gather(rows.span, into: &found)
-        #expect(layout.width == width && found == values)
+        #expect(layout.width == width && rows.map { column[Int($0)] } == values)
+    }
+
+    @Test(arguments: [0, 1, 8, 9, 16, 17, 32, 33, 64])
+    func `a selection has exactly the rows in its range`(bits: Int) {
+        var random = RandomSource(seed: UInt64(bits))
+        for _ in 0..<100 {
+            let scale: UInt64 = bits < 60 ? 1 + random.below(UInt64(7)) : 1
+            let least: UInt64 = bits < 60 ? random.below(UInt64(1_000)) : 0
+            let values = (0...random.below(200)).map { _ in
+                least + scale * (random.next() >> (64 - bits))
+            }
+            let layout = IntegerLayout(of: values)
+            let rows = values.indices.map { Int32($0) }
+            let column = IntegerColumn(
+                layout: layout,
+                packed: layout.interleave(layout.planes(of: values, at: rows, rowCount: rows.count))
+            )
+            let edges = [0, .max] + values.prefix(9).flatMap { [$0 &- 1, $0, $0 &+ 1] }
+            let ends = (0..<2).map { _ in edges[random.below(edges.count)] }.sorted()
+            let among = random.below(values.count)..<values.count
+            let found = column.select(
+                RowSet(among, rowCount: values.count), within: ends[0]...ends[1])
+            let expected = among.filter { (ends[0]...ends[1]).contains(values[$0]) }
+            #expect(found.rows(isFalling: false).map { Int($0) } == expected)
+        }
     }
 
     @Test func `sets of rows find their first member in either direction`() {

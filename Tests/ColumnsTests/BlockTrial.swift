@@ -64,9 +64,9 @@ struct BlockTrial {
             _ = try block.superseded(before: block.sequences.lowerBound.advanced(by: 1))
             try block.forEachFarLink(from: .zero) { _ in }
             let rows: [Int32] = all.rows(isFalling: false)
-            var numbers = [UInt64](repeating: 0, count: rows.count)
             for column in Column.allCases {
-                try block.numbers(column).gather(rows.span, into: &numbers)
+                let numbers: IntegerColumn = try block.numbers(column)
+                for row in rows { _ = numbers[Int(row)] }
             }
         } catch { return false }
         return true

@@ -162,6 +162,7 @@ package struct Aggregate: Sendable {
     // MARK: On the wire
 
     package func append(to bytes: inout [UInt8]) {
+        bytes.reserveCapacity(bytes.count + heldBytes)
         bytes.append(littleEndian: runCount)
         table.append(Self.ungrouped, to: &bytes)
         // Cells name their value and their bucket by the order in which those are written.

@@ -247,14 +247,28 @@ struct DurationHistograms: Sendable {
         for number in 0..<Self.pageCount where mask >> number & 1 == 1 {
             let source: Int = try cursor.take(Self.pageBytes).lowerBound
             let target: Int = ensurePage(number, in: handle)
-            // Two counters at a time: their sums fit 32 bits, so nothing carries over.
-            for index in 0..<Self.pageBytes / 8 {
-                let pair: UInt64 = bytes.littleEndian(at: source &+ 8 &* index)
-                let known: UInt64 = buffer.span.littleEndian(at: target &+ 8 &* index)
-                buffer.put(littleEndian: known &+ pair, at: target &+ 8 &* index)
-                found &+= (pair >> 32) &+ (pair & 0xFFFF_FFFF)
-            }
+            found &+= add(page: bytes.extracting(source..<source + Self.pageBytes), at: target)
         }
         guard found == UInt64(added) else { throw ByteDefect(offset: cursor.offset) }
+    }
+
+    /// Adds a page's counters to those at `offset`, and returns their sum.
+    private mutating func add(page: Span<UInt8>, at offset: Int) -> UInt64 {
+        precondition(offset >= 0 && offset <= buffer.count - Self.pageBytes, "no page at \(offset)")
+        var bytes: MutableSpan<UInt8> = buffer.mutableSpan
+        var raw: MutableRawSpan = unsafe bytes.mutableBytes
+        var sum: UInt64 = 0
+        // Two counters at a time: their sums fit 32 bits, so nothing carries over.
+        for index in 0..<Self.pageBytes / 8 {
+            let pair: UInt64 = page.littleEndian(at: 8 &* index)
+            let target: Int = offset &+ 8 &* index
+            let known: UInt64 = unsafe raw.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: target, as: UInt64.self)
+            unsafe raw.storeBytes(
+                of: (known.littleEndian &+ pair).littleEndian, toUncheckedByteOffset: target,
+                as: UInt64.self)
+            sum &+= (pair >> 32) &+ (pair & 0xFFFF_FFFF)
+        }
+        return sum
     }
 }

@@ -51,7 +51,6 @@ struct BlockAggregation: BlockConsumer {
                     groups: [Int](repeating: -1, count: dictionary.count)))
             store.add(work: 50 * min(dictionary.count, rows.count))
         }
-        var numbers = [UInt64](repeating: 0, count: size)
         var groups = [Int](repeating: 0, count: size * columns.count)
         var added: Int = 0
         while added < rows.count, added == 0 || hasRoom {
@@ -62,9 +61,7 @@ struct BlockAggregation: BlockConsumer {
             reader.read(batch)
             let runs: [CountedRun] = reader.runs
             for index in attributes.indices {
-                attributes[index].codes.gather(batch, into: &numbers)
-                resolve(
-                    numbers.span.extracting(0..<count), of: &attributes[index], at: index, &groups)
+                resolve(batch, of: &attributes[index], at: index, &groups)
             }
             aggregate.add(
                 runs.span.extracting(0..<count),
@@ -75,15 +72,16 @@ struct BlockAggregation: BlockConsumer {
         return added
     }
 
-    /// Writes the group of each code, for the attribute at `index`.
+    /// Writes the group of each row, for the attribute at `index`.
     private mutating func resolve(
-        _ codes: Span<UInt64>, of attribute: inout Attribute, at index: Int, _ groups: inout [Int]
+        _ rows: Span<Int32>, of attribute: inout Attribute, at index: Int, _ groups: inout [Int]
     ) {
         let width: Int = columns.count
         let lastCode = UInt64(attribute.groups.count - 1)
         var output: MutableSpan<Int> = groups.mutableSpan
-        for run in 0..<codes.count {
-            let code = Int(truncatingIfNeeded: min(codes[run], lastCode))
+        let codes: IntegerColumn = attribute.codes
+        for run in 0..<rows.count {
+            let code = Int(truncatingIfNeeded: min(codes[Int(rows[run])], lastCode))
             if attribute.groups[code] < 0 {
                 let bytes: [UInt8] = attribute.dictionary.bytes
                 attribute.groups[code] = aggregate.group(

@@ -15,38 +15,32 @@ protocol BlockConsumer {
 /// Reads the runs of a block's rows, some at a time.
 struct RunBatch {
     private let base: UInt64
-    private let startColumn: IntegerColumn
-    private let durationColumn: IntegerColumn
+    private let starts: IntegerColumn
+    private let durations: IntegerColumn
     private let finished: RowSet
     private let failed: RowSet
-    private var starts: [UInt64]
-    private var durations: [UInt64]
     /// Begins with the runs that were read last.
     private(set) var runs: [CountedRun]
 
     /// `size`: the most rows that are read at once.
     init(_ block: ColumnBlock, size: Int) throws(ByteDefect) {
         base = block.base
-        startColumn = try block.numbers(.startedAt)
-        durationColumn = try block.numbers(.duration)
+        starts = try block.numbers(.startedAt)
+        durations = try block.numbers(.duration)
         finished = try block.rows(with: .finished)
         failed = try block.rows(with: .failed)
-        starts = [UInt64](repeating: 0, count: size)
-        durations = starts
         runs = [CountedRun](
             repeating: CountedRun(sequenceNumber: 0, start: 0, duration: 0, isFailed: false),
             count: size)
     }
 
     mutating func read(_ rows: Span<Int32>) {
-        startColumn.gather(rows, into: &starts)
-        durationColumn.gather(rows, into: &durations)
         Self.fill(&runs, rows, base: base, starts, durations, finished, failed)
     }
 
     private static func fill(
-        _ runs: inout [CountedRun], _ rows: Span<Int32>, base: UInt64, _ starts: [UInt64],
-        _ durations: [UInt64], _ finished: RowSet, _ failed: RowSet
+        _ runs: inout [CountedRun], _ rows: Span<Int32>, base: UInt64, _ starts: IntegerColumn,
+        _ durations: IntegerColumn, _ finished: RowSet, _ failed: RowSet
     ) {
         var output: MutableSpan<CountedRun> = runs.mutableSpan
         let running: UInt64 = CountedRun.running
@@ -54,8 +48,8 @@ struct RunBatch {
             let row = Int(rows[index])
             output[index] = CountedRun(
                 sequenceNumber: base &+ UInt64(truncatingIfNeeded: row),
-                start: IntegerColumn.microseconds(ofNumber: starts[index]),
-                duration: finished.contains(row) ? durations[index] : running,
+                start: IntegerColumn.microseconds(ofNumber: starts[row]),
+                duration: finished.contains(row) ? durations[row] : running,
                 isFailed: failed.contains(row))
         }
     }

@@ -70,17 +70,13 @@ struct BlockRuns: BlockConsumer {
             dictionaries.append(try block.dictionary(column))
         }
         var cache = SeriesCache(rowCount: rows.count)
-        var numbers = [UInt64](repeating: 0, count: size)
         var codes = [Codes](repeating: Codes(), count: size)
         var series = [Int32](repeating: 0, count: size)
         var added: Int = 0
         while added < rows.count, added == 0 || hasRoom {
             let count: Int = min(size, rows.count - added)
             let part: Span<Int32> = rows.extracting(added..<added + count)
-            for index in columns.indices {
-                columns[index].gather(part, into: &numbers)
-                Self.shift(numbers.span.extracting(0..<count), into: &codes)
-            }
+            for column in columns { Self.shift(part, of: column, into: &codes) }
             resolve(codes.span.extracting(0..<count), dictionaries, &cache, into: &series)
             batch.read(part)
             let runs: [CountedRun] = batch.runs
@@ -92,12 +88,14 @@ struct BlockRuns: BlockConsumer {
     }
 
     /// Appends one code to each row. After four the earlier batch's are gone.
-    private static func shift(_ numbers: Span<UInt64>, into codes: inout [Codes]) {
+    private static func shift(
+        _ rows: Span<Int32>, of column: IntegerColumn, into codes: inout [Codes]
+    ) {
         var output: MutableSpan<Codes> = codes.mutableSpan
-        for index in 0..<numbers.count {
+        for index in 0..<rows.count {
             let old: Codes = output[index]
             output[index] = Codes(
-                low: old.low &<< 32 | numbers[index] & 0xFFFF_FFFF,
+                low: old.low &<< 32 | column[Int(rows[index])] & 0xFFFF_FFFF,
                 high: old.high &<< 32 | old.low &>> 32)
         }
     }

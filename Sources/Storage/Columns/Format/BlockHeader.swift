@@ -78,7 +78,9 @@ struct ByteSet: Equatable, Sendable {
     init(_ text: [UInt8]) { insert(text.span) }
 
     mutating func insert(_ text: Span<UInt8>) {
-        for index in 0..<text.count { words[Int(text[index] >> 6)] |= 1 &<< UInt64(text[index]) }
+        var added: InlineArray<4, UInt64> = .init(repeating: 0)
+        for index in 0..<text.count { added[Int(text[index] >> 6)] |= 1 &<< UInt64(text[index]) }
+        words |= SIMD4(added[0], added[1], added[2], added[3])
     }
 
     func isSubset(of other: ByteSet) -> Bool { words & ~other.words == .zero }

@@ -1,4 +1,5 @@
 import Bytes
+private import CSearch
 
 /// How the numbers of a column are packed: each is `minimum` plus a multiple of `scale`, and the
 /// multiplier takes 0, 1, 2, 4 or 8 bytes.
@@ -61,20 +62,14 @@ struct IntegerLayout: Equatable, Sendable {
         return planes
     }
 
-    /// Little-endian multipliers from the stored form.
+    /// Little-endian multipliers from the stored form. Zeros follow, so that readers can take whole
+    /// words of rows, and 8 bytes for any row.
     func interleave(_ planes: [UInt8]) -> [UInt8] {
         let width: Int = width
-        guard width > 1 else { return planes }
-        let rowCount: Int = planes.count / width
-        var packed = [UInt8](repeating: 0, count: planes.count)
-        do {
-            var span: MutableSpan<UInt8> = packed.mutableSpan
-            for plane in 0..<width {
-                for row in 0..<rowCount {
-                    span[row &* width &+ plane] = planes[plane &* rowCount &+ row]
-                }
-            }
-        }
+        let rowCount: Int = planes.count / max(width, 1)
+        let byteCount: Int = 64 * RowSet.wordCount(rowCount: rowCount) * width + 8
+        var packed = [UInt8](repeating: 0, count: byteCount)
+        unsafe daybook_interleave(planes, rowCount, width, &packed)
         return packed
     }
 }
@@ -82,9 +77,29 @@ struct IntegerLayout: Equatable, Sendable {
 /// A decoded column: one number for each row of a block.
 @usableFromInline
 package struct IntegerColumn {
-    let layout: IntegerLayout
-    /// `layout.width` bytes for each row.
-    let packed: [UInt8]
+    /// As `IntegerLayout.interleave` returns them.
+    @usableFromInline let packed: [UInt8]
+    @usableFromInline let minimum: UInt64
+    @usableFromInline let scale: UInt64
+    @usableFromInline let width: Int
+    /// The greatest multiplier of that width.
+    @usableFromInline let mask: UInt64
+
+    init(layout: IntegerLayout, packed: [UInt8]) {
+        self.packed = packed
+        (minimum, scale, width) = (layout.minimum, layout.scale, layout.width)
+        mask = UInt64.max >> (64 - 8 * width)
+    }
+
+    @inlinable
+    package subscript(row: Int) -> UInt64 {
+        let offset: Int = row &* width
+        precondition(UInt(bitPattern: offset) <= UInt(bitPattern: packed.count &- 8), "no such row")
+        let word: UInt64 = unsafe packed.withUnsafeBytes {
+            unsafe $0.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+        }
+        return minimum &+ scale &* (word & mask)
+    }
 
     /// Maps times to numbers in the same order.
     @inlinable
@@ -97,37 +112,29 @@ package struct IntegerColumn {
         Int64(bitPattern: number ^ 0x8000_0000_0000_0000)
     }
 
+    /// The rows whose number is in `range`.
     func select(_ rows: RowSet, within range: ClosedRange<UInt64>) -> RowSet {
-        let (first, span): (UInt64, UInt64) = (
-            range.lowerBound, range.upperBound - range.lowerBound
-        )
-        return select(rows) { $0 &- first <= span }
+        guard range.upperBound >= minimum else { return rows.cleared }
+        let below: UInt64 = max(range.lowerBound, minimum) - minimum
+        let low: UInt64 = below / scale + (below.isMultiple(of: scale) ? 0 : 1)
+        let high: UInt64 = min((range.upperBound - minimum) / scale, mask)
+        guard low <= high else { return rows.cleared }
+        guard width > 0 else { return rows }
+        var words: [UInt64] = rows.words
+        let count: Int = words.count
+        precondition(64 * count * width <= packed.count, "\(count) words of another block")
+        unsafe daybook_select(packed, width, low, high, &words, count)
+        return RowSet(words: words)
     }
 
     /// The rows whose number is an index at which `accepted` is true.
     func select(_ rows: RowSet, accepted: [Bool]) -> RowSet {
-        let count = UInt64(accepted.count)
-        return select(rows) { $0 < count && accepted[Int(truncatingIfNeeded: $0)] }
-    }
-
-    @inline(__always)
-    private func select(_ rows: RowSet, _ test: (UInt64) -> Bool) -> RowSet {
-        switch layout.width {
-        case 0: test(layout.minimum) ? rows : rows.cleared
-        case 1: select(rows, as: UInt8.self, test)
-        case 2: select(rows, as: UInt16.self, test)
-        case 4: select(rows, as: UInt32.self, test)
-        default: select(rows, as: UInt64.self, test)
+        if let first = accepted.firstIndex(of: true), let last = accepted.lastIndex(of: true),
+            !accepted[first...last].contains(false)
+        {
+            return select(rows, within: UInt64(first)...UInt64(last))
         }
-    }
-
-    @inline(__always)
-    private func select<Packed: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(
-        _ rows: RowSet, as type: Packed.Type, _ test: (UInt64) -> Bool
-    ) -> RowSet {
-        let (minimum, scale): (UInt64, UInt64) = (layout.minimum, layout.scale)
-        let packed: [UInt8] = packed
-        let bytes: Span<UInt8> = packed.span
+        let count = UInt64(accepted.count)
         var result: [UInt64] = rows.words
         do {
             var words: MutableSpan<UInt64> = result.mutableSpan
@@ -135,10 +142,8 @@ package struct IntegerColumn {
                 var (rest, found): (UInt64, UInt64) = (words[index], 0)
                 while rest != 0 {
                     let bit: Int = rest.trailingZeroBitCount
-                    let multiplier: Packed = bytes.littleEndian(
-                        at: (index &<< 6 &+ bit) &* MemoryLayout<Packed>.size)
-                    let isAccepted: Bool = test(
-                        minimum &+ scale &* UInt64(truncatingIfNeeded: multiplier))
+                    let code: UInt64 = self[index &<< 6 &+ bit]
+                    let isAccepted: Bool = code < count && accepted[Int(truncatingIfNeeded: code)]
                     found |= (isAccepted ? 1 : 0) &<< UInt64(truncatingIfNeeded: bit)
                     rest &= rest &- 1
                 }
@@ -146,31 +151,5 @@ package struct IntegerColumn {
             }
         }
         return RowSet(words: result)
-    }
-
-    /// Writes the numbers of `rows` to the start of `numbers`.
-    package func gather(_ rows: Span<Int32>, into numbers: inout [UInt64]) {
-        switch layout.width {
-        case 0: for index in 0..<rows.count { numbers[index] = layout.minimum }
-        case 1: gather(rows, as: UInt8.self, into: &numbers)
-        case 2: gather(rows, as: UInt16.self, into: &numbers)
-        case 4: gather(rows, as: UInt32.self, into: &numbers)
-        default: gather(rows, as: UInt64.self, into: &numbers)
-        }
-    }
-
-    @inline(__always)
-    private func gather<Packed: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(
-        _ rows: Span<Int32>, as type: Packed.Type, into numbers: inout [UInt64]
-    ) {
-        let (minimum, scale): (UInt64, UInt64) = (layout.minimum, layout.scale)
-        let packed: [UInt8] = packed
-        let bytes: Span<UInt8> = packed.span
-        var output: MutableSpan<UInt64> = numbers.mutableSpan
-        for index in 0..<rows.count {
-            let multiplier: Packed = bytes.littleEndian(
-                at: Int(rows[index]) &* MemoryLayout<Packed>.size)
-            output[index] = minimum &+ scale &* UInt64(truncatingIfNeeded: multiplier)
-        }
     }
 }

@@ -68,13 +68,10 @@ package struct ColumnBlock {
     /// May have bits beyond the last row.
     package func rows(with flag: RowFlag) throws(ByteDefect) -> RowSet {
         let flags: [UInt8] = try section(SectionNumber.flags)
-        let bytes: Span<UInt8> = flags.span
         let count: Int = RowSet.wordCount(rowCount: header.rowCount)
         var words = [UInt64](repeating: 0, count: count)
-        do {
-            var span: MutableSpan<UInt64> = words.mutableSpan
-            let start: Int = flag.rawValue * count
-            for index in 0..<count { span[index] = bytes.littleEndian(at: (start &+ index) &* 8) }
+        unsafe flags[(8 * count * flag.rawValue)...].prefix(8 * count).withUnsafeBytes { source in
+            unsafe words.withUnsafeMutableBytes { unsafe $0.copyMemory(from: source) }
         }
         cache.work += 4 * count
         return RowSet(words: words)
@@ -85,11 +82,10 @@ package struct ColumnBlock {
         guard end > sequences.lowerBound else { return rowSet(of: end..<end) }
         var superseded: RowSet = try rows(with: .superseded)
         guard end < sequences.upperBound else { return superseded }
-        let later: [Int32] = rows(of: end..<sequences.upperBound).map { Int32($0) }
-        var distances = [UInt64](repeating: 0, count: later.count)
-        try numbers(.link).gather(later.span, into: &distances)
-        for (row, distance) in zip(later, distances) where distance > 0 && distance <= UInt64(row) {
-            superseded.remove(Int(row) - Int(distance))
+        let later: Range<Int> = rows(of: end..<sequences.upperBound)
+        let distances: IntegerColumn = try numbers(.link)
+        for row in later where distances[row] > 0 && distances[row] <= UInt64(row) {
+            superseded.remove(row - Int(distances[row]))
         }
         cache.work += 4 * later.count
         return superseded
