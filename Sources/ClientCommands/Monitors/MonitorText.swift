@@ -100,7 +100,7 @@ struct MonitorText {
         guard StandardStream.output.isTerminal, let counts = response.member("watches", node),
             let scheduled = Int(response.text("scheduled", counts)), scheduled > 0
         else { return watches.map { "watches \($0)" } }
-        let others: Int = Int(response.text("unscheduled", counts)) ?? 0
+        let others = Int(response.text("unscheduled", counts)) ?? 0
         let text: String =
             "alerts when an expected run is missing (\(Counted.text(scheduled, "schedule")))"
         guard others > 0 else { return text }

@@ -72,11 +72,14 @@ final class SlowReportNotice: Sendable {
 }
 
 extension HTTPClient {
+    /// Longer than the minute after which a gateway responds with what it has counted.
+    private static let reportNanoseconds: UInt64 = 75_000_000_000
+
     /// The response to a count or to a request about scripts, with the reason if it is slow or incomplete.
     func report(_ request: HTTPRequest) throws(CommandFailure) -> JSONAnswer {
         let response = try JSONAnswer(
             try SlowReportNotice.during(self) { () throws(CommandFailure) in
-                try answer(to: request)
+                try answer(to: request, idleNanoseconds: Self.reportNanoseconds)
             })
         let root: Int = response.document.root
         let isCutShort: Bool =

@@ -199,7 +199,7 @@ package enum SearchCommand {
         else {
             return nil
         }
-        let index: Int = Int(answer.text("outcome_note", row)) ?? 0
+        let index = Int(answer.text("outcome_note", row)) ?? 0
         return RunNotes(Array(answer.raw(notes).utf8)).failure(note: index).message
             .split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }

@@ -264,6 +264,9 @@ static const unsigned char session_js[] = {
 static const unsigned char settling_js[] = {
 #embed "files/settling.js"
 };
+static const unsigned char slow_reports_js[] = {
+#embed "files/slow-reports.js"
+};
 static const unsigned char space_js[] = {
 #embed "files/space.js"
 };
@@ -388,6 +391,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(searchbox_js, "searchbox.js"),
     FILE_OF(session_js, "session.js"),
     FILE_OF(settling_js, "settling.js"),
+    FILE_OF(slow_reports_js, "slow-reports.js"),
     FILE_OF(space_js, "space.js"),
     FILE_OF(style_css, "style.css"),
     FILE_OF(sums_js, "sums.js"),
