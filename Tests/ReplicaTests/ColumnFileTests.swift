@@ -12,6 +12,8 @@ import Testing
 @testable import Replica
 
 struct ColumnFileTests {
+    private static let recipe = ColumnRecipe(blockRows: 5, mayRevisionsRestart: true)
+
     private static func isBuild(_ task: MaintenanceTask) -> Bool {
         if case .columns(.build) = task { true } else { false }
     }
@@ -71,17 +73,50 @@ struct ColumnFileTests {
         #expect(try node.store.statistics.encodedEntries == encoded && node.node.maintenance == [])
     }
 
-    @Test func `while many files are missing a count scans`() throws {
+    @Test func `a count encodes missing segments unless scanning its own is cheaper`() throws {
         var settings: ColumnSettings = .small
         settings.missingSegments = 2
         var node = try ColumnNode(seed: 3, settings, rules: .v3)
         try node.post(entries: 40)
         #expect(node.files == [] && Int(node.missingCount ?? 0) == node.archive.segments.count)
         var request: SliceRequest = node.count
-        request.until = node.archive.nextSequence
+        request.until = node.archive.segments[0].nextSequence
         try node.compare(request)
         #expect(node.columnReads == 0)
+        request.until = node.archive.nextSequence
+        #expect(try node.compare(request).count == 1 && node.columnReads == 1)
+        let encoded: Int = try node.store.statistics.encodedEntries
+        try node.compare(request)
+        #expect(try node.store.statistics.encodedEntries == encoded && node.columnReads == 2)
         try node.compare(reads: 30)
+    }
+
+    @Test(arguments: [true, false])
+    func `an erasure's outputs have their files before they count, if there is room`(
+        hasRoom: Bool
+    ) throws {
+        var node = try ColumnNode(seed: 9)
+        try node.post(entries: 20, ids: 0..<5)
+        let inputs: [SegmentDescriptor] = node.archive.segments
+        if !hasRoom {
+            node.node.replica.measured(free: 75_000, total: 1 << 30, &node.node.current)
+        }
+        node.node.command(999, .erase(uniqueID: Array("id 1".utf8), reason: "asked for"))
+        var outputs: [SegmentDescriptor] = []
+        for _ in 0..<200 where outputs.isEmpty {
+            node.node.turn()
+            for case .compaction(.swap(_, let made, _)) in node.node.maintenance {
+                outputs = made.filter { !inputs.contains($0) }
+            }
+            if outputs.isEmpty { _ = try node.node.round() }
+            node.node.pass(100)
+        }
+        try #require(outputs.count > 1)
+        #expect(outputs.allSatisfy { node.files.contains($0.columns) == hasRoom })
+        let written = outputs.map { node.node.disk.contents(of: $0.columns) }
+        try node.node.write()
+        try node.compare(reads: 30)
+        #expect(outputs.map { node.node.disk.contents(of: $0.columns) } == written)
     }
 
     @Test func `an erasure leaves neither the file nor the reader's copy of its segment`() throws {
@@ -108,7 +143,7 @@ struct ColumnFileTests {
         #expect(
             try node.node.maintainer.perform(.install(archive, state, erased: [])) == .installed)
         let report: MaintenanceReport = try node.node.maintainer.perform(
-            .columns(.build(last, blockRows: 64)))
+            .columns(.build(last, Self.recipe)))
         #expect(report == .columns([.postponed]) && node.files == [])
     }
 
@@ -125,7 +160,7 @@ struct ColumnFileTests {
         node.node.disk.capacity = node.node.disk.usedByteCount + 100
         let names: [String] = node.node.disk.names
         let report: MaintenanceReport = try node.node.maintainer.perform(
-            .columns(.build(node.archive.segments[0], blockRows: 5)))
+            .columns(.build(node.archive.segments[0], Self.recipe)))
         #expect(report == .columns([.postponed]) && node.node.disk.names == names)
         node.node.disk.capacity = nil
         node.node.pass(10_000)

@@ -14,7 +14,8 @@ package struct ColumnSettings: Equatable, Sendable {
     package var probedRecords: Int = 256
     /// A filter is selective if at most one of so many records matches.
     package var selectiveRatio: Int = 16
-    /// While more archived segments lack a file, the reader makes no columns for any of them.
+    /// Archived segments that a count may encode in memory, beyond as many as it covers. If more
+    /// lack a file, scanning is cheaper.
     package var missingSegments: Int = 8
 
     package init() {}

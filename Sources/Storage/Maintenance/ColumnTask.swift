@@ -1,4 +1,4 @@
-import Columns
+package import Columns
 import RevisionTables
 package import SegmentLog
 
@@ -7,7 +7,7 @@ package enum ColumnTask: Equatable, Sendable {
     /// Reports which of the segments have a valid file. Writes nothing.
     case check([SegmentDescriptor])
     /// Writes the segment's file, in place of any that it has.
-    case build(SegmentDescriptor, blockRows: Int)
+    case build(SegmentDescriptor, ColumnRecipe)
     /// Removes the segments' files, to make room.
     case remove([SegmentDescriptor])
 }
@@ -24,6 +24,9 @@ package enum ColumnOutcome: Equatable, Sendable {
 }
 
 extension Maintainer {
+    /// Whether the index can give the links of a column file.
+    var canLinkColumns: Bool { !hasVoidColumns && tables.nextSequence == manifest.nextSequence }
+
     /// Returns one outcome for each segment.
     func perform(_ task: ColumnTask) throws(ReadFailure) -> [ColumnOutcome] {
         switch task {
@@ -38,19 +41,17 @@ extension Maintainer {
                 try disk.remove(try disk.list().filter(files.contains))
             }
             return segments.map { _ in .missing }
-        case .build(let segment, let blockRows): return [try build(segment, blockRows: blockRows)]
+        case .build(let segment, let recipe): return [try build(segment, recipe)]
         }
     }
 
     private func build(
-        _ segment: SegmentDescriptor, blockRows: Int
+        _ segment: SegmentDescriptor, _ recipe: ColumnRecipe
     ) throws(ReadFailure) -> ColumnOutcome {
         guard let file = ColumnFile(of: segment, in: manifest, on: disk) else { return .missing }
-        guard !hasVoidColumns, tables.nextSequence == manifest.nextSequence else {
-            return .postponed
-        }
+        guard canLinkColumns else { return .postponed }
         do throws(ColumnFileError) {
-            return .written(byteCount: try file.write(tables, blockRows: blockRows))
+            return .written(byteCount: try file.write(tables, recipe: recipe))
         } catch {
             switch error {
             case .index(let failure): throw try discarding(failure)

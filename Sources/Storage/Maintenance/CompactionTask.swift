@@ -1,5 +1,6 @@
 import BugZoo
 package import Bytes
+package import Columns
 package import Compaction
 package import Records
 package import RevisionTables
@@ -11,8 +12,10 @@ import TreeFiles
 /// of one step (`ReplicaSettings.compactionSegments`).
 package enum CompactionTask: Equatable, Sendable {
     /// Makes the outputs of these inputs, beside them. `tail` continues the manifest as far as case
-    /// holds have to be checked.
-    case make([CompactionInput], rules: CompactionRules, tail: [SegmentDescriptor] = [])
+    /// holds have to be checked. With a recipe the outputs get column files.
+    case make(
+        [CompactionInput], rules: CompactionRules, tail: [SegmentDescriptor] = [],
+        columns: ColumnRecipe? = nil)
     /// Says what would become of the segment at this place of the manifest, which `tail` continues.
     /// Writes nothing.
     case plan(place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [])
@@ -84,7 +87,7 @@ extension Maintainer {
         _ task: CompactionTask
     ) throws(ReadFailure) -> CompactionTaskReport {
         switch task {
-        case .make(let inputs, let rules, let tail):
+        case .make(let inputs, let rules, let tail, let recipe):
             let superseded: SupersededBits?
             do {
                 superseded = try supersededBits(for: rules, of: inputs.map(\.segment), tail: tail)
@@ -95,7 +98,7 @@ extension Maintainer {
                 return try fail(error, rules)
             }
             guard let superseded else { return .preparing(compaction: rules.compaction) }
-            return try make(inputs, rules, superseded)
+            return try make(inputs, rules, superseded, recipe)
         case .plan(let place, let rules, let tail):
             do {
                 guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else {
@@ -126,8 +129,6 @@ extension Maintainer {
                 var next = manifest
                 next.replace(with: outputs, through: compaction)
                 replacedFiles += replaced(by: outputs)
-                // After an undone compaction, a segment with other content may have had the same name.
-                try removeFound(outputs.filter { !manifest.names($0) }.map(\.columns))
                 if PlantedBug.inputsRemovedEarly.isPlanted { try removeFound(replacedFiles) }
                 // Also if no segment changed: a later state table no longer says how to repeat it.
                 try store(next)
@@ -142,7 +143,8 @@ extension Maintainer {
     }
 
     private mutating func make(
-        _ inputs: [CompactionInput], _ rules: CompactionRules, _ superseded: SupersededBits
+        _ inputs: [CompactionInput], _ rules: CompactionRules, _ superseded: SupersededBits,
+        _ recipe: ColumnRecipe?
     ) throws(ReadFailure) -> CompactionTaskReport {
         let segments: [SegmentDescriptor] = inputs.map(\.segment)
         var inputs: [CompactionInput] = inputs
@@ -154,13 +156,16 @@ extension Maintainer {
         }
         let recycled = try takeRecycled(atMost: inputs.count)
         let root: TreeRoot = try openTree().newestRoot
+        // Until the swap, the index would give links to the events that these outputs lose.
+        let hasLinks = canLinkColumns && rules.policy != .expire && rules.policy != .dropDamaged
+        let columns = recipe.flatMap { hasLinks ? (tables, $0) : nil }
         var makings: [SegmentMaking] = []
         for (place, input) in inputs.enumerated() {
             makings.append(
                 SegmentMaking(
                     input: input, rules: rules, superseded: superseded,
                     recycled: place < recycled.count ? recycled[place] : nil,
-                    tree: root, manifest: manifest))
+                    tree: root, manifest: manifest, columns: columns))
         }
         let results = try run(makings) { () throws(ReadFailure) in try removeFound(replacedFiles) }
         replacedFiles = []
@@ -195,7 +200,8 @@ extension Maintainer {
         for input in manifest.segments where input.generation < rules.generation {
             let file = FileName.segment(input.firstIndex, generation: rules.generation)
             let places = FileName.places(input.firstIndex, generation: rules.generation)
-            outputs.formUnion([file, FileName.temporary(ofSegmentFile: file), places])
+            let columns = FileName.columns(input.firstIndex, generation: rules.generation)
+            outputs.formUnion([file, FileName.temporary(ofSegmentFile: file), places, columns])
         }
         try onDisk { disk throws(DiskError) in
             try disk.remove(try disk.list().filter(outputs.contains))

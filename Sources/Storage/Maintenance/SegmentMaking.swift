@@ -1,5 +1,6 @@
 import BugZoo
 import Bytes
+import Columns
 package import Compaction
 import Crypto
 package import Records
@@ -45,6 +46,8 @@ package struct SegmentMaking: Sendable {
     /// The root of the node's tree, whose files do not change meanwhile.
     let tree: TreeRoot
     let manifest: Manifest
+    /// nil if the output gets no column file. The tables are the manifest's.
+    let columns: (tables: IndexTables, recipe: ColumnRecipe)?
 
     /// Makes the output and its places, durable on return. Memory is that of `SegmentCompaction`.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
@@ -74,7 +77,22 @@ package struct SegmentMaking: Sendable {
             if PlantedBug.outputsNotSynced.isPlanted { return made }
             try disk.sync([output.descriptor.file, output.descriptor.places])
         } catch { throw .disk(error) }
+        try writeColumns(of: output.descriptor, on: disk)
         return made
+    }
+
+    /// A file that cannot be written now is left to the node's schedule.
+    private func writeColumns(of output: SegmentDescriptor, on disk: some Disk) throws(ReadFailure)
+    {
+        do {
+            // After an undone compaction, a segment with other content may have had the same name.
+            if try disk.byteCount(of: output.columns) != nil { try disk.remove(output.columns) }
+        } catch { throw .disk(error) }
+        guard let columns else { return }
+        let file = ColumnFile(of: output, after: input.before, in: manifest, on: disk)
+        do { _ = try file.write(columns.tables, recipe: columns.recipe) } catch {
+            if case .file(let failure) = error, !failure.isNoSpace { throw failure }
+        }
     }
 
     private func output<D>(

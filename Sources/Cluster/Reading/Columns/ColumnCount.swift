@@ -22,7 +22,7 @@ struct ColumnCount {
     /// nil if the job is no count, or columns are off.
     init?(_ job: ReadJob, _ source: any EntrySource) {
         guard job.layout == .slice, let columns = job.columns, let plan = columns.count,
-            let store = source.columns, store.begin(columns.view)
+            let store = source.columns, store.begin(columns.view, counting: plan.stretch)
         else { return nil }
         request = job.request
         view = columns.view
@@ -33,6 +33,9 @@ struct ColumnCount {
         if request.form == .aggregate { consumer = BlockAggregation(request.grouping, store) }
         if request.form == .runs { consumer = BlockRuns(request, store) }
     }
+
+    /// The slice's work went into loading columns, which the next one continues.
+    var isLoading: Bool { !store.hasRoom }
 
     /// nil if it could not advance.
     mutating func run(_ head: RowsHead) -> Slice? {

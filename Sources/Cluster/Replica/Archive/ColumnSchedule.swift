@@ -65,7 +65,8 @@ struct ColumnSchedule {
         guard log.settings.columns != nil else { return nil }
         return ColumnFileState(
             version: writtenCount,
-            missingCount: max(log.catalogue.archive.segments.count - validCount, 0))
+            missingCount: max(log.catalogue.archive.segments.count - validCount, 0),
+            mayRevisionsRestart: log.ledger.mayLackRows)
     }
 
     func status(_ log: ReplicatedLog) -> ColumnStatus? {
@@ -75,9 +76,18 @@ struct ColumnSchedule {
         }
     }
 
+    /// nil unless files may be written now, for so many bytes of segments.
+    static func recipe(forSegmentBytes byteCount: Int, _ log: ReplicatedLog) -> ColumnRecipe? {
+        guard let settings = log.settings.columns, log.ledger.rules.version >= .v4,
+            log.hasFree(2 * (log.disks.own.watermark + UInt64(byteCount)))
+        else { return nil }
+        return ColumnRecipe(
+            blockRows: settings.blockRows, mayRevisionsRestart: log.ledger.mayLackRows)
+    }
+
     /// Hands the next task to the maintainer, if one is due. `isShort`: other work waits for room.
     mutating func advance(_ log: ReplicatedLog, isShort: Bool, mayBuild: Bool, _ turn: inout Turn) {
-        guard let settings = log.settings.columns, log.ledger.rules.version >= .v4 else { return }
+        guard log.settings.columns != nil, log.ledger.rules.version >= .v4 else { return }
         if manifestVersion != log.catalogue.archive.version { refresh(log.catalogue.archive) }
         if running == nil, validCount > 0, isShort || !log.hasFree(log.disks.own.watermark * 3 / 2)
         {
@@ -92,13 +102,12 @@ struct ColumnSchedule {
         var segments: [SegmentDescriptor] = unchecked.suffix(Self.batchCount)
         var task: ColumnTask = .check(segments)
         if unchecked.isEmpty, let segment = missing.last {
-            let disk: DiskSpace = log.disks.own
-            guard !isShort, log.hasFree(2 * (disk.watermark + UInt64(segment.byteCount)))
+            guard !isShort, let recipe = Self.recipe(forSegmentBytes: segment.byteCount, log)
             else {
                 pausedUntil = turn.now.advanced(byNanoseconds: Self.pauseLimitNanoseconds)
                 return
             }
-            (segments, task) = ([segment], .build(segment, blockRows: settings.blockRows))
+            (segments, task) = ([segment], .build(segment, recipe))
         }
         begin(task, segments, log, &turn)
     }

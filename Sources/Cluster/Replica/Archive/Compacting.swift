@@ -1,4 +1,5 @@
 import BugZoo
+import Columns
 import Compaction
 import Consensus
 import Ledger
@@ -292,7 +293,10 @@ extension Archive {
         let segments = log.catalogue.archive.segments
         // Which inputs an expiry merges must not depend on this node's settings.
         let count: Int = rules.policy == .expire ? inputs.count : log.settings.compactionSegments
-        let next = inputs.dropFirst(part.outputs.count).prefix(count)
+        let remaining = inputs.dropFirst(part.outputs.count)
+        let next = remaining.prefix(count)
+        let recipe = ColumnSchedule.recipe(
+            forSegmentBytes: remaining.reduce(0) { $0 + segments[$1].byteCount }, log)
         let tail: [SegmentDescriptor] =
             rules.cases.isEmpty ? [] : log.tailSegments(through: part.open.index)
         compacting.parts[0].phase = .making
@@ -302,7 +306,7 @@ extension Archive {
                     next.map { place in
                         CompactionInput(
                             segments[place], after: place > 0 ? segments[place - 1] : nil)
-                    }, rules: rules, tail: tail)))
+                    }, rules: rules, tail: tail, columns: recipe)))
     }
 
     private mutating func swap(_ log: ReplicatedLog, _ turn: inout Turn) {

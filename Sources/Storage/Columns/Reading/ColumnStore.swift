@@ -42,12 +42,14 @@ package final class ColumnStore {
         links = FarLinks()
     }
 
-    /// False for a view that is older than one it has seen.
-    package func begin(_ view: ColumnView) -> Bool {
+    /// False for a view that is older than one it has seen. `stretch`: what a count has left to do.
+    package func begin(
+        _ view: ColumnView, counting stretch: Range<Sequence> = .zero ..< .zero
+    ) -> Bool {
         guard view.archive.version >= manifestVersion else { return false }
         cache.work = 0
         follow(view.archive)
-        segments.follow(view)
+        segments.follow(view, counting: stretch)
         if layoutVersion != segments.layoutVersion {
             (links, layoutVersion) = (FarLinks(), segments.layoutVersion)
         }

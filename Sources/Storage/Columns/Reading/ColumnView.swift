@@ -32,10 +32,13 @@ package struct ColumnFileState: Equatable, Sendable {
     package let version: UInt64
     /// Archived segments without a file.
     package let missingCount: Int
+    /// As in `ColumnRecipe`.
+    let mayRevisionsRestart: Bool
 
-    package init(version: UInt64, missingCount: Int) {
+    package init(version: UInt64, missingCount: Int, mayRevisionsRestart: Bool) {
         self.version = version
         self.missingCount = missingCount
+        self.mayRevisionsRestart = mayRevisionsRestart
     }
 }
 

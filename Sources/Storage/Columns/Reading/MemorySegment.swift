@@ -8,6 +8,7 @@ final class MemorySegment {
     /// Work for each byte of an entry.
     private static let encodingWork: Int = 10
 
+    let beganInTail: Bool
     private let cache: SectionCache
     private var encoder: SegmentEncoder
     /// Of the next entry in the segment's file.
@@ -18,10 +19,13 @@ final class MemorySegment {
     /// The encoder's open block, until more entries follow.
     private var snapshot: ColumnBlock?
 
-    init(_ source: SegmentEntrySource, rowLimit: Int, _ cache: SectionCache) {
+    init(
+        _ source: SegmentEntrySource, isInTail: Bool, _ recipe: ColumnRecipe, _ cache: SectionCache
+    ) {
+        beganInTail = isInTail
         self.cache = cache
         encoder = SegmentEncoder(
-            first: source.sequences.lowerBound, rowLimit: rowLimit, zstd: cache.zstd)
+            first: source.sequences.lowerBound, recipe: recipe, zstd: cache.zstd)
         offset = source.written.lowerBound
     }
 
@@ -47,9 +51,11 @@ final class MemorySegment {
     /// Encodes entries until `end`, the work limit or a failure. `earlier` has the complete segments
     /// between the tables and this one, the newest first.
     func extend(
-        to end: Sequence, from source: SegmentEntrySource, _ tables: IndexTables,
+        to end: Sequence, from source: SegmentEntrySource, _ view: ColumnView,
         earlier: [MemorySegment], workLimit: Int
     ) {
+        let tables: IndexTables = view.tables
+        if view.files.mayRevisionsRestart { encoder.recipe.mayRevisionsRestart = true }
         cache.release(snapshot.map { [$0] } ?? [])
         snapshot = nil
         var (window, position): ([UInt8], Int) = ([], 0)

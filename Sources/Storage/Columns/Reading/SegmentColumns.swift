@@ -33,6 +33,8 @@ final class SegmentColumns {
     private var unusable: Set<Digest> = []
     private var unreported: [Digest] = []
     private var filesVersion: UInt64 = 0
+    /// Whether the present slice may encode archived segments.
+    private var encodesArchive: Bool = false
     /// Rises when blocks are given up whose successors may begin and end at other sequences.
     private(set) var layoutVersion: UInt64 = 0
 
@@ -50,17 +52,24 @@ final class SegmentColumns {
         dropMemory { _ in true }
     }
 
-    func follow(_ view: ColumnView) {
+    /// `stretch`: the events that the slice's read has yet to count.
+    func follow(_ view: ColumnView, counting stretch: Range<Sequence>) {
         if view.files.version != filesVersion {
             (filesVersion, unusable, unreported) = (view.files.version, [], [])
         }
-        // Otherwise they would pile up while the files lag.
+        let archive: Manifest = view.archive
+        // Otherwise earlier tails would pile up while the files lag.
         if view.files.missingCount > settings.missingSegments {
-            dropMemory { $0 <= view.archive.lastIndex }
+            dropMemory { $0 <= archive.lastIndex && memory[$0]?.beganInTail == true }
         }
         for first in memory.keys.sorted() {
-            if let place = view.archive.place(holding: first) { _ = file(at: place, view) }
+            if let place = archive.place(holding: first) { _ = file(at: place, view) }
         }
+        let covered: Int =
+            archive.segments.partitionPoint { $0.firstSequence < stretch.upperBound }
+            - archive.segments.partitionPoint { $0.nextSequence <= stretch.lowerBound }
+        let encoded: Int = memory.keys.count { $0 <= archive.lastIndex }
+        encodesArchive = view.files.missingCount - encoded <= covered + settings.missingSegments
     }
 
     func takeUnusable() -> UnusableColumnFiles? {
@@ -89,9 +98,9 @@ final class SegmentColumns {
                 return SegmentBlocks(
                     sequences: segment.firstSequence..<segment.nextSequence, blocks: file.blocks)
             }
-            guard view.files.missingCount <= settings.missingSegments else { return nil }
             let source = SegmentEntrySource(segment)
-            return encode(source, to: end, view, earlier: [], workLimit).map { blocks($0, source) }
+            return encode(source, to: end, view, earlier: [], encodesArchive ? workLimit : 0)
+                .map { blocks($0, source) }
         }
         var earlier: [MemorySegment] = []
         for source in view.tail {
@@ -158,16 +167,18 @@ final class SegmentColumns {
     ) -> MemorySegment? {
         let end: Sequence = min(end, source.sequences.upperBound)
         let isArchived: Bool = source.firstIndex <= view.archive.lastIndex
+        let recipe = ColumnRecipe(
+            blockRows: isArchived ? settings.blockRows : settings.tailBlockRows,
+            mayRevisionsRestart: view.files.mayRevisionsRestart)
         let segment: MemorySegment =
             memory[source.firstIndex]
-            ?? MemorySegment(
-                source, rowLimit: isArchived ? settings.blockRows : settings.tailBlockRows, cache)
-        if segment.nextSequence < end, cache.work < workLimit,
-            memoryBytes < settings.memoryBytes / 2
-        {
+            ?? MemorySegment(source, isInTail: !isArchived, recipe, cache)
+        // The archive leaves room for the tail, which every count needs.
+        let byteLimit: Int = settings.memoryBytes / 8 * (isArchived ? 3 : 4)
+        if segment.nextSequence < end, cache.work < workLimit, memoryBytes < byteLimit {
             memory[source.firstIndex] = segment
             segment.extend(
-                to: end, from: source, view.tables, earlier: earlier, workLimit: workLimit)
+                to: end, from: source, view, earlier: earlier, workLimit: workLimit)
         }
         return segment.nextSequence >= end ? segment : nil
     }

@@ -6,7 +6,7 @@ package import RevisionTables
 package import SegmentLog
 
 // Invariants:
-// - a file gets its name when it is whole and durable, and only if the segment has the manifest's digest
+// - a file gets its name when it is whole and durable, and only if the segment has its descriptor's digest
 // - no temporary file outlives `write`, unless the disk fails. The next start removes that one
 
 package enum ColumnFileError: Error {
@@ -26,8 +26,18 @@ package struct ColumnFile<D: Disk> {
     package init?(of segment: SegmentDescriptor, in manifest: Manifest, on disk: D) {
         guard manifest.names(segment), let place = manifest.place(holding: segment.firstIndex)
         else { return nil }
+        self.init(
+            of: segment, after: place > 0 ? manifest.segments[place - 1] : nil, in: manifest,
+            on: disk)
+    }
+
+    /// Also for a compaction's output, which the manifest does not name yet.
+    package init(
+        of segment: SegmentDescriptor, after previous: SegmentDescriptor?, in manifest: Manifest,
+        on disk: D
+    ) {
         self.segment = segment
-        previous = place > 0 ? manifest.segments[place - 1] : nil
+        self.previous = previous
         self.manifest = manifest
         self.disk = disk
     }
@@ -40,10 +50,10 @@ package struct ColumnFile<D: Disk> {
     }
 
     /// Writes the file and returns its size. `tables` must be those of the manifest.
-    package func write(_ tables: IndexTables, blockRows: Int) throws(ColumnFileError) -> Int {
+    package func write(_ tables: IndexTables, recipe: ColumnRecipe) throws(ColumnFileError) -> Int {
         do throws(ColumnFileError) {
             try onDisk { () throws(DiskError) in try disk.createAnew(temporary) }
-            let byteCount: Int = try writeBlocks(tables, blockRows: blockRows)
+            let byteCount: Int = try writeBlocks(tables, recipe: recipe)
             try onDisk { () throws(DiskError) in
                 try disk.sync([temporary])
                 try disk.rename(temporary, to: segment.columns)
@@ -57,9 +67,11 @@ package struct ColumnFile<D: Disk> {
         }
     }
 
-    private func writeBlocks(_ tables: IndexTables, blockRows: Int) throws(ColumnFileError) -> Int {
+    private func writeBlocks(_ tables: IndexTables, recipe: ColumnRecipe) throws(ColumnFileError)
+        -> Int
+    {
         var encoder = SegmentEncoder(
-            first: segment.firstSequence, rowLimit: blockRows, zstd: Zstandard())
+            first: segment.firstSequence, recipe: recipe, zstd: Zstandard())
         var directory = ColumnDirectory(digest: segment.digest)
         var linked: Set<Int> = []
         var offset: Int = 0

@@ -13,7 +13,7 @@ struct SegmentEncoder {
         case index(IndexFailure)
     }
 
-    private let rowLimit: Int
+    var recipe: ColumnRecipe
     private let zstd: Zstandard
     /// Everything before it is encoded.
     private(set) var nextSequence: Sequence
@@ -24,8 +24,8 @@ struct SegmentEncoder {
     /// The caller takes them out.
     var finished: [EncodedBlock] = []
 
-    init(first: Sequence, rowLimit: Int, zstd: Zstandard) {
-        self.rowLimit = rowLimit
+    init(first: Sequence, recipe: ColumnRecipe, zstd: Zstandard) {
+        self.recipe = recipe
         self.zstd = zstd
         (nextSequence, mappedFrom) = (first, first)
     }
@@ -52,11 +52,11 @@ struct SegmentEncoder {
             else {
                 continue
             }
-            if open?.hasRoom(for: sequence, rowLimit: rowLimit) == false {
+            if open?.hasRoom(for: sequence, rowLimit: recipe.blockRows) == false {
                 finishBlock(before: sequence, tables)
             }
             var previous: Sequence? = newest[key]
-            if previous == nil {
+            if previous == nil, mayHavePrevious(stored) {
                 do { previous = try findPrevious(key, mappedFrom) } catch { throw .index(error) }
             }
             newest[key] = sequence
@@ -68,6 +68,11 @@ struct SegmentEncoder {
             nextSequence = sequence.advanced(by: 1)
         }
         nextSequence = max(nextSequence, header.nextSequence)
+    }
+
+    private func mayHavePrevious(_ stored: StoredRecords.Stored) -> Bool {
+        guard case .record(let record) = stored else { return true }
+        return record.revision != Revision(1) || recipe.mayRevisionsRestart
     }
 
     /// Also forgets the unique_ids so far, if the tables have them.
