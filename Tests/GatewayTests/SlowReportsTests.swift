@@ -40,5 +40,6 @@ struct SlowReportsTests {
         }
         #expect(waits(for: "upgrade") { $0.rules = RulesInForce(.v3) })
         #expect(waits(for: "room") { $0.storage.disk.free = 2_199 })
+        #expect(waits(for: "room") { $0.storage.disk.total = 5_000 })
     }
 }

@@ -99,7 +99,7 @@ struct ColumnFileTests {
         try node.post(entries: 20, ids: 0..<5)
         let inputs: [SegmentDescriptor] = node.archive.segments
         if !hasRoom {
-            node.node.replica.measured(free: 75_000, total: 1 << 30, &node.node.current)
+            node.node.replica.measured(free: 83_000, total: 1 << 30, &node.node.current)
         }
         node.node.command(999, .erase(uniqueID: Array("id 1".utf8), reason: "asked for"))
         var outputs: [SegmentDescriptor] = []
@@ -117,6 +117,39 @@ struct ColumnFileTests {
         try node.node.write()
         try node.compare(reads: 30)
         #expect(outputs.map { node.node.disk.contents(of: $0.columns) } == written)
+    }
+
+    @Test func `old segments in memory give way to new ones`() throws {
+        var settings: ColumnSettings = .small
+        (settings.memoryBytes, settings.missingSegments) = (400_000, 1_000)
+        var node = try ColumnNode(seed: 10, settings, rules: .v3)
+        try node.post(entries: 150)
+        try node.compare(node.count)
+        try #require(node.columnReads == 0, "all segments fit")
+        var request: SliceRequest = node.count
+        request.from = node.node.replica.ledger.nextSequence
+        try node.post(entries: 8)
+        for _ in 0..<10 { try node.compare(request) }
+        let before: Int = node.columnReads
+        #expect(try node.compare(request).count == 1 && node.columnReads == before + 1)
+    }
+
+    @Test func `without an expiry, skipping the look-ups of first revisions changes no block`()
+        throws
+    {
+        var node = try ColumnNode(seed: 11)
+        try node.post(entries: 30)
+        try node.run(.erase(uniqueID: Array("id 1".utf8), reason: "asked for"))
+        let recipe = ColumnRecipe(
+            blockRows: ColumnSettings.small.blockRows, mayRevisionsRestart: true)
+        for segment in node.archive.segments {
+            let written = try #require(node.node.disk.contents(of: segment.columns))
+            let blocks = ColumnDirectory.load(segment, of: node.archive, from: node.node.disk)?
+                .directory.blocks
+            _ = try node.node.maintainer.perform(.columns(.build(segment, recipe)))
+            let again = ColumnDirectory.load(segment, of: node.archive, from: node.node.disk)
+            #expect(again?.directory.blocks == blocks && again?.byteCount == written.count)
+        }
     }
 
     @Test func `an erasure leaves neither the file nor the reader's copy of its segment`() throws {

@@ -73,7 +73,7 @@ final class SlowReportNotice: Sendable {
 
 extension HTTPClient {
     /// Longer than the minute after which a gateway responds with what it has counted.
-    private static let reportNanoseconds: UInt64 = 75_000_000_000
+    static let reportNanoseconds: UInt64 = 75_000_000_000
 
     /// The response to a count or to a request about scripts, with the reason if it is slow or incomplete.
     func report(_ request: HTTPRequest) throws(CommandFailure) -> JSONAnswer {

@@ -160,7 +160,8 @@ package enum SearchCommand {
         defer { progress.clear() }
         query.seconds = progress.seconds
         while true {
-            let page = try SearchPage(try client.answer(to: query.request))
+            let page = try SearchPage(
+                try client.answer(to: query.request, idleNanoseconds: HTTPClient.reportNanoseconds))
             progress.clear()
             expiry = page.expiry ?? expiry
             if page.isComplete || page.next == nil {

@@ -23,8 +23,6 @@ package struct ReadJob: Sendable {
     /// Matches among the events in memory that a slice finds at least, however few are wanted: most may be
     /// revisions that were replaced.
     static let openMatches = 256
-    /// Matches that a slice scans for while columns load. It only has to advance.
-    private static let loadingMatches: Int = 16
     /// Entries whose places are looked up for one slice, on the node's loop. It ends there.
     package static let placedEntries = 512
     /// Revisions of one unique_id that are looked up for one slice, on the node's loop. It ends there.
@@ -132,14 +130,12 @@ package struct ReadJob: Sendable {
         _ source: any EntrySource, bookmarks: Bookmarks? = nil, leaf: inout Leaf,
         into output: inout [UInt8]
     ) -> Ending {
-        var count = ColumnCount(self, source)
-        if var slice = count?.run(head) {
+        if var count = ColumnCount(self, source), var slice = count.run(head) {
             slice.head.horizon = horizon(source)
             Frame.append(.rows, to: &output) { slice.append(to: &$0) }
             return .answered
         }
-        let limit: Int = count?.isLoading == true ? Self.loadingMatches : .max
-        var reading = SliceReading(self, source, matchLimit: limit)
+        var reading = SliceReading(self, source)
         reading.bookmark = bookmarks?.take(for: request)
         do throws(SliceReading.Obstacle) {
             try reading.run(&leaf)

@@ -89,7 +89,7 @@ struct SliceReading {
     /// Where the next slice goes on.
     private(set) var next: Sequence
 
-    init(_ job: ReadJob, _ source: any EntrySource, matchLimit: Int) {
+    init(_ job: ReadJob, _ source: any EntrySource) {
         self.job = job
         self.source = source
         filter = job.request.filter
@@ -102,8 +102,8 @@ struct SliceReading {
         let asked = Int(job.request.matchLimit)
         // Of what is in memory the loop leaves out what was replaced: that may be most of it.
         let isOpen = filter.newestBefore.map { $0 > job.indexed } ?? false
-        self.matchLimit = min(
-            matchLimit, isOpen ? max(asked, ReadJob.openMatches) : asked,
+        matchLimit = min(
+            isOpen ? max(asked, ReadJob.openMatches) : asked,
             // So a table always fits a frame.
             isSettled || job.request.form.isTable ? settled : .max)
         byteLimit = min(Int(job.request.byteLimit), ReadJob.rowBytes)

@@ -49,7 +49,8 @@ package struct SegmentMaking: Sendable {
     /// nil if the output gets no column file. The tables are the manifest's.
     let columns: (tables: IndexTables, recipe: ColumnRecipe)?
 
-    /// Makes the output and its places, durable on return. Memory is that of `SegmentCompaction`.
+    /// Makes the output, its places and its columns, durable on return. Memory is that of
+    /// `SegmentCompaction`, and then that of one block of columns.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
         let compaction = SegmentCompaction(
             disk: disk, input: input.segment, merging: input.merged, after: input.before,

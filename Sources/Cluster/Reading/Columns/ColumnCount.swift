@@ -34,9 +34,6 @@ struct ColumnCount {
         if request.form == .runs { consumer = BlockRuns(request, store) }
     }
 
-    /// The slice's work went into loading columns, which the next one continues.
-    var isLoading: Bool { !store.hasRoom }
-
     /// nil if it could not advance.
     mutating func run(_ head: RowsHead) -> Slice? {
         guard let range = prepareRange() else { return nil }

@@ -306,7 +306,7 @@ extension Archive {
                     next.map { place in
                         CompactionInput(
                             segments[place], after: place > 0 ? segments[place - 1] : nil)
-                    }, rules: rules, tail: tail, columns: recipe)))
+                    }, rules: rules, tail: tail, columns: shortage(log) == nil ? recipe : nil)))
     }
 
     private mutating func swap(_ log: ReplicatedLog, _ turn: inout Turn) {

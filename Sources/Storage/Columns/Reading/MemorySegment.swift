@@ -8,7 +8,6 @@ final class MemorySegment {
     /// Work for each byte of an entry.
     private static let encodingWork: Int = 10
 
-    let beganInTail: Bool
     private let cache: SectionCache
     private var encoder: SegmentEncoder
     /// Of the next entry in the segment's file.
@@ -19,13 +18,10 @@ final class MemorySegment {
     /// The encoder's open block, until more entries follow.
     private var snapshot: ColumnBlock?
 
-    init(
-        _ source: SegmentEntrySource, isInTail: Bool, _ recipe: ColumnRecipe, _ cache: SectionCache
-    ) {
-        beganInTail = isInTail
+    init(_ source: SegmentEntrySource, rowLimit: Int, _ cache: SectionCache) {
         self.cache = cache
         encoder = SegmentEncoder(
-            first: source.sequences.lowerBound, recipe: recipe, zstd: cache.zstd)
+            first: source.sequences.lowerBound, rowLimit: rowLimit, zstd: cache.zstd)
         offset = source.written.lowerBound
     }
 
@@ -55,7 +51,6 @@ final class MemorySegment {
         earlier: [MemorySegment], workLimit: Int
     ) {
         let tables: IndexTables = view.tables
-        if view.files.mayRevisionsRestart { encoder.recipe.mayRevisionsRestart = true }
         cache.release(snapshot.map { [$0] } ?? [])
         snapshot = nil
         var (window, position): ([UInt8], Int) = ([], 0)
@@ -65,7 +60,7 @@ final class MemorySegment {
                 (window, position) = (source.window(at: offset, disk: cache.disk), 0)
                 header = try? EntryHeader(verifying: window.span, at: 0)
             }
-            guard let header, append(header, in: window.span, at: position, tables, earlier) else {
+            guard let header, append(header, in: window.span, at: position, view, earlier) else {
                 break
             }
             position += header.byteCount
@@ -78,16 +73,19 @@ final class MemorySegment {
     }
 
     private func append(
-        _ header: EntryHeader, in window: Span<UInt8>, at position: Int, _ tables: IndexTables,
+        _ header: EntryHeader, in window: Span<UInt8>, at position: Int, _ view: ColumnView,
         _ earlier: [MemorySegment]
     ) -> Bool {
         // After a failure the entry is partly encoded.
         guard header.firstSequence <= nextSequence, nextSequence <= header.nextSequence else {
             return false
         }
-        let disk: any Disk = cache.disk
+        let (disk, tables) = (cache.disk, view.tables)
         do {
-            try encoder.append(header, in: window, at: position, tables) {
+            try encoder.append(
+                header, in: window, at: position, tables,
+                mayRevisionsRestart: view.files.mayRevisionsRestart
+            ) {
                 (key: RevisionKey, end: Sequence) throws(IndexFailure) -> Sequence? in
                 for segment in earlier {
                     if let found = segment.encoder.newest[key] { return found }

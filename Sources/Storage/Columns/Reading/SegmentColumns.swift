@@ -33,6 +33,8 @@ final class SegmentColumns {
     private var unusable: Set<Digest> = []
     private var unreported: [Digest] = []
     private var filesVersion: UInt64 = 0
+    /// The newest segment for which the last slice had no memory.
+    private var refused: LogIndex?
     /// Whether the present slice may encode archived segments.
     private var encodesArchive: Bool = false
     /// Rises when blocks are given up whose successors may begin and end at other sequences.
@@ -44,6 +46,7 @@ final class SegmentColumns {
     }
 
     private var memoryBytes: Int { memory.values.reduce(0) { $0 + $1.heldBytes } }
+    private var isMemoryFull: Bool { memoryBytes >= settings.memoryBytes / 2 }
     var heldBytes: Int { directoryBytes + memoryBytes }
 
     /// A compaction has replaced segments. Links in memory may lead to expired events, so they go too.
@@ -58,12 +61,14 @@ final class SegmentColumns {
             (filesVersion, unusable, unreported) = (view.files.version, [], [])
         }
         let archive: Manifest = view.archive
-        // Otherwise earlier tails would pile up while the files lag.
-        if view.files.missingCount > settings.missingSegments {
-            dropMemory { $0 <= archive.lastIndex && memory[$0]?.beganInTail == true }
-        }
         for first in memory.keys.sorted() {
             if let place = archive.place(holding: first) { _ = file(at: place, view) }
+        }
+        // A count needs the links of all later segments, so older ones give way.
+        if let refused = refused.take() {
+            for first in memory.keys.sorted() where first < refused && first <= archive.lastIndex {
+                if isMemoryFull { dropMemory { $0 == first } }
+            }
         }
         let covered: Int =
             archive.segments.partitionPoint { $0.firstSequence < stretch.upperBound }
@@ -167,15 +172,15 @@ final class SegmentColumns {
     ) -> MemorySegment? {
         let end: Sequence = min(end, source.sequences.upperBound)
         let isArchived: Bool = source.firstIndex <= view.archive.lastIndex
-        let recipe = ColumnRecipe(
-            blockRows: isArchived ? settings.blockRows : settings.tailBlockRows,
-            mayRevisionsRestart: view.files.mayRevisionsRestart)
         let segment: MemorySegment =
             memory[source.firstIndex]
-            ?? MemorySegment(source, isInTail: !isArchived, recipe, cache)
-        // The archive leaves room for the tail, which every count needs.
-        let byteLimit: Int = settings.memoryBytes / 8 * (isArchived ? 3 : 4)
-        if segment.nextSequence < end, cache.work < workLimit, memoryBytes < byteLimit {
+            ?? MemorySegment(
+                source, rowLimit: isArchived ? settings.blockRows : settings.tailBlockRows, cache)
+        if segment.nextSequence < end, cache.work < workLimit {
+            guard !isMemoryFull else {
+                refused = max(refused ?? .zero, source.firstIndex)
+                return nil
+            }
             memory[source.firstIndex] = segment
             segment.extend(
                 to: end, from: source, view, earlier: earlier, workLimit: workLimit)

@@ -71,7 +71,7 @@ package struct ColumnFile<D: Disk> {
         -> Int
     {
         var encoder = SegmentEncoder(
-            first: segment.firstSequence, recipe: recipe, zstd: Zstandard())
+            first: segment.firstSequence, rowLimit: recipe.blockRows, zstd: Zstandard())
         var directory = ColumnDirectory(digest: segment.digest)
         var linked: Set<Int> = []
         var offset: Int = 0
@@ -81,7 +81,7 @@ package struct ColumnFile<D: Disk> {
                 disk, file: segment.file, byteCount: segment.byteCount,
                 expected: segment.header(after: previous), hashing: true)
         } catch { throw .file(error) }
-        while try encodeEntry(&walk, &encoder, tables, linked: &linked) {
+        while try encodeEntry(&walk, &encoder, tables, recipe, linked: &linked) {
             try flush(&encoder, to: &directory, at: &offset)
         }
         guard walk.digests().root(SHA256()) == segment.digest else {
@@ -97,14 +97,17 @@ package struct ColumnFile<D: Disk> {
     /// False after the last entry. `linked` gets the places of the earlier segments that it links to.
     private func encodeEntry(
         _ walk: inout SegmentWalk<D>, _ encoder: inout SegmentEncoder, _ tables: IndexTables,
-        linked: inout Set<Int>
+        _ recipe: ColumnRecipe, linked: inout Set<Int>
     ) throws(ColumnFileError) -> Bool {
         let step: SegmentWalk<D>.Step?
         do { step = try walk.next() } catch { throw .file(error) }
         guard let step else { return false }
         let window: [UInt8] = walk.window
         do throws(SegmentEncoder.Failure) {
-            try encoder.append(step.header, in: window.span, at: step.range.lowerBound, tables) {
+            try encoder.append(
+                step.header, in: window.span, at: step.range.lowerBound, tables,
+                mayRevisionsRestart: recipe.mayRevisionsRestart
+            ) {
                 (key: RevisionKey, end: Sequence) throws(IndexFailure) -> Sequence? in
                 let found: Sequence? = try tables.previous(of: key, before: end, disk: disk)
                 if let found, found < segment.firstSequence,

@@ -13,7 +13,7 @@ struct SegmentEncoder {
         case index(IndexFailure)
     }
 
-    var recipe: ColumnRecipe
+    private let rowLimit: Int
     private let zstd: Zstandard
     /// Everything before it is encoded.
     private(set) var nextSequence: Sequence
@@ -24,8 +24,8 @@ struct SegmentEncoder {
     /// The caller takes them out.
     var finished: [EncodedBlock] = []
 
-    init(first: Sequence, recipe: ColumnRecipe, zstd: Zstandard) {
-        self.recipe = recipe
+    init(first: Sequence, rowLimit: Int, zstd: Zstandard) {
+        self.rowLimit = rowLimit
         self.zstd = zstd
         (nextSequence, mappedFrom) = (first, first)
     }
@@ -40,6 +40,7 @@ struct SegmentEncoder {
     /// `findPrevious` returns the newest revision of a key before a sequence.
     mutating func append(
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int, _ tables: IndexTables,
+        mayRevisionsRestart: Bool,
         findPrevious: (RevisionKey, Sequence) throws(IndexFailure) -> Sequence?
     ) throws(Failure) {
         var records = StoredRecords(header, at: start)
@@ -52,11 +53,11 @@ struct SegmentEncoder {
             else {
                 continue
             }
-            if open?.hasRoom(for: sequence, rowLimit: recipe.blockRows) == false {
+            if open?.hasRoom(for: sequence, rowLimit: rowLimit) == false {
                 finishBlock(before: sequence, tables)
             }
             var previous: Sequence? = newest[key]
-            if previous == nil, mayHavePrevious(stored) {
+            if previous == nil, mayRevisionsRestart || !Self.isFirstRevision(stored) {
                 do { previous = try findPrevious(key, mappedFrom) } catch { throw .index(error) }
             }
             newest[key] = sequence
@@ -70,9 +71,12 @@ struct SegmentEncoder {
         nextSequence = max(nextSequence, header.nextSequence)
     }
 
-    private func mayHavePrevious(_ stored: StoredRecords.Stored) -> Bool {
-        guard case .record(let record) = stored else { return true }
-        return record.revision != Revision(1) || recipe.mayRevisionsRestart
+    private static func isFirstRevision(_ stored: StoredRecords.Stored) -> Bool {
+        switch stored {
+        case .record(let record): record.revision == Revision(1)
+        case .stub(.compacted(_, _, _, let revision, _, _)): revision == Revision(1)
+        case .stub, .pruned: false
+        }
     }
 
     /// Also forgets the unique_ids so far, if the tables have them.

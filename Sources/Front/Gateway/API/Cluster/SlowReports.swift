@@ -14,6 +14,8 @@ struct SlowReports {
     /// Why the files will not all be written unless somebody acts.
     private enum Obstacle: String { case upgrade, room, repair }
 
+    private static let defaultSegmentBytes: UInt64 = 16 * 1_024 * 1_024
+
     private let percent: UInt64
     private let obstacle: Obstacle?
 
@@ -23,17 +25,20 @@ struct SlowReports {
         // The open segment never has a file.
         let total = UInt64(max(leader.storage.segments, 1) - 1)
         percent = (total - min(UInt64(missing), total)) * 100 / max(total, 1)
-        obstacle = Self.obstacle(of: leader)
+        obstacle = Self.obstacle(of: leader, missing: missing)
     }
 
-    private static func obstacle(of leader: NodeStatus) -> Obstacle? {
+    private static func obstacle(of leader: NodeStatus, missing: UInt32) -> Obstacle? {
         if leader.rules.version < .v4 { return .upgrade }
         let disk: DiskSpace = leader.storage.disk
         // `ColumnSchedule` needs twice the sum of the watermark and a segment. No status has the
-        // size of a segment, but the watermark is that of ten.
+        // size of a segment. The watermark is that of ten, unless a fifth of the disk is less.
+        let isCapped = disk.watermark >= disk.total / 5
+        let segmentBytes = max(disk.watermark / 10, isCapped ? defaultSegmentBytes : 0)
         let spare: UInt64 = disk.free / 2 - min(disk.watermark, disk.free / 2)
-        if leader.shortage != nil || spare < disk.watermark / 10 { return .room }
-        return leader.storage.care.damaged.isEmpty ? nil : .repair
+        if leader.shortage != nil || spare < segmentBytes { return .room }
+        // The files of other segments are written meanwhile.
+        return leader.storage.care.damaged.count >= missing ? .repair : nil
     }
 
     /// Without an obstacle it fits one line of a terminal.
