@@ -105,13 +105,12 @@ struct ColumnFileTests {
         var outputs: [SegmentDescriptor] = []
         for _ in 0..<200 where outputs.isEmpty {
             node.node.turn()
-            for case .compaction(.swap(_, let made, _)) in node.node.maintenance {
-                outputs = made.filter { !inputs.contains($0) }
+            for case .compaction(.made(_, let made)) in try node.node.round() {
+                outputs = made.map(\.descriptor).filter { !inputs.contains($0) }
             }
-            if outputs.isEmpty { _ = try node.node.round() }
             node.node.pass(100)
         }
-        try #require(outputs.count > 1)
+        try #require(outputs.count > 1 && !outputs.contains(where: node.archive.names))
         #expect(outputs.allSatisfy { node.files.contains($0.columns) == hasRoom })
         let written = outputs.map { node.node.disk.contents(of: $0.columns) }
         try node.node.write()
@@ -121,17 +120,19 @@ struct ColumnFileTests {
 
     @Test func `old segments in memory give way to new ones`() throws {
         var settings: ColumnSettings = .small
-        (settings.memoryBytes, settings.missingSegments) = (400_000, 1_000)
+        (settings.memoryBytes, settings.missingSegments) = (120_000, 1_000)
         var node = try ColumnNode(seed: 10, settings, rules: .v3)
         try node.post(entries: 150)
         try node.compare(node.count)
-        try #require(node.columnReads == 0, "all segments fit")
+        let encoded: Int = try node.store.statistics.encodedEntries
+        try #require(encoded < 150, "all segments fit")
         var request: SliceRequest = node.count
         request.from = node.node.replica.ledger.nextSequence
         try node.post(entries: 8)
         for _ in 0..<10 { try node.compare(request) }
         let before: Int = node.columnReads
         #expect(try node.compare(request).count == 1 && node.columnReads == before + 1)
+        #expect(try node.store.statistics.encodedEntries >= encoded + 8)
     }
 
     @Test func `without an expiry, skipping the look-ups of first revisions changes no block`()

@@ -86,7 +86,9 @@ package struct Verification<D: Disk> {
             }
             report(FileReport(file.name, file.descriptor?.byteCount ?? 0, "segment", [damage]))
         }
-        if isNode { try durableEnd(tell) }
+        guard isNode else { return }
+        try durableEnd(tell)
+        try states(tell)
     }
 
     /// What is wrong with a segment's length and header; nil if nothing is.

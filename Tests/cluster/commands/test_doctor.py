@@ -137,6 +137,10 @@ class TestDirectories:
         (copy / "identity").rename(copy / "elsewhere")
         assert list(findings_in(copy, code=1)) == ["identity-missing"]
         (copy / "elsewhere").rename(copy / "identity")
+        state = max(copy.glob("*.state"))
+        state.rename(copy / "elsewhere")
+        assert str(state) in findings_in(copy, code=1)["files-damaged"]["problem"]
+        (copy / "elsewhere").rename(state)
         assert findings_in(copy, code=0) == {}
 
     def test_a_file_of_another_user_is_found(self, copy):
