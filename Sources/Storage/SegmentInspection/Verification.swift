@@ -86,9 +86,28 @@ package struct Verification<D: Disk> {
             }
             report(FileReport(file.name, file.descriptor?.byteCount ?? 0, "segment", [damage]))
         }
-        guard isNode else { return }
-        try durableEnd(tell)
-        try states(tell)
+        if isNode { try durableEnd(tell) }
+        try neededState(tell)
+    }
+
+    /// Reports if no state table is whole, unless a start can make one from the log.
+    private func neededState(_ report: (FileReport) -> Void) throws(DiskError) {
+        guard let manifest = try Manifest.load(from: disk, hash),
+            !isNode
+                || manifest.segments.contains(where: {
+                    $0.generation > 0 || $0.clusterID != manifest.clusterID
+                })
+        else { return }
+        var found: [FileReport] = []
+        do { try states { found.append($0) } } catch {
+            // A running node removed a table after it wrote a newer one.
+            guard error.code == DiskError.absent else { throw error }
+            return
+        }
+        guard let newest = found.last, found.allSatisfy({ !$0.damage.isEmpty }),
+            try Manifest.load(from: disk, hash)?.version == manifest.version
+        else { return }
+        report(newest)
     }
 
     /// What is wrong with a segment's length and header; nil if nothing is.
@@ -178,10 +197,17 @@ package struct Verification<D: Disk> {
                 let end = NodeFiles.persist(bytes).1
             else { return }
             let files = try SegmentFiles(disk: disk)
-            guard end.position.index > files.manifest?.lastIndex ?? .zero,
-                let last = files.segments.last(where: { $0.firstIndex <= end.position.index }),
-                !last.isArchived, let bytes = try SegmentBytes.contents(of: last, on: disk)
-            else { return }
+            let archived: LogIndex = files.manifest?.lastIndex ?? .zero
+            guard end.position.index > archived else { return }
+            guard let last = files.segments.last(where: { $0.firstIndex <= end.position.index }),
+                !last.isArchived
+            else {
+                guard files.manifest?.voidsTail != true else { return }
+                let reason = "missing; entries up to \(end.position.index) were durable here"
+                missing = (FileName.segment(archived.next), Damage(0..<0, reason))
+                continue
+            }
+            guard let bytes = try SegmentBytes.contents(of: last, on: disk) else { return }
             var entries = SegmentEntries(bytes.span, file: last)
             var index = LogIndex.zero
             while let step = entries.next(bytes.span) {

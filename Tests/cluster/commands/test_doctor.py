@@ -137,10 +137,6 @@ class TestDirectories:
         (copy / "identity").rename(copy / "elsewhere")
         assert list(findings_in(copy, code=1)) == ["identity-missing"]
         (copy / "elsewhere").rename(copy / "identity")
-        state = max(copy.glob("*.state"))
-        state.rename(copy / "elsewhere")
-        assert str(state) in findings_in(copy, code=1)["files-damaged"]["problem"]
-        (copy / "elsewhere").rename(state)
         assert findings_in(copy, code=0) == {}
 
     def test_a_file_of_another_user_is_found(self, copy):
@@ -156,6 +152,27 @@ class TestDirectories:
         foreign.stop()
         assert "cluster-foreign" in findings(cluster, foreign.data(), code=1)
         assert "neither a node's directory nor a backup" in daybook("doctor", scratch, code=4).output
+
+
+@pytest.mark.cluster(1)
+def test_a_directory_on_which_no_node_can_start_is_not_called_well(cluster, scratch):
+    def without(name, choose):
+        directory = shutil.copytree(cluster.data(), scratch / name)
+        directory.chmod(0o700)
+        for path in choose(directory):
+            path.unlink()
+        return directory
+
+    cluster.append([event("gone")])
+    cluster.run("erase", "gone", "--reason", "asked for", "--wait")
+    cluster.append([event("last")])
+    cluster.stop(1)
+    assert findings_in(without("one", lambda at: [max(at.glob("*.state"))]), code=0) == {}
+    found = findings_in(without("both", lambda at: list(at.glob("*.state"))), code=1)
+    assert ".state" in found["files-damaged"]["problem"]
+    cut = without("cut", lambda at: [max(at.glob("0*.segment"))])
+    assert "were durable here" in findings_in(cut, code=1)["files-damaged"]["problem"]
+    daybook("segment", "verify", "--data", cut, code=1)
 
 
 def test_a_disk_without_room_is_found_from_the_gateway_and_the_directory():

@@ -46,7 +46,6 @@ final class SegmentColumns {
     }
 
     private var memoryBytes: Int { memory.values.reduce(0) { $0 + $1.heldBytes } }
-    private var isMemoryFull: Bool { memoryBytes >= settings.memoryBytes / 2 }
     var heldBytes: Int { directoryBytes + memoryBytes }
 
     /// A compaction has replaced segments. Links in memory may lead to expired events, so they go too.
@@ -67,7 +66,7 @@ final class SegmentColumns {
         // A count needs the links of all later segments, so older ones give way.
         if let refused = refused.take() {
             for first in memory.keys.sorted() where first < refused && first <= archive.lastIndex {
-                if isMemoryFull { dropMemory { $0 == first } }
+                if !hasMemory(for: refused, archive) { dropMemory { $0 == first } }
             }
         }
         let covered: Int =
@@ -165,6 +164,11 @@ final class SegmentColumns {
 
     // MARK: Memory
 
+    /// The archive leaves room for the tail, or each new event would displace an archived segment.
+    private func hasMemory(for firstIndex: LogIndex, _ archive: Manifest) -> Bool {
+        memoryBytes < settings.memoryBytes / 8 * (firstIndex <= archive.lastIndex ? 3 : 4)
+    }
+
     /// nil unless it reaches `end`, or the end of the segment.
     private func encode(
         _ source: SegmentEntrySource, to end: Sequence, _ view: ColumnView,
@@ -177,7 +181,7 @@ final class SegmentColumns {
             ?? MemorySegment(
                 source, rowLimit: isArchived ? settings.blockRows : settings.tailBlockRows, cache)
         if segment.nextSequence < end, cache.work < workLimit {
-            guard !isMemoryFull else {
+            guard hasMemory(for: source.firstIndex, view.archive) else {
                 refused = max(refused ?? .zero, source.firstIndex)
                 return nil
             }
