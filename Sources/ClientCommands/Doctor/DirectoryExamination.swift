@@ -245,8 +245,8 @@ struct DirectoryExamination {
                 name: "files-damaged",
                 problem: "\(path)/\(first.file) is damaged (\(reason))\(others).",
                 meaning:
-                    "A node with peers repairs its files from them when it starts; a single node "
-                    + "needs a backup. The command lists all damage.",
+                    "A node with peers tries to repair its files when it starts, and says what to "
+                    + "do if it cannot. A single node needs a backup. The command lists all damage.",
                 command: "daybook segment verify --data \(ShellWord.quoted(given))"))
     }
 }

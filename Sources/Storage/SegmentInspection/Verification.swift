@@ -19,6 +19,10 @@ package struct FileReport: Equatable, Sendable {
         self.contents = contents
         self.damage = damage
     }
+
+    fileprivate static func stranger(_ name: String) -> FileReport {
+        FileReport(name, 0, "stranger", [Damage(0..<0, LogDefect.name)])
+    }
 }
 
 /// Reads every file of a node's directory and holds it against all that is known of it: checksums,
@@ -86,17 +90,35 @@ package struct Verification<D: Disk> {
             }
             report(FileReport(file.name, file.descriptor?.byteCount ?? 0, "segment", [damage]))
         }
+        if case let found = try namingFaults(files), !found.isEmpty,
+            try SegmentFiles(disk: disk) == files
+        {
+            found.forEach(report)
+        }
         if isNode { try durableEnd(tell) }
         try neededState(tell)
+    }
+
+    /// What the names alone show: a stray segment, a lost manifest, or a gap after the archive.
+    private func namingFaults(_ files: SegmentFiles) throws(DiskError) -> [FileReport] {
+        var found = files.strangers.map(FileReport.stranger)
+        let missing = [Damage(0..<0, LogDefect.missing)]
+        if files.manifest == nil, files.segments.contains(where: { $0.generation > 0 }),
+            try disk.byteCount(of: FileName.manifest(0)) == nil
+        {
+            found.append(FileReport(FileName.manifest(0), 0, "manifest", missing))
+        }
+        let next = (files.manifest?.lastIndex ?? .zero).next
+        if let first = files.segments.first(where: { !$0.isArchived }), first.firstIndex != next {
+            found.append(FileReport(FileName.segment(next), 0, "segment", missing))
+        }
+        return found
     }
 
     /// Reports if no state table is whole, unless a start can make one from the log.
     private func neededState(_ report: (FileReport) -> Void) throws(DiskError) {
         guard let manifest = try Manifest.load(from: disk, hash),
-            !isNode
-                || manifest.segments.contains(where: {
-                    $0.generation > 0 || $0.clusterID != manifest.clusterID
-                })
+            !isNode || manifest.firstSegmentNeedingState != nil
         else { return }
         var found: [FileReport] = []
         do { try states { found.append($0) } } catch {
@@ -104,7 +126,9 @@ package struct Verification<D: Disk> {
             guard error.code == DiskError.absent else { throw error }
             return
         }
-        guard let newest = found.last, found.allSatisfy({ !$0.damage.isEmpty }),
+        // A start can use the older table, but a restore cannot.
+        guard let newest = found.last, !newest.damage.isEmpty,
+            !isNode || found.allSatisfy({ !$0.damage.isEmpty }),
             try Manifest.load(from: disk, hash)?.version == manifest.version
         else { return }
         report(newest)
@@ -304,9 +328,7 @@ package struct Verification<D: Disk> {
         report: (FileReport) -> Void
     ) throws(DiskError) -> Bool {
         if !isSecondLook {
-            for name in files.strangers {
-                report(FileReport(name, 0, "stranger", [Damage(0..<0, LogDefect.name)]))
-            }
+            files.strangers.map(FileReport.stranger).forEach(report)
         }
         var isWhole = true
         // nil behind a segment whose end is not known.

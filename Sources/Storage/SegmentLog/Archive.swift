@@ -51,12 +51,7 @@ struct Archive<D: Disk> {
             }
             return nil
         }
-        // Nor does a log that another cluster began say what this one is.
-        if state == nil,
-            let compacted = manifest.segments.first(where: {
-                $0.generation > 0 || $0.clusterID != clusterID
-            })
-        {
+        if state == nil, let compacted = manifest.firstSegmentNeedingState {
             throw .corrupt(
                 file: FileName.state(manifest.lastIndex), offset: 0,
                 defect: .missingState(besides: compacted.file))

@@ -105,6 +105,12 @@ package struct Manifest: Equatable, Sendable {
         voidsTail = false
     }
 
+    /// The first segment that was compacted or that another cluster wrote. A replay of such a log
+    /// does not give this cluster's state, so a start needs a state table.
+    package var firstSegmentNeedingState: SegmentDescriptor? {
+        segments.first { $0.generation > 0 || $0.clusterID != clusterID }
+    }
+
     /// Of the last SEAL.
     package var lastPosition: LogPosition { segments.last?.seal.position ?? .zero }
 

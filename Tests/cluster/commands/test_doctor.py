@@ -154,7 +154,7 @@ class TestDirectories:
         assert "neither a node's directory nor a backup" in daybook("doctor", scratch, code=4).output
 
 
-@pytest.mark.cluster(1)
+@pytest.mark.cluster(nodes=1)
 def test_a_directory_on_which_no_node_can_start_is_not_called_well(cluster, scratch):
     def without(name, choose):
         directory = shutil.copytree(cluster.data(), scratch / name)
@@ -173,6 +173,35 @@ def test_a_directory_on_which_no_node_can_start_is_not_called_well(cluster, scra
     cut = without("cut", lambda at: [max(at.glob("0*.segment"))])
     assert "were durable here" in findings_in(cut, code=1)["files-damaged"]["problem"]
     daybook("segment", "verify", "--data", cut, code=1)
+    found = findings_in(without("manifests", lambda at: list(at.glob("manifest*"))), code=1)
+    assert "manifest" in found["files-damaged"]["problem"]
+    stray = without("stray", lambda _: [])
+    (stray / "copy.segment").touch()
+    assert "copy.segment" in findings_in(stray, code=1)["files-damaged"]["problem"]
+    # The node does start where doctor found nothing.
+    max(cluster.data().glob("*.state")).unlink()
+    cluster.start(1)
+    cluster.until_ready()
+
+
+@pytest.mark.cluster(nodes=1)
+def test_a_log_that_was_never_compacted_needs_no_state_table_but_every_segment(cluster, scratch):
+    cluster.append([event("first")])
+    cluster.run("backup", scratch / "backup")
+    cluster.stop(1)
+    gap = shutil.copytree(cluster.data(), scratch / "gap")
+    gap.chmod(0o700)
+    first = min(gap.glob("0*.segment"))
+    for path in (first, *gap.glob("manifest*")):
+        path.unlink()
+    assert first.name in findings_in(gap, code=1)["files-damaged"]["problem"]
+    tables = list(cluster.data().glob("*.state"))
+    assert tables
+    for path in tables:
+        path.unlink()
+    assert findings_in(cluster.data(), code=0) == {}
+    cluster.start(1)
+    cluster.until_ready()
 
 
 def test_a_disk_without_room_is_found_from_the_gateway_and_the_directory():

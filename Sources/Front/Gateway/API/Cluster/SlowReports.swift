@@ -37,8 +37,9 @@ struct SlowReports {
         let segmentBytes = max(disk.watermark / 10, isCapped ? defaultSegmentBytes : 0)
         let spare: UInt64 = disk.free / 2 - min(disk.watermark, disk.free / 2)
         if leader.shortage != nil || spare < segmentBytes { return .room }
-        // The files of other segments are written meanwhile.
-        return leader.storage.care.damaged.count >= missing ? .repair : nil
+        // The files of other segments are written meanwhile. A status lists only the first ranges.
+        let listed = min(Int(missing), ArchiveCare.damagedRanges)
+        return leader.storage.care.damaged.count >= listed ? .repair : nil
     }
 
     /// Without an obstacle it fits one line of a terminal.
