@@ -1,5 +1,7 @@
 """Clusters whose nodes have real, small file systems on loop devices."""
 
+import errno
+import os
 import shutil
 import subprocess
 from collections.abc import Sequence
@@ -66,9 +68,15 @@ class SmallDiskCluster(Cluster):
         return shutil.disk_usage(self.data(node)).free
 
     def leave_free(self, node: int, byte_count: int) -> None:
-        """Grows the ballast."""
-        with (self.data(node) / "ballast").open("ab") as ballast:
-            ballast.write(b"\1" * max(self.free_bytes(node) - byte_count, 0))
+        """Grows the ballast. The node writes meanwhile, and may take the room first."""
+        path = self.data(node) / "ballast"
+        try:
+            with path.open("ab") as ballast:
+                ballast.write(b"\1" * max(self.free_bytes(node) - byte_count, 0))
+        except OSError as error:
+            if error.errno != errno.ENOSPC:
+                raise
+            os.truncate(path, path.stat().st_size - max(byte_count - self.free_bytes(node), 0))
 
     def make_room(self, node: int) -> None:
         (self.data(node) / "ballast").unlink()
