@@ -22,6 +22,8 @@ from support.ports import allocate
 START_SECONDS: int = 600
 # Below this share of a core, the servers have no work in the background.
 IDLE_SHARE: float = 0.05
+# Longer than any pause between two column files.
+PAUSE_LIMIT_SECONDS: int = 60
 
 
 def allocated_bytes(path: Path) -> int:
@@ -155,16 +157,24 @@ class Store:
         return contextlib.closing(Client(self.port, self.token(token)))
 
     def settle(self) -> None:
-        """Waits for a second without work in the background, such as compression and derived files."""
+        """Waits for all column files, and for a second without work in the background, such as compression."""
 
         def cpu_seconds() -> float:
             return sum(process_nanoseconds(server.pid) for server in self.servers) / 1e9
 
-        while True:
+        idle_seconds: int = 0
+        while idle_seconds < PAUSE_LIMIT_SECONDS:
             before: float = cpu_seconds()
             time.sleep(1)
-            if cpu_seconds() - before < IDLE_SHARE:
+            idle_seconds = idle_seconds + 1 if cpu_seconds() - before < IDLE_SHARE else 0
+            if idle_seconds and not self._lacks_column_files():
                 return
+        raise Failure("column files are missing, and the servers do not write them")
+
+    def _lacks_column_files(self) -> bool:
+        with self.connect() as client:
+            nodes = client.json(Request("GET", "/v1/cluster"))["nodes"]
+        return any((node.get("columns") or {}).get("missing_segments") for node in nodes)
 
     # Measurements
 
