@@ -34,7 +34,7 @@ class TestFirstAttempts:
         visit.server.append([event("april-0", **april), *march, event("april-1", **april)])
         with visit.page(visit.server.admin_token, "#/retention") as page:
             fill_hold(page, "Imported")
-            expect(page.locator("#coverage")).to_contain_text("3 events happened in this period, but reached")
+            expect(page.locator("#coverage")).to_contain_text("3 events happened in this period but were")
             expect(page.locator("#coverage")).to_contain_text("This protects 3 events from deletion.")
             visit.look_twice(page, "hold-imported")
             press(page, "Hold")

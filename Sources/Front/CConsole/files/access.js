@@ -12,7 +12,7 @@ export const LEVELS = [
 ];
 export const EVERYTHING = { value: "everything", title: "Full access", hint: "Can do everything in Daybook, including adding people and setting up alerts." };
 export const NONE = { value: "none", title: "No access", hint: "Can no longer log in. What this person did stays on record." };
-export const CUSTOM = { value: "custom", title: "Custom", hint: "Choose the roles yourself, for example to give access to several applications." };
+export const CUSTOM = { value: "custom", title: "Custom", hint: "Choose in detail what this person may do, for example to let them see several applications." };
 
 /** @param {unknown} level */
 export const findLevel = (level) => LEVELS.find(({ value }) => value === level);

@@ -13,9 +13,9 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. With the other choices, disk use keeps growing." },
-  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Daybook keeps only their IDs, so importing them again does not bring them back." },
-  { value: "latest", title: "Keep only each event's newest version", hint: "All events are kept, but their history of changes is deleted." },
+  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. This is the only choice that keeps disk use from growing forever." },
+  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Daybook remembers which events it emptied, and ignores them if they are imported again." },
+  { value: "latest", title: "Keep only each event's newest version", hint: "No event is deleted. If an event was changed, its earlier versions are deleted." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
@@ -63,9 +63,9 @@ async function dryRun(path, body, report, signal) {
     make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
       `${plural(total.kept, "version")} of events would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["A run is usually saved twice, when it starts and when it ends, and each save is one version. The totals above include logins to Daybook and changes to its settings.", "Events on legal hold are not removed.",
+    notes(["A script run usually has two versions: one from its start and one from its end. These numbers also count logins to Daybook and changes to its settings.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
-      "The clean-up may delete more than is shown here, for example if a legal hold ends before it runs."], "soft")] };
+      "These numbers are for right now. More events may be old enough when the clean-up runs, or no longer on legal hold."], "soft")] };
 }
 
 /** @param {number} expired @param {number} compacted */

@@ -19,7 +19,7 @@ import { shellQuoted } from "./tokens.js";
 const LOG_FOLDER = "/opt/FileMaker/FileMaker Server/Logs";
 const EXAMPLE_SCRIPT = `Perform Script [ "Daybook Event" ; Parameter: Get ( ScriptName ) ]
 Set Variable [ $event ; Value: Get ( ScriptResult ) ]
-# Your own steps go here. Daybook records the error of the last one.
+# Your own steps go here. If your last step fails, Daybook records its error.
 Set Variable [ $error ; Value: Get ( LastError ) ]
 Perform Script [ "Daybook Event" ; Parameter: JSONSetElement ( $event ; "error" ; $error ; JSONString ) ]`;
 const LOADERS = /** @type {const} */ ([
@@ -54,7 +54,7 @@ export async function showConnect(_, signal) {
 }
 
 function tokenSource() {
-  return make("p", { id: "token-source" }, "The three ways below need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
+  return make("p", { id: "token-source" }, "Each of the other ways needs a token, which is a password for a program. ", may("tokens/create") && may("users/index")
     ? ["Make a token under ", make("a", { href: "#/people" }, "Settings > People"), "."] : "An administrator can make a token for you.");
 }
 
@@ -81,7 +81,7 @@ function collectorWay(address) {
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always run the command from the same folder, so that it remembers how far it has read."]));
+      "Always start the command in the same folder. It keeps its place in the logs there, in the file `collect.state`."]));
 }
 
 /** @param {Address} address */
@@ -115,7 +115,7 @@ function pasteSteps(files, address) {
       make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", in which FileMaker keeps events until it has sent them to Daybook. If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
       make("li", null, "Go back to Terminal or PowerShell, and press Enter to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with your token."),
-      make("li", null, "Under File > Manage > Security, let every privilege set run Daybook's scripts and view the layout ", code("DaybookWaiting"), ". Also let every privilege set view, create, edit and delete records in that table."),
+      make("li", null, "Open File > Manage > Security, and edit each privilege set. Allow it to run the scripts that you pasted. Allow it to view the layout ", code("DaybookWaiting"), ". Allow it to view, create, edit and delete records in the table ", code("DaybookWaiting"), "."),
       make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),
       make("li", null, "Type the steps below into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),

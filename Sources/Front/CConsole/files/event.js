@@ -144,7 +144,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "The signature is valid: Daybook has signed this event's fingerprint. To prove the event's content to an auditor, export it as a signed archive. "
+      const said = canCheck() ? "The signature is valid. This check does not cover the text of the event. To prove the text to an auditor, export the event as a signed archive. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {

@@ -84,7 +84,7 @@ function scopeText(hold) {
   const { application, script_name: script } = hold;
   const { recorded_since: since, recorded_until: until } = hold;
   const isInstant = since && until && whole(since) === whole(until);
-  const period = isInstant ? `within the second ${whole(since)}` : periodText(hold);
+  const period = isInstant ? `at ${whole(since)}` : periodText(hold);
   return [isInstant ? "events" : "all events", application && `of ${application}`, script && `with the script "${script}"`, period && `that reached Daybook ${period}`].filter(Boolean).join(" ");
 }
 
@@ -185,7 +185,7 @@ async function planCase(typed, widens, signal) {
 
 /** @param {CasePlan} plan */
 function planParts({ scope, count, isEmpty, missed }) {
-  return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period, but reached Daybook outside it, for example by import.`),
+  return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period but were added to Daybook at another time, as imported events are.`),
     make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
       !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
     make("p", null, `The hold applies to ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", also those that arrive later"}. You can release the hold later, but not edit it.`)];

@@ -14,7 +14,7 @@ const SECTIONS = [
   { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect some from removal, or erase personal data." },
   { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "Who changed users, alerts or settings in Daybook, and who exported or erased events." },
   { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "Other systems that get a copy of new events, such as Splunk or a syslog server." },
-  { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "Warnings about alerts and mails that Daybook could not deliver, and about settings that may be wrong." },
+  { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "Daybook warns you here if it cannot deliver an alert or a mail, or if a setting looks wrong." },
   { name: "cluster", title: "Status", purpose: "Whether Daybook itself is working, and how much disk space is left." },
 ];
 

@@ -41,8 +41,8 @@ export async function pingParts(signal) {
   }) : make("p", null, "Ask an administrator for a ping key, the secret part of the address that your job calls.");
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
     " (opens in a new tab). Open the job there and choose “Monitor this script” to be told when it fails or does not run.");
-  const more = /** @type {HTMLElement} */ (notes(["The ping key is the secret part of the address, and one is enough for all jobs on a machine. For another job, change the job's name above and copy the text again.",
-    "If a program already reports to Healthchecks.io, replace that address with the one above."]));
+  const more = /** @type {HTMLElement} */ (notes(["The ping key works like a password, so keep it secret. All jobs on one machine can use the same key. To add a second job, enter its name above and copy the new text.",
+    "If a program of yours already calls a Healthchecks.io URL, you can give it the URL from the text above instead."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");
     draw();

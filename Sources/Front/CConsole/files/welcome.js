@@ -100,7 +100,7 @@ function zoneStep(setup) {
   showSettings(row);
   return { name: "zone", title: "Set up your application", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
     make("p", null, "Daybook calls your FileMaker solution an application. FileMaker sends times without a time zone, so Daybook needs to know yours."),
-    actionForm([settings, make("p", { class: "soft" }, "Whatever name you choose, some pages show your application under its built-in name, ", slugName, ". Changing the time zone does not change events that are already recorded."),
+    actionForm([settings, make("p", { class: "soft" }, "Your application also has a fixed ID, which you will see in commands and on some pages: ", slugName, ". Changing the time zone does not change events that are already recorded."),
       make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Choose another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));
