@@ -50,7 +50,7 @@ struct BackupExamination {
                     name: "files-damaged",
                     problem: "\(newest)/\(first.file) is damaged (\(reason)).",
                     meaning:
-                        "A restore from it would fail. The next `daybook backup` with --verify or "
+                        "A restore from it may fail. The next `daybook backup` with --verify or "
                         + "--keep copies the file again if the cluster still has it. The "
                         + "command lists all damage.",
                     command: "daybook verify \(word)"))

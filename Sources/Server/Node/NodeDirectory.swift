@@ -128,6 +128,10 @@ package enum NodeDirectory {
             NodeFailure(
                 "\(path) is not initialized: run `daybook init node`"
                     + ", or `daybook restore` if it is a backup")
+        case .corrupt(let file, _, .name) where FileName.segment(named: file) == nil:
+            NodeFailure(
+                "\(path)/\(file) is not one of Daybook's files. Nothing was changed. Move it out "
+                    + "of the directory, or give it back its name if it was renamed")
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
                 "\(path)/\(file) is damaged at offset \(offset): \(defect). Nothing was changed. "

@@ -331,7 +331,14 @@ enum ServerCommands {
         let genesisPath = directory + "/genesis"
         let tokenPath = directory + "/admin-token"
         try SmallFile.createDirectory(directory)
-        if !SmallFile.exists(genesisPath) {
+        let isNew = !SmallFile.exists(genesisPath)
+        if isNew {
+            guard !SmallFile.exists(directory + "/node/identity") else {
+                throw NodeFailure(
+                    "\(genesisPath) is missing. Nothing was changed. Put the file back, or copy the "
+                        + "events to a new directory: "
+                        + "daybook restore \(ShellWord.quoted(directory + "/node")) --data NEW")
+            }
             let member = Member(id: NodeID(1), address: "127.0.0.1:7401")
             _ = try Founding.writeCluster([member], genesis: genesisPath, token: tokenPath)
         }
@@ -344,6 +351,11 @@ enum ServerCommands {
             try NodeDirectory.found(
                 data, genesis: entry, node: NodeID(1), incarnation: Identifier.random())
             try LogKeyFile.copy(beside: genesisPath, to: data)
+            if !isNew {
+                ServerLog.announce(
+                    "daybook: warning: \(data) was missing, so this server starts with no events. "
+                        + "If it had any, stop it and restore a backup\n")
+            }
         }
         var gatewayConfiguration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: genesis.members)

@@ -308,3 +308,23 @@ class TestLosses:
         found = findings(cluster, code=1, to="ba")
         assert "gateway-silent" in found
         assert "no-majority" not in found
+
+
+@pytest.mark.cluster(serve=True)
+def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
+    cluster.append([event("kept")])
+    cluster.stop()
+    data = cluster.data()
+    serve = ("serve", "--data", data, "--listen", "127.0.0.1:0")
+    stray = data / "node" / "1 copy.segment"
+    stray.touch()
+    assert "Move it out" in daybook(*serve, code=4).output
+    stray.unlink()
+    (data / "genesis").rename(scratch / "genesis")
+    assert f"daybook restore {data}/node --data NEW" in daybook(*serve, code=4).output
+    assert not (data / "genesis").exists()
+    assert "1 event" in daybook("restore", data / "node", "--data", scratch / "new").output
+    (scratch / "genesis").rename(data / "genesis")
+    shutil.rmtree(data / "node")
+    cluster.start(1)
+    until(lambda: "starts with no events" in cluster.log(1), 30, "the warning")
