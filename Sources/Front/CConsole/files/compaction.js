@@ -15,7 +15,7 @@ import { duration, intervalText } from "./time.js";
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. This is the only choice that keeps disk use from growing forever." },
   { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Daybook remembers which events it emptied, and ignores them if they are imported again." },
-  { value: "latest", title: "Keep only each event's newest version", hint: "No event is deleted. If an event was changed, its earlier versions are deleted." },
+  { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
