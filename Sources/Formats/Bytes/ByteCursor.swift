@@ -1,13 +1,18 @@
 /// Bytes that end too early or say what cannot be, found at this offset.
+@usableFromInline
 package struct ByteDefect: Error, Equatable, Sendable {
     package let offset: Int
 
+    @usableFromInline
     package init(offset: Int) { self.offset = offset }
 }
 
 /// Reads fields one after the other, never past `end`. The bytes are passed to every call.
+///
+/// Without `@usableFromInline` other modules call `integer` unspecialized, which takes many times as long.
+@usableFromInline
 package struct ByteCursor {
-    package private(set) var offset: Int
+    @usableFromInline package private(set) var offset: Int
     package let end: Int
 
     package init(_ range: Range<Int>) {
@@ -26,6 +31,7 @@ package struct ByteCursor {
     }
 
     /// An integer that is counted on from: without its two highest bits, so that this cannot overflow.
+    @inlinable
     package mutating func counter<Integer: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(
         _ bytes: Span<UInt8>, as type: Integer.Type = Integer.self
     ) throws(ByteDefect) -> Integer {
@@ -37,6 +43,7 @@ package struct ByteCursor {
     }
 
     /// The next `count` bytes, as a range.
+    @usableFromInline
     package mutating func take(_ count: Int) throws(ByteDefect) -> Range<Int> {
         guard count >= 0, count <= remaining else { throw ByteDefect(offset: offset) }
         defer { offset += count }

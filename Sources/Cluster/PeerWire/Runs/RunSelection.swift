@@ -47,11 +47,15 @@ package struct RunSelection: Equatable, Sendable {
         bytes.append(littleEndian: seed)
         bytes.append(littleEndian: since.microseconds)
         bytes.append(littleEndian: UInt32(periods.count))
+        // Posts wait for this loop, so the bytes are appended at once and then overwritten.
+        var offset: Int = bytes.count
+        bytes.append(contentsOf: repeatElement(0, count: periods.count * 32))
         for period in periods {
-            bytes.append(littleEndian: period.series.high)
-            bytes.append(littleEndian: period.series.low)
-            bytes.append(littleEndian: period.starts.lowerBound.microseconds)
-            bytes.append(littleEndian: period.starts.upperBound.microseconds)
+            bytes.put(littleEndian: period.series.high, at: offset)
+            bytes.put(littleEndian: period.series.low, at: offset + 8)
+            bytes.put(littleEndian: period.starts.lowerBound.microseconds, at: offset + 16)
+            bytes.put(littleEndian: period.starts.upperBound.microseconds, at: offset + 24)
+            offset += 32
         }
     }
 }
