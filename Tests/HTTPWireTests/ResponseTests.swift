@@ -135,6 +135,22 @@ import Testing
         #expect(connection.advance(now: 0) == .head)
     }
 
+    @Test(arguments: [
+        "GET / HTTP/1.1⏎Host: a⏎⏎", "HEAD / HTTP/1.1⏎Host: a⏎⏎", "GET / HTTP/1.0⏎⏎",
+        "GET / HTTP/1.0⏎Connection: keep-alive⏎⏎", "GET / HTTP/1.1⏎Host: a⏎Connection: close⏎⏎",
+    ])
+    func `a stream of known length looks like a whole response`(request: String) {
+        var whole = waiting(request)
+        respond(200, "hello", &whole)
+        var pieces = waiting(request)
+        pieces.beginStream(status: 200, contentType: "text/plain", length: 5, now: 0)
+        chunk("he", &pieces)
+        chunk("llo", &pieces)
+        pieces.endStream(now: 0)
+        #expect(output(pieces) == output(whole))
+        #expect(pieces.advance(now: 0) == whole.advance(now: 0))
+    }
+
     @Test func `an old client's stream ends with the connection`() {
         var connection = waiting("GET / HTTP/1.0⏎Connection: keep-alive⏎⏎")
         connection.beginStream(status: 200, contentType: "text/plain", now: 0)

@@ -14,11 +14,7 @@ extension HTTPConnection {
         body: Span<UInt8>, headOnly: Bool = false, now: Nanoseconds
     ) {
         let isLast = beginResponse(status, contentType, extraHeaders, now: now)
-        if !HTTPStatus.isBodiless(status) {
-            append("Content-Length: ", now: now)
-            output.appendDecimal(body.count)
-            append("\r\n", now: now)
-        }
+        if !HTTPStatus.isBodiless(status) { appendLength(body.count, now: now) }
         append("\r\n", now: now)
         if !headOnly, head.method != .head, !HTTPStatus.isBodiless(status) { output.append(body) }
         finishResponse(isLast: isLast, unread: unreadBody, now: now)
@@ -78,9 +74,8 @@ extension HTTPConnection {
         appendStatusLine(status, now: now)
         append("Content-Type: application/problem+json\r\nConnection: close\r\n", now: now)
         appendNames(now: now)
-        append("Content-Length: ", now: now)
-        output.appendDecimal(problem.count)
-        append("\r\n\r\n", now: now)
+        appendLength(problem.count, now: now)
+        append("\r\n", now: now)
         if !hasRequestLine || head.method != .head { output.append(problem.span) }
         forgetNames()
         drain(HTTPLimits.drainBytes, now: now)
@@ -88,18 +83,20 @@ extension HTTPConnection {
 
     // MARK: Streams
 
-    /// Queues the head of a response whose length is not known: chunked, or for HTTP/1.0 up to the
-    /// connection's end. Offsets of the request stay good until `endStream`.
+    /// Queues the head of a response whose body follows in pieces. Without `length` it is chunked, or for
+    /// HTTP/1.0 it ends with the connection. Offsets of the request stay good until `endStream`.
     package mutating func beginStream(
         status: Int, contentType: StaticString?, extraHeaders: [(StaticString, String)] = [],
-        now: Nanoseconds
+        length: Int? = nil, now: Nanoseconds
     ) {
         precondition(!HTTPStatus.isBodiless(status), "a stream of status \(status)")
         precondition(phase == .response, "a stream in \(phase)")
         isStreamBodiless = head.method == .head
-        isStreamChunked = head.minorVersion == 1
+        isStreamChunked = head.minorVersion == 1 && length == nil
         isLastResponse = beginResponse(
-            status, contentType, extraHeaders, mustClose: !isStreamChunked, now: now)
+            status, contentType, extraHeaders, mustClose: !isStreamChunked && length == nil,
+            now: now)
+        if let length { appendLength(length, now: now) }
         if isStreamChunked { append("Transfer-Encoding: chunked\r\n", now: now) }
         append("\r\n", now: now)
         phase = .stream
@@ -143,6 +140,12 @@ extension HTTPConnection {
         output.append(UInt8(ascii: " "))
         output.append(HTTPStatus.reason(status))
         output.append("\r\n")
+    }
+
+    private mutating func appendLength(_ length: Int, now: Nanoseconds) {
+        append("Content-Length: ", now: now)
+        output.appendDecimal(length)
+        append("\r\n", now: now)
     }
 
     /// When it was made, the headers by which it is found again in logs, and whose pages may read it.

@@ -45,7 +45,7 @@ package enum GatewayLimits {
     /// Bytes that all other connections hold, in unfinished requests, searches and output that is not
     /// taken. Beyond it the one that holds most is closed, or its search is `not-ready`.
     package static let connectionBytesHeld = 256 * 1_024 * 1_024
-    /// Bytes read of one connection at a time.
+    /// Bytes read of one connection at a time, and written of a long response.
     package static let readBytesPerTurn = 64 * 1_024
     /// Bytes of a short request. The rest of a longer one goes through the queue.
     package static let shortRequestBytes = 16 * 1_024

@@ -43,8 +43,8 @@ final class ClientConnection {
     var unpacking: BodyDecompression?
     /// Packs the answer that is under way; nil where that goes out as it is.
     var compressor: Deflation?
-    /// What of a whole answer is still to be packed.
-    var unpacked: ArraySlice<UInt8> = []
+    /// The rest of a whole response that is sent in pieces.
+    var unsentBody: ArraySlice<UInt8> = []
     /// Of the request that is there, or comes next.
     var requestID: String { http.requestID }
     /// Whom the current request is counted against.
@@ -101,7 +101,7 @@ final class ClientConnection {
     var memoryBytes: Int {
         let held =
             http.heldBytes + (unpacking?.heldBytes ?? 0) + (compressor?.heldBytes ?? 0)
-            + unpacked.endIndex
+            + unsentBody.endIndex
         if case .bulk(let bulk) = exchange { return held + bulk.heldBytes }
         return held + (read?.heldBytes ?? 0)
     }

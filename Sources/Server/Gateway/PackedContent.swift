@@ -67,32 +67,4 @@ extension GatewayServer {
     func codingHeaders(_ compressor: Deflation?) -> [(StaticString, String)] {
         [("Vary", "Accept-Encoding")] + (compressor == nil ? [] : [("Content-Encoding", "gzip")])
     }
-
-    /// Begins to send a whole answer; false where it goes out as it is.
-    func respondPacked(
-        _ answer: Response, _ headers: [(StaticString, String)], on connection: ClientConnection,
-        now: Instant
-    ) -> Bool {
-        guard connection.compressor != nil else { return false }
-        if connection.http.head.method != .head { connection.unpacked = answer.body[...] }
-        connection.http.beginStream(
-            status: answer.status, contentType: answer.contentType, extraHeaders: headers,
-            now: now.nanoseconds)
-        continuePacked(connection, now: now)
-        return true
-    }
-
-    /// Packs and sends a piece of a whole answer.
-    func continuePacked(_ connection: ClientConnection, now: Instant) {
-        let end = Self.now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
-        var chunk: [UInt8] = []
-        repeat {
-            let piece = connection.unpacked.prefix(GatewayLimits.shortRequestBytes)
-            connection.unpacked = connection.unpacked.dropFirst(piece.count)
-            chunk += pack(piece, connection, flush: .none)
-        } while !connection.unpacked.isEmpty && Self.now < end
-        writeChunk(chunk, connection, now: now)
-        if connection.unpacked.isEmpty { endStream(connection, now: now) }
-        queue(connection)
-    }
 }

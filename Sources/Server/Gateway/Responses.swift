@@ -1,4 +1,5 @@
 import ClusterClient
+import Compression
 import Gateway
 import HTTPWire
 import Linux
@@ -24,12 +25,37 @@ extension GatewayServer {
             connection.compressor = compressor(for: connection)
             headers += codingHeaders(connection.compressor)
         }
-        if respondPacked(response, headers, on: connection, now: now) { return }
+        let isLong: Bool =
+            response.body.count > GatewayLimits.readBytesPerTurn && connection.http.canStream
+        if isLong || connection.compressor != nil {
+            if connection.http.head.method != .head { connection.unsentBody = response.body[...] }
+            connection.http.beginStream(
+                status: response.status, contentType: response.contentType, extraHeaders: headers,
+                length: connection.compressor == nil ? response.body.count : nil,
+                now: now.nanoseconds)
+            return sendPiece(connection, now: now)
+        }
         connection.http.respond(
             status: response.status, contentType: response.contentType, extraHeaders: headers,
             body: response.body.span, now: now.nanoseconds)
         connection.access?.answerBytes = response.body.count
         finishResponse(connection, now: now)
+    }
+
+    /// Sends the next piece of a long or compressed response. Posts wait for one piece at most.
+    func sendPiece(_ connection: ClientConnection, now: Instant) {
+        let length: Int =
+            connection.compressor == nil
+            ? GatewayLimits.readBytesPerTurn : GatewayLimits.shortRequestBytes
+        let piece = connection.unsentBody.prefix(length)
+        connection.unsentBody = connection.unsentBody.dropFirst(length)
+        writeChunk(pack(piece, connection, flush: .none), connection, now: now)
+        if connection.unsentBody.isEmpty {
+            // An empty slice would keep the whole body in memory.
+            connection.unsentBody = []
+            endStream(connection, now: now)
+        }
+        queue(connection)
     }
 
     func refuse(

@@ -82,8 +82,8 @@ extension GatewayServer {
     private func advancePiece(_ connection: ClientConnection, now: Instant) -> Bool {
         if connection.unpacking != nil {
             unpack(connection, now: now)
-        } else if !connection.unpacked.isEmpty {
-            continuePacked(connection, now: now)
+        } else if !connection.unsentBody.isEmpty {
+            sendPiece(connection, now: now)
         } else if case .bulk = connection.exchange {
             continueBulk(connection, now: now)
         } else {
@@ -104,7 +104,7 @@ extension GatewayServer {
     /// Whether the connection has work that no poller reports.
     func canGoOn(_ connection: ClientConnection) -> Bool {
         if connection.unpacking != nil { return true }
-        if !connection.unpacked.isEmpty {
+        if !connection.unsentBody.isEmpty {
             return connection.http.pendingOutput < GatewayLimits.replayOutputBytes
         }
         guard case .bulk(let bulk) = connection.exchange else {

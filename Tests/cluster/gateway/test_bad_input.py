@@ -234,6 +234,20 @@ class TestBadInput:
             connection.send(b"".join(create_bytes(unique_id, cluster.token) for unique_id in ids))
             assert [connection.answer().json["data"]["unique_id"] for _ in ids] == ids
 
+    def test_long_responses_keep_their_place_and_length(self, cluster):
+        whole = ask(cluster.port, "GET", "/openapi.json").body
+        assert len(whole) > 64 * 1024 and json.loads(whole)["paths"]
+        methods = ["GET", "HEAD", "GET"] * 10
+        with Connection(cluster.port) as connection:
+            connection.send(b"".join(request_bytes(method, "/openapi.json") for method in methods))
+            connection.send(create_bytes("after-long-ones", cluster.token))
+            connection.end_output()
+            for method in methods:
+                status, headers = connection.head()
+                assert (status, int(dict(headers)["content-length"])) == (200, len(whole))
+                assert method == "HEAD" or connection.take(len(whole)) == whole
+            assert connection.answer().json["data"]["unique_id"] == "after-long-ones"
+
     def test_good_requests_before_a_malformed_one_are_answered(self, cluster):
         with Connection(cluster.port) as connection:
             connection.send(create_bytes("before", cluster.token) * 2 + b"NONSENSE\r\n\r\n")
