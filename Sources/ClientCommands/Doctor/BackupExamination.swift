@@ -43,7 +43,10 @@ struct BackupExamination {
                     meaning: "Events recorded since then are not in this backup.",
                     command: "journalctl -u daybook-backup -n 50"))
         }
-        if let first = try damage(in: newest) {
+        let first: FileReport? = try damage(in: newest)
+        if let first, first.isStray {
+            findings.append(DirectoryExamination.stray(first.file, in: newest))
+        } else if let first {
             let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
             findings.append(
                 Finding(

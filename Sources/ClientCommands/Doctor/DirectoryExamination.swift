@@ -60,6 +60,7 @@ struct DirectoryExamination {
             try lookAtIdentity(disk)
             try lookAtRoom(disk)
             lookAtDifference()
+            lookAtGenesis()
             try lookAtFiles(disk)
         } catch {
             let cause = SystemError(
@@ -230,12 +231,35 @@ struct DirectoryExamination {
                 command: "df -h \(ShellWord.quoted(path))"))
     }
 
+    static func stray(_ file: String, in directory: String) -> Finding {
+        Finding(
+            name: "files-damaged", problem: "\(directory)/\(file) is not one of Daybook's files.",
+            meaning: "Move it out of the directory, or give it back its name if it was renamed.",
+            command: "ls -l \(ShellWord.quoted(directory))")
+    }
+
+    /// `serve` keeps the genesis beside the node's directory.
+    private mutating func lookAtGenesis() {
+        guard path != given, SmallFile.exists(given + "/admin-token"),
+            !SmallFile.exists(given + "/genesis")
+        else { return }
+        findings.append(
+            Finding(
+                name: "files-damaged", problem: "\(given)/genesis is missing.",
+                meaning: "`serve` does not start without it, and says how to keep the events.",
+                command: "daybook serve --data \(ShellWord.quoted(given))"))
+    }
+
     private mutating func lookAtFiles(_ disk: DirectoryDisk) throws(DiskError) {
         var damaged: [FileReport] = []
         var verification = Verification(disk: disk)
         try verification.runQuickly { report in
             // Said already.
             if !report.damage.isEmpty, report.file != FileName.identity { damaged.append(report) }
+        }
+        if let stray = damaged.first(where: \.isStray) {
+            findings.append(Self.stray(stray.file, in: path))
+            damaged.removeAll(where: \.isStray)
         }
         guard let first = damaged.first else { return }
         let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""

@@ -20,6 +20,9 @@ package struct FileReport: Equatable, Sendable {
         self.damage = damage
     }
 
+    /// It is named like a segment, but is none of the log's.
+    package var isStray: Bool { self == .stranger(file) }
+
     fileprivate static func stranger(_ name: String) -> FileReport {
         FileReport(name, 0, "stranger", [Damage(0..<0, LogDefect.name)])
     }
@@ -126,7 +129,7 @@ package struct Verification<D: Disk> {
             guard error.code == DiskError.absent else { throw error }
             return
         }
-        // A start can use the older table, but a restore cannot.
+        // A start can use the older table, but the restore of a backup cannot.
         guard let newest = found.last, !newest.damage.isEmpty,
             !isNode || found.allSatisfy({ !$0.damage.isEmpty }),
             try Manifest.load(from: disk, hash)?.version == manifest.version

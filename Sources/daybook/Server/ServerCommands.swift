@@ -332,20 +332,22 @@ enum ServerCommands {
         let tokenPath = directory + "/admin-token"
         try SmallFile.createDirectory(directory)
         let isNew = !SmallFile.exists(genesisPath)
+        // A restored directory is the node's own.
+        let isFlat = SmallFile.exists(directory + "/" + FileName.identity)
+        let data = isFlat ? directory : directory + "/node"
         if isNew {
-            guard !SmallFile.exists(directory + "/node/identity") else {
+            guard !SmallFile.exists(data + "/identity") else {
+                let key = TargetKeyCommand.standardFile(genesis: genesisPath)
                 throw NodeFailure(
                     "\(genesisPath) is missing. Nothing was changed. Put the file back, or copy the "
                         + "events to a new directory: "
-                        + "daybook restore \(ShellWord.quoted(directory + "/node")) --data NEW")
+                        + "daybook restore \(ShellWord.quoted(data)) --data NEW --keep-tokens"
+                        + (key.exists ? " --target-key \(ShellWord.quoted(key.path))" : ""))
             }
             let member = Member(id: NodeID(1), address: "127.0.0.1:7401")
             _ = try Founding.writeCluster([member], genesis: genesisPath, token: tokenPath)
         }
         let (entry, genesis) = try Founding.readGenesis(genesisPath)
-        // A restored directory is the node's own.
-        let isFlat = SmallFile.exists(directory + "/" + FileName.identity)
-        let data = isFlat ? directory : directory + "/node"
         if !SmallFile.exists(data + "/identity") {
             try GenesisFile(reading: genesisPath).requireEmptyStart(genesisPath)
             try NodeDirectory.found(

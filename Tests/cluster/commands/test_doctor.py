@@ -319,11 +319,20 @@ def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
     stray = data / "node" / "1 copy.segment"
     stray.touch()
     assert "Move it out" in daybook(*serve, code=4).output
+    advice = daybook("doctor", data, code=1).output
+    assert "Move it out" in advice and "backup" not in advice
     stray.unlink()
     (data / "genesis").rename(scratch / "genesis")
-    assert f"daybook restore {data}/node --data NEW" in daybook(*serve, code=4).output
-    assert not (data / "genesis").exists()
-    assert "1 event" in daybook("restore", data / "node", "--data", scratch / "new").output
+    assert "genesis is missing" in daybook("doctor", data, code=1).output
+    # The advice works for the directory of `serve`, and again for the restored one, which also records its restore.
+    for old, new, events in (data, scratch / "new", "1 event"), (scratch / "new", scratch / "newer", "2 events"):
+        (old / "genesis").unlink(missing_ok=True)
+        token = (old / "admin-token").read_text()
+        advice = daybook("serve", "--data", old, "--listen", "127.0.0.1:0", code=4).output
+        assert not (old / "genesis").exists() and (old / "admin-token").read_text() == token
+        words = advice.partition("directory: daybook ")[2].split()
+        assert "--keep-tokens" in words and "--target-key" in words
+        assert events in daybook(*(new if word == "NEW" else word for word in words)).output
     (scratch / "genesis").rename(data / "genesis")
     shutil.rmtree(data / "node")
     cluster.start(1)
