@@ -1,4 +1,4 @@
-"""`daybook filemaker scripts`, and the clipboard XML that is generated from docs/reference/filemaker-scripts.md.
+"""`daybook filemaker scripts`, and the clipboard XML that is generated from the manual's listings.
 
 FileMaker, macOS and Windows are not involved. The loaders run with stand-ins for the clipboard.
 """
@@ -19,6 +19,7 @@ from support.paste_addresses import ACCEPTED, REFUSED
 from support.program import daybook
 
 GUIDE = Path(ROOT, "docs", "reference", "filemaker-scripts.md").read_text("utf-8")
+LISTINGS = Path(ROOT, "docs", "reference", "filemaker-scripts.txt").read_text("utf-8")
 URL = "https://example.com/daybook"
 SECRET = "dbk_app_must_not_appear"
 
@@ -60,7 +61,7 @@ def test_the_xml_reads_back_as_the_scripts_of_the_guide_word_for_word(scratch):
     root = ElementTree.fromstring(generate(scratch, "--url", "https://audit.example:7400").stdout)
     assert (root.tag, root.attrib) == ("fmxmlsnippet", {"type": "FMObjectList"})
     pasted = {script.attrib["name"]: script_words(script) for script in root.findall("Group/Script")}
-    blocks = dict(re.findall(r"\*\*Script `(Daybook [^`]+)`\*\*.*?```\n(.*?)```", GUIDE, re.DOTALL))
+    blocks = dict(re.findall(r"\*\*Script `(Daybook [^`]+)`\*\*.*?```\n(.*?)```", LISTINGS, re.DOTALL))
     assert sorted(pasted) == sorted(blocks)
     for name, text in blocks.items():
         assert pasted[name] == words(text), name

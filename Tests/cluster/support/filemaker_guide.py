@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-# Daybook's own scripts and their table, then the guide's examples that call them.
-PAGES = ("reference/filemaker-scripts.md", "guides/filemaker.md")
+# Daybook's table, its own scripts, and the guide's examples that call them.
+PAGES = ("reference/filemaker-scripts.md", "reference/filemaker-scripts.txt", "guides/filemaker.md")
 MANUAL = "".join((DOCS / page).read_text("utf-8") for page in PAGES)
 STRING = r'"(?:\\.|[^"\\])*"'
 
