@@ -9,8 +9,8 @@ when all are found.
 examples:
   tools/simulate --zoo                              every bug by its stored seed
   tools/simulate --zoo --only count-old-term        one bug
-  tools/simulate --zoo --search                     looks for seeds anew, writes the table of
-                                                    docs/internals/bug-zoo.md
+  tools/simulate --zoo --search                     looks for seeds anew, and writes
+                                                    Tests/simulation/bug-seeds.txt
   tools/simulate --zoo --json                       one object for each bug
 
 Times are processor seconds of one core.
@@ -30,10 +30,18 @@ import tempfile
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 LIST = os.path.join(ROOT, "Sources", "Testing", "BugZoo", "PlantedBug.swift")
-TABLE = os.path.join(ROOT, "docs", "internals", "bug-zoo.md")
-BEGIN, END = "<!-- bugs -->", "<!-- end of bugs -->"
-HEAD = ("| bug | found by | seeds tried | s to find | s to show | model check | mistake |\n"
-        "|---|---|---|---|---|---|---|")
+PAGE = os.path.join(ROOT, "docs", "internals", "bug-zoo.md")
+TABLE = os.path.join(ROOT, "Tests", "simulation", "bug-seeds.txt")
+HEAD = """\
+# The run that shows each planted bug. Written by `tools/simulate --zoo --search`. The columns:
+#   bug
+#   run     cluster: a seed of whole clusters; delivery: the same with --delivery; model: a search of
+#           the model check; log, compaction: a crash script; damage: the damaged segment
+#   seed
+#   seeds tried by a search from seed 1, and its processor seconds (0.0: not timed)
+#   seconds of the stored run
+#   depth of the model check's shortest way, and states visited before (—: none known)
+"""
 # Processor time of one run, which takes a second or two; beyond it something hangs.
 RUN_SECONDS = 120
 # A trap, or no end of the run.
@@ -58,19 +66,17 @@ SEARCHES = ["detail", "disks", "logs", "reads", "transfers"]
 CORE_GROUPS = {"Elections", "Log", "Reads", "Membership"}
 MODEL_STATES = 2_000_000
 
-BUG = re.compile(r"((?:^ *///[^\n]*\n)+) *case \w+ = \"([a-z0-9-]+)\"|// MARK: (\w+)", re.MULTILINE)
-ROW = re.compile(r"^\| `([a-z0-9-]+)` \| (\w+) (\d+) \| (\d+) \| ([\d.]+) \| ([\d.]+) \| ([^|]*) \|",
-                 re.MULTILINE)
+BUG = re.compile(r"^ *case \w+ = \"([a-z0-9-]+)\"|// MARK: (\w+)", re.MULTILINE)
+ROW = re.compile(r"^([a-z0-9-]+) +(\w+) +(\d+) +(\d+) +([\d.]+) +([\d.]+) +(.+)$", re.MULTILINE)
 FOUND_BY_MODEL = re.compile(r"violation at depth (\d+) after ([\d,]+) states")
 
 
 class Bug:
-    """A planted bug: its name, its group in the list, and the sentence that says what it is."""
+    """A planted bug: its name, and its group in the list."""
 
-    def __init__(self, name, group, sentence):
+    def __init__(self, name, group):
         self.name = name
         self.group = group
-        self.sentence = sentence
 
 
 class Finding:
@@ -85,31 +91,28 @@ class Finding:
         self.model = model
 
 
-def planted_bugs():
-    with open(LIST, encoding="utf-8") as file:
-        text = file.read()
-    bugs, group = [], ""
-    for match in BUG.finditer(text):
-        if match.group(3):
-            group = match.group(3)
-            continue
-        lines = [line.strip().removeprefix("///").strip() for line in match.group(1).splitlines()]
-        bugs.append(Bug(match.group(2), group, " ".join(line for line in lines if line)))
-    return bugs
-
-
-def table_text():
-    with open(TABLE, encoding="utf-8") as file:
+def read(path):
+    with open(path, encoding="utf-8") as file:
         return file.read()
+
+
+def planted_bugs():
+    bugs, group = [], ""
+    for name, mark in BUG.findall(read(LIST)):
+        if mark:
+            group = mark
+        else:
+            bugs.append(Bug(name, group))
+    return bugs
 
 
 def found_elsewhere():
     """Bugs that the page names as found by tests alone, or as harmless: they are not in the zoo."""
-    return set(re.findall(r"^- `([a-z0-9-]+)`:", table_text(), re.MULTILINE))
+    return set(re.findall(r"^- `([a-z0-9-]+)`:", read(PAGE), re.MULTILINE))
 
 
 def stored_findings():
-    text = table_text()
+    text = read(TABLE)
     return {name: Finding(hunt, int(seed), int(tried), float(find), float(show), model.strip())
             for name, hunt, seed, tried, find, show, model in ROW.findall(text)}
 
@@ -213,24 +216,16 @@ def examine(binary, bug, stored, options):
 
 
 def write_table(bugs, findings):
-    lines = [HEAD]
-    group = ""
-    for bug in bugs:
-        finding = findings.get(bug.name)
-        if bug.group != group:
-            group = bug.group
-            lines.append(f"| **{group}** | | | | | | |")
-        if finding is None:
-            lines.append(f"| `{bug.name}` | not found | | | | | {bug.sentence} |")
-            continue
-        lines.append(
-            f"| `{bug.name}` | {finding.hunt} {finding.seed} | {finding.tried} "
-            f"| {finding.find_seconds:.1f} | {finding.show_seconds:.1f} | {finding.model} "
-            f"| {bug.sentence} |")
-    text = table_text()
-    begin, end = text.index(BEGIN) + len(BEGIN), text.index(END)
     with open(TABLE, "w", encoding="utf-8") as file:
-        file.write(text[:begin] + "\n\n" + "\n".join(lines) + "\n\n" + text[end:])
+        file.write(HEAD)
+        for bug in bugs:
+            finding = findings.get(bug.name)
+            if finding is None:
+                file.write(f"{bug.name:<31} not found\n")
+                continue
+            file.write(
+                f"{bug.name:<31} {finding.hunt:<10} {finding.seed:>4} {finding.tried:>4} "
+                f"{finding.find_seconds:>6.1f} {finding.show_seconds:>5.1f}  {finding.model}\n")
 
 
 def report(bug, finding, remark, as_json):
