@@ -22,8 +22,6 @@ LIMIT_FILES = (
     "Sources/Formats/HTTPWire/HTTPLimits.swift",
 )
 METRICS = "docs/reference/metrics.md"
-BACKUPS = "docs/guides/backup.md"
-SCRIPT_GAUGES = "docs/reference/monitors-api.md"
 METRICS_FILES = (
     "Sources/Front/Gateway/API/Health/Metrics.swift",
     "Sources/Front/Gateway/API/Health/NodeMetrics.swift",
@@ -35,7 +33,13 @@ METRICS_FILES = (
     "Sources/Front/Gateway/API/Sinks/SinkMetrics.swift",
     "Sources/Front/Gateway/API/Proofs/WitnessEncoder.swift",
     "Sources/Front/Gateway/API/Cluster/TopologyEncoder.swift",
+    "Sources/Front/Gateway/API/Scripts/ScriptMetrics.swift",
 )
+# Files that list names without their prefix, each before its help text.
+PREFIXED_METRICS = {
+    "Sources/ClientCommands/Backup/BackupMetrics.swift": "daybook_backup_",
+    "Sources/Front/Gateway/API/Scripts/ScriptMetrics.swift": "daybook_script_",
+}
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
 COMMANDS = ("Sources/ClientCommands/", "Sources/daybook/")
@@ -136,28 +140,23 @@ def check_limits(path: str, code: str, words: str) -> Iterator[Finding]:
             yield LIMITS, number, f"{path} has no constant {name}"
 
 
-def check_metrics(code: str, words: str) -> Iterator[Finding]:
-    """The metrics that are written and those that are documented are the same."""
-    written = dict.fromkeys(re.findall(r'"(daybook_\w+)"', code))
-    rows = table(words)
-    for name in written:
-        if name not in rows:
-            yield METRICS, 1, f"has no row for {name}"
-    for name, (number, _) in rows.items():
-        if name not in written:
-            yield METRICS, number, f"{METRICS_FILES[0]} or its neighbour writes no {name}"
+def written_metrics(read: Read) -> set[str]:
+    """The names of the metrics that the program writes."""
+    names = {name for path in METRICS_FILES for name in re.findall(r'"(daybook_\w+)"', read(path) or "")}
+    for path, prefix in PREFIXED_METRICS.items():
+        names |= {prefix + name for name in re.findall(r'"([a-z]\w+)",\s*"[A-Z]', read(path) or "")}
+    return names
 
 
-def check_monitoring(path: str, text: str, words: str, read: Read) -> Iterator[Finding]:
-    """Alerts lead to headings that are there, and all metrics are documented."""
-    rows = table(words)
+def check_monitoring(path: str, text: str, written: set[str], read: Read) -> Iterator[Finding]:
+    """Alerts lead to headings that are there, and the program writes every metric that is named."""
     for number, line in enumerate(text.splitlines(), 1):
         found = re.search(r"runbook_url: ([^#]+)#(\S+)", line)
         if found and found[2] not in anchors(read(found[1]) or ""):
             yield path, number, f"{found[1]} has no heading #{found[2]}"
-        for name in re.findall(r"(?<![\w:])daybook_\w+", line):
-            if name.removesuffix("_bucket") not in rows:
-                yield path, number, f"{METRICS} has no {name}"
+        for name in re.findall(r"(?<![\w:])daybook_\w+\b(?!\*`)", line):
+            if name.removesuffix("_bucket") not in written:
+                yield path, number, f"the program writes no {name}"
 
 
 FLAG = re.compile(r"(?<![\w-])--([a-z][a-z0-9-]*)")
@@ -202,15 +201,13 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
 
     for path in LIMIT_FILES:
         yield from check_limits(path, read(path) or "", read(LIMITS) or "")
-    yield from check_metrics(texts(METRICS_FILES), read(METRICS) or "")
+    written = written_metrics(read)
     commands = tuple(path for path in paths if path.startswith(COMMANDS) and path.endswith(".swift"))
     yield from check_flags(texts(commands), texts(FLAGS))
     taken = flags(texts(commands))
     for path in paths:
-        if path.startswith(MONITORING):
-            yield from check_monitoring(
-                path, read(path) or "", texts((METRICS, BACKUPS, SCRIPT_GAUGES)), read
-            )
+        if path.startswith(MONITORING) or path == METRICS:
+            yield from check_monitoring(path, read(path) or "", written, read)
         if path.endswith(".md"):
             yield from check_examples(path, read(path) or "", taken)
     yield from check_architecture(targets, read(ARCHITECTURE) or "")
@@ -222,9 +219,8 @@ def check_words(paths: list[str], targets: Targets, read: Read) -> Iterator[Find
 def self_test() -> list[str]:
     code = "    package static let a = 8 * 1_024\n    static let b: Nanoseconds = 1\n"
     words = "[x](../../Sources/A.swift)\n| `a` | 8,192 | at it |\n| `b` | 1 | at it |\n## C\n"
-    metric = '"daybook_a_total"'
     row = "| `A` | what |\n"
-    row_a = "| `daybook_a` | counter |\n"
+    written = written_metrics(lambda _: '"daybook_a" ("runs", "Runs.") "b", "gauge"')
 
     def page(_: str) -> str:
         return "# B c\n"
@@ -239,12 +235,11 @@ def self_test() -> list[str]:
         (check_limits("Sources/A.swift", code, words.replace("`b`", "b")), "no row for b"),
         (check_limits("Sources/A.swift", "", words), "no constant a"),
         (check_limits("Sources/B.swift", code, words), "no row for a"),
-        (check_metrics(metric, "| `daybook_a_total` | counter |\n"), ""),
-        (check_metrics(metric, "`daybook_a_total`\n"), "no row for daybook_a_total"),
-        (check_metrics("", "| `daybook_a_total` | counter |\n"), "writes no daybook_a_total"),
-        (check_monitoring("a.yml", "runbook_url: a.md#b-c\nsum(daybook_a_bucket)\n", row_a, page), ""),
-        (check_monitoring("a.yml", "runbook_url: a.md#c\n", row_a, page), "no heading #c"),
-        (check_monitoring("a.yml", "x:daybook_b:max > daybook_c\n", row_a, page), "no daybook_c"),
+        (check_monitoring("a.yml", "runbook_url: a.md#b-c\nsum(daybook_a_bucket)\n", written, page), ""),
+        (check_monitoring("a.yml", "runbook_url: a.md#c\n", written, page), "no heading #c"),
+        (check_monitoring("a.yml", "x:daybook_b:max > daybook_c\n", written, page), "no daybook_c"),
+        (check_monitoring("a.md", "`daybook_backup_runs`, `daybook_node_*`\n", written, page), ""),
+        (check_monitoring("a.md", "`daybook_backup_b`\n", written, page), "no daybook_backup_b"),
         (check_flags('.value(\n "to", "URL")', "`--to URL`, `--help`"), ""),
         (check_flags('.toggle("json", "x")', "no flag"), ""),
         (check_flags('arguments.value("to")', "`--to URL`"), "names --to, which no command takes"),
