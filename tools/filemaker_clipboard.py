@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Writes FileMaker's clipboard XML for the scripts and the table of docs/reference/filemaker-scripts.md.
+"""Writes FileMaker's clipboard XML for the manual's scripts and their table.
 
     tools/filemaker_clipboard.py [--check]
 
+The scripts are read from docs/reference/filemaker-scripts.txt, and the table from filemaker-scripts.md.
 The files go into Sources/Front/CConsole/files. Claris does not document the format, and FileMaker is reported
 to drop unexpected parts without a message. So ids, names, order and indentation follow public examples
 (docs/reference/tested-with.md names them), and a step or option that is not known here is an error.
@@ -339,7 +340,7 @@ def main() -> int:
     try:
         files = generate()
     except GuideError as error:
-        print(f"docs/reference/filemaker-scripts.md: {error}", file=sys.stderr)
+        print(f"docs/reference/filemaker-scripts.txt or .md: {error}", file=sys.stderr)
         return 1
     stale = [path for path, text in files.items() if not path.exists() or path.read_bytes() != text.encode()]
     for path in stale:
