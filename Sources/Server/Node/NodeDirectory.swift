@@ -48,7 +48,10 @@ package enum NodeDirectory {
         if try disk.byteCount(of: FileName.identity) == nil {
             try LogDirectory.initialize(disk: disk, identity: identity)
         }
-        let recovered = try LogDirectory.recover(disk: disk, clusterID: genesis.clusterID)
+        let recovered: Recovered
+        do {
+            recovered = try LogDirectory.recover(disk: disk, clusterID: genesis.clusterID)
+        } catch { throw failure(error, in: path) }
         guard recovered.catalogue.isEmpty, recovered.identity.nodeID == node else {
             throw NodeFailure(
                 "\(path) holds node \(recovered.identity.nodeID) of cluster "
@@ -134,9 +137,9 @@ package enum NodeDirectory {
                     + "of the directory, or give it back its name if it was renamed")
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
-                "\(path)/\(file) is damaged at offset \(offset): \(defect). Nothing was changed. "
-                    + "\(comeback(of: node)). For a single-node cluster, restore a backup with "
-                    + "`daybook restore`")
+                "\(path)/\(file) is damaged at offset \(offset): \(defect.explanation). "
+                    + "Nothing was changed. \(comeback(of: node)). For a single-node cluster, "
+                    + "restore a backup with `daybook restore`")
         case .faulty(let faulty): Self.failure(faulty, in: path)
         case .disk(let error):
             NodeFailure(
@@ -150,6 +153,8 @@ package enum NodeDirectory {
     static func explained(_ failure: any Error, in path: String) -> any Error {
         switch failure {
         case let tail as FaultyTail: Self.failure(tail, in: path)
+        case let failure as RecoveryFailure: Self.failure(failure, in: path)
+        case let error as DiskError: Self.failure(.disk(error), in: path)
         case let failure as ReadFailure: Self.failure(RecoveryFailure(failure), in: path)
         case ReplicaFailure.unreadable(let failure):
             Self.failure(RecoveryFailure(failure), in: path)
@@ -161,7 +166,8 @@ package enum NodeDirectory {
 
     static func failure(_ faulty: FaultyTail, in path: String) -> NodeFailure {
         NodeFailure(
-            "\(path)/\(faulty.file) is damaged at offset \(faulty.offset): \(faulty.defect). "
+            "\(path)/\(faulty.file) is damaged at offset \(faulty.offset): "
+                + "\(faulty.defect.explanation). "
                 + "Entries from \(faulty.firstIndex) to \(faulty.lastPosition.index) were durable "
                 + "here and cannot all be read. Nothing was changed. No other node has them: "
                 + "restore a backup with `daybook restore`")

@@ -14,7 +14,10 @@ extension NodeServer {
         if let cut = recovered.cut {
             log.write(
                 .warning, "cut a torn write, which was never acknowledged",
-                [("file", cut.file), ("offset", "\(cut.offset)"), ("found", "\(cut.defect)")])
+                [
+                    ("file", cut.file), ("offset", "\(cut.offset)"),
+                    ("found", cut.defect.explanation),
+                ])
         }
         if recovered.damagedCopies > 0 {
             log.write(

@@ -86,7 +86,7 @@ struct StartShortage {
 
     static func fields(of tail: FaultyTail) -> [(String, String)] {
         [
-            ("file", tail.file), ("offset", "\(tail.offset)"), ("found", "\(tail.defect)"),
+            ("file", tail.file), ("offset", "\(tail.offset)"), ("found", tail.defect.explanation),
             ("entries", "\(tail.firstIndex)-\(tail.lastPosition.index)"),
         ]
     }
