@@ -50,6 +50,7 @@ struct StoreVerdict {
                 Counted.text(otherSignatureCount, "other signature") + " of the checkpoint")
         }
         unsigned.append("users, tokens, holds, settings, indexes, and the owners of revised events")
+        unsigned.append("the kinds of the log's entries, and what its orders to erase contain")
         unsigned.append("when this copy was made, and that the log has no later events")
         if case .trusted = signature { addRemovals(audit.stubs.provenCounts) }
     }

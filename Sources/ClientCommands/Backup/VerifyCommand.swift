@@ -247,12 +247,38 @@ package enum VerifyCommand {
                 text += "         \(SegmentVerifyCommand.text(damage))\n"
             }
         }
-        let advice =
-            marker == nil
-            ? "Keep a copy of this directory. Then let the node join its cluster again, or "
-                + "`daybook restore` a backup."
-            : "Run `daybook backup --verify` while the cluster is running to copy the damaged "
+        return text + "\n" + advice(found) + "\n"
+    }
+
+    /// What to do about the damaged files.
+    private static func advice(_ found: Examination) -> String {
+        guard found.marker == nil else {
+            return "Run `daybook backup --verify` while the cluster is running to copy the damaged "
                 + "files again."
-        return text + "\n" + advice + "\n"
+        }
+        let others: [String] = found.damaged.map(\.file).filter { !isDerived($0) }
+        // A tree that the events contradict is evidence, and must not be deleted.
+        guard found.validation.audit.contradicted.isEmpty, others.allSatisfy(isCheckedAtStart)
+        else {
+            return "Keep a copy of this directory. Then let the node join its cluster again, or "
+                + "`daybook restore` a backup."
+        }
+        return others.isEmpty
+            ? "The damaged files hold no events, and Daybook makes them again. Stop Daybook, "
+                + "delete them, and start it."
+            : "The damaged files hold no events. Keep a copy of this directory, and restart "
+                + "Daybook: it says what to do if it cannot do without them."
+    }
+
+    /// Whether a node can always rebuild the file from its segments.
+    private static func isDerived(_ file: String) -> Bool {
+        file.hasSuffix(".index") || file.hasSuffix(".places") || file == FileName.treeHead
+            || (file.hasPrefix(FileName.treeHead + ".") && !file.hasSuffix(".segment"))
+    }
+
+    /// Whether a start does without the file if it can, by another copy or by reading the log.
+    private static func isCheckedAtStart(_ file: String) -> Bool {
+        FileName.state(named: file) != nil
+            || (0..<Manifest.copies).contains { file == FileName.manifest($0) }
     }
 }

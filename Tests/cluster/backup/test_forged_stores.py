@@ -126,7 +126,7 @@ class TestHonestStoresAndKnownForgeries:
         for path in (stores.backup, stores.node, box.root / "backup.tar", rewritten):
             stores.verify(path, "--strict").expect(0, counts).expect(0, UNCHANGED).expect(
                 0, "not proven: users"
-            )
+            ).expect(0, "not proven: the kinds of the log's entries")
 
     def test_nothing_is_proven_without_a_key_or_beyond_the_checkpoint(self, box, stores):
         for path in (stores.backup, stores.node):
