@@ -71,7 +71,7 @@ package enum ReportCommand {
         let client = try HTTPClient(arguments)
         let answer: JSONAnswer = try client.report(try request(kind, arguments))
         guard !arguments.isSet("json") else {
-            StandardStream.output.write(answer.bytes + [0x0A])
+            try printJSON(answer, arguments)
             return .done
         }
         let data = try DirectoryCall.data(answer)
@@ -96,19 +96,36 @@ package enum ReportCommand {
         return .done
     }
 
+    /// Prints the response without the buckets that --limit leaves out; the gateway sends them all.
+    private static func printJSON(_ answer: JSONAnswer, _ arguments: Arguments) throws(UsageError) {
+        var bytes: [UInt8] = answer.bytes
+        let all: [Int] =
+            answer.member("data", answer.document.root).map { answer.elements("buckets", $0) } ?? []
+        if let first = all.first, let kept = try last(of: all, arguments).first {
+            bytes.removeSubrange(
+                answer.document[first].range.lowerBound..<answer.document[kept].range.lowerBound)
+        }
+        StandardStream.output.write(bytes + [0x0A])
+    }
+
+    /// The buckets within --limit. Says so if they are not all.
+    private static func last(of all: [Int], _ arguments: Arguments) throws(UsageError) -> [Int] {
+        guard let limit = try arguments.number("limit", in: 1...1_000), limit < all.count else {
+            return all
+        }
+        StandardStream.error.write("these are the last \(limit) of \(all.count) rows\n")
+        return all.suffix(Int(limit))
+    }
+
     /// Prints the table, and says if it leaves rows out.
     private static func printRows(
         _ kind: Kind, _ answer: JSONAnswer, _ data: Int, _ arguments: Arguments
     ) throws(UsageError) {
-        let limit: Int? = try arguments.number("limit", in: 1...1_000).map { Int($0) }
         guard kind.by != nil else {
-            let all: [Int] = answer.elements("buckets", data)
-            let rows: [Int] = all.suffix(limit ?? all.count)
-            StandardStream.output.write(times(rows, answer))
-            guard rows.count < all.count else { return }
-            StandardStream.error.write("these are the last \(rows.count) of \(all.count) rows\n")
-            return
+            let rows: [Int] = try last(of: answer.elements("buckets", data), arguments)
+            return StandardStream.output.write(times(rows, answer))
         }
+        let limit: Int? = try arguments.number("limit", in: 1...1_000).map { Int($0) }
         let rows: [Int] = answer.onlyElements(of: "values", data)
         StandardStream.output.write(
             values(

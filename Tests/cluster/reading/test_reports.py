@@ -89,3 +89,12 @@ class TestReports:
     def test_the_command_draws_each_report(self, cluster):
         for what in ("scripts", "hosts", "slowest", "longest", "running", "hours", "days", "recorded"):
             assert "###" in cluster.run("report", what).stdout, what
+
+
+def test_limit_keeps_the_last_rows_of_a_report_by_time_also_as_json(server):
+    server.append([event(f"run-{day}", start_time=f"2026-03-0{day}T10:00:00Z") for day in (1, 2, 3)])
+    for limit, days in (("1", [3]), ("2", [2, 3]), ("3", [1, 2, 3]), ("9", [1, 2, 3])):
+        done = server.run("report", "days", "--limit", limit, "--json")
+        assert [row["time"] for row in done.json["data"]["buckets"]] == [f"2026-03-0{day}" for day in days]
+        assert done.json["data"]["count"] == 3
+        assert ("of 3 rows" in done.stderr) == (len(days) < 3)
