@@ -153,6 +153,15 @@ struct DoctorTests {
         #expect(found.map(\.problem) == ["Node 2 lacks the last 5000 entries of the log."])
     }
 
+    @Test func `advice for one process names its directory, and no gateway's service`() throws {
+        let found: [Finding] = try findings(
+            second: #""damaged_entries":"8-20","#,
+            root: #""one_process":true,"witnesses":[{"name":"w","failures":3}],"#)
+        let commands: [String] = found.map(\.command)
+        #expect(commands.contains("daybook segment verify --data /var/lib/daybook"))
+        #expect(commands.contains("journalctl -u daybook-serve -g witness"))
+    }
+
     @Test func `a terminal is told plainly of messages that were not sent`() throws {
         let body: String =
             #"{"serves":true,"nodes":[],"mail":{"owed":1,"oldest_owed_at":"2026-12-21T19:00:00Z"}}"#

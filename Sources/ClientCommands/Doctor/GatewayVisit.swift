@@ -14,6 +14,8 @@ struct GatewayVisit {
     private static let silenceNanoseconds: UInt64 = 8_000_000_000
     /// Tokens of a cluster up to release 0.2.0, revoked ones included.
     private static let olderTokenLimit: Int = 10_000
+    /// Days before a token's expiry at which warnings begin, as in the console.
+    private static let expiryWarningDays: Int = 14
 
     private let arguments: Arguments
     private let gateways: Gateways
@@ -90,7 +92,8 @@ struct GatewayVisit {
         diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
         let limits = LimitWarnings(examination.answer)
         do {
-            let tokens: (administrators: Int, all: Int) = try tokenCounts()
+            let tokens: TokenSurvey = try surveyTokens(now: Timestamp.now)
+            diagnosis.warnings += tokens.warnings
             // A cluster that reports no limits counts revoked tokens too.
             let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
             if tokens.administrators == 1 {
@@ -111,7 +114,9 @@ struct GatewayVisit {
                 client.answer(to: HTTPRequest(target: "/v1/sso?check=true")))
         else { return diagnosis.unseen.append("sign-in at \(endpoint.url)") }
         guard let problem = answer.optionalText("problem", answer.document.root) else {
-            return diagnosis.lookedAt.append("sign-in: the provider answers \(endpoint.url)")
+            return diagnosis.lookedAt.append(
+                "sign-in: the provider answers \(endpoint.url) (only `daybook sso test` checks "
+                    + "the client secret)")
         }
         diagnosis.findings.append(
             Finding(
@@ -347,16 +352,33 @@ struct GatewayVisit {
         }
     }
 
-    /// How many administrator's tokens are valid, and how many tokens there are at all.
-    private func tokenCounts() throws -> (administrators: Int, all: Int) {
-        var count = 0
-        var total: Int = 0
+    private struct TokenSurvey {
+        /// Administrator tokens that are neither revoked nor expired.
+        var administrators: Int = 0
+        var all: Int = 0
+        /// One for each token that expires soon.
+        var warnings: [String] = []
+    }
+
+    private func surveyTokens(now: Timestamp) throws -> TokenSurvey {
+        let soon: Timestamp = now.advanced(
+            byMicroseconds: Self.expiryWarningDays * 86_400 * 1_000_000)
+        var survey = TokenSurvey()
         try DirectoryCall.pages("tokens", arguments) { answer, rows in
-            total += rows.count
-            count += rows.count {
-                answer.text("kind", $0) == "admin" && answer.text("revoked_at", $0) == "-"
+            survey.all += rows.count
+            for row in rows where answer.text("revoked_at", row) == "-" {
+                let time: String = answer.text("expires_at", row)
+                if let expiry = RFC3339.timestamp(time), expiry < soon {
+                    guard now < expiry else { continue }
+                    let name: String = answer.optionalText("name", row) ?? ""
+                    survey.warnings.append(
+                        "The token \(answer.text("id", row))\(name.isEmpty ? "" : " (\(name))") "
+                            + "expires on \(time.prefix(10)) (UTC). If it is still needed, replace "
+                            + "it with `daybook token create`.")
+                }
+                if answer.text("kind", row) == "admin" { survey.administrators += 1 }
             }
         }
-        return (count, total)
+        return survey
     }
 }

@@ -74,6 +74,9 @@ package struct ClusterExamination {
     /// node's address.
     private var isOneProcess: Bool { answer.isTrue("one_process", root) }
 
+    /// The `--data` of the packaged service. The status does not say where a node keeps its data.
+    var usualDirectory: String { isOneProcess ? "/var/lib/daybook" : "/var/lib/daybook/node" }
+
     /// The finding with advice that fits `daybook serve`.
     private static func forOneProcess(_ finding: Finding) -> Finding {
         let words: [Substring] = finding.command.split(
@@ -81,7 +84,7 @@ package struct ClusterExamination {
         let command: String = words.map {
             $0 == "daybook-node" || $0 == "daybook-gateway" ? "daybook-serve" : $0
         }.joined(separator: " ")
-        guard finding.host != nil, command != finding.command else { return finding }
+        guard words.first != "daybook", command != finding.command else { return finding }
         let byHand: String = command.hasPrefix("journalctl") ? "read its output" : "restart it"
         return Finding(
             name: finding.name, node: finding.node, problem: finding.problem,

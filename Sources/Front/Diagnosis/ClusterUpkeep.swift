@@ -33,8 +33,9 @@ extension ClusterExamination {
                     problem: "\(title(node)) has damaged entries: "
                         + answer.text("damaged_entries", node)
                         + (isLost ? ", and no reachable node has an intact copy." : "."),
-                    meaning: meaning, host: host(node),
-                    command: "daybook segment verify --data /var/lib/daybook/node"))
+                    meaning: meaning
+                        + " Give the command the --data that Daybook was started with.",
+                    host: host(node), command: "daybook segment verify --data \(usualDirectory)"))
         }
         findings += reachable.compactMap(alteration)
         for node in reachable where answer.member("differed_from", node) != nil {
@@ -334,7 +335,7 @@ extension ClusterExamination {
                     + Self.list(names[...], of: count, "active token"),
                 meaning: "These people may have left, and their tokens still work. Suspend "
                     + "whoever has left, which keeps their name in the history: `daybook user "
-                    + "update EMAIL --record none --revoke-tokens`. Have the others sign in.",
+                    + "update EMAIL --access none --revoke-tokens`. Have the others sign in.",
                 command: daybook("token list"))
         ]
     }

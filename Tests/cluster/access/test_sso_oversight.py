@@ -78,7 +78,7 @@ def test_tokens_of_a_refused_user_are_a_finding_that_advises_suspension(site, pr
     assert sign_in(site, provider).json["status"] == "user-requires-role"
     (finding,) = findings()
     assert f"(nightly) of {ADA['email']}" in finding["problem"]
-    assert "--record none --revoke-tokens" in finding["meaning"]
+    assert "--access none --revoke-tokens" in finding["meaning"]
     assert not records(site, "sessions/refuse_sso")[0].get("application")
     assert "suspend them instead" in site.run("user", "delete", "--help").stdout
 
@@ -107,7 +107,8 @@ def test_an_unlinked_user_without_a_mapped_role_is_no_newcomer(site, provider):
 
 def test_doctor_and_the_trail_show_a_provider_that_is_down(site, provider):
     site.run("token", "create", "--kind", "admin", "--name", "spare")
-    assert "sign-in: the provider answers" in site.run("doctor").stdout
+    said = site.run("doctor").stdout
+    assert "sign-in: the provider answers" in said and "`daybook sso test` checks the client secret" in said
     provider.answers["/.well-known/openid-configuration"] = (503, {}, b"")
     assert "Nobody can sign in" in site.run("doctor", code=1).stdout
     assert begin(site).json["status"] == "not-ready"

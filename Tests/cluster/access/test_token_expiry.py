@@ -48,3 +48,19 @@ def test_a_token_that_expires_makes_none_that_outlasts_it_and_is_not_the_last_ad
     assert (
         b"nobody would be left" in server.ask("POST", "/api/v1/tokens/revoke", {"id": founding}, token).body
     )
+
+
+def test_doctor_warns_of_tokens_that_expire_soon_and_counts_no_expired_one(server):
+    def create(name, expiry, *flags):
+        server.run("token", "create", "--name", name, "--expires", expiry, *flags)
+
+    def doctor():
+        return server.run("doctor", "--json", code=None).json
+
+    for name, expiry in (("soon", "13d"), ("late", "15d"), ("revoked", "1d")):
+        create(name, expiry, "--application", "planox2")
+    server.run("token", "delete", "revoked")
+    create("spare", after(5), "--kind", "admin")
+    until(lambda: "token-single" in str(doctor()["findings"]), 60, "the spare token has expired", 0.5)
+    (warning,) = [text for text in doctor()["warnings"] if "expires" in text]
+    assert "(soon) expires on" in warning
