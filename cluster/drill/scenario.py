@@ -1,6 +1,6 @@
 """Scenarios: plain text to actions and back, and random ones drawn from a seed.
 
-The grammar is in docs/internals/drill.md.
+The patterns below give the form of each line; docs/internals/drill.md explains what the lines do.
 """
 
 import dataclasses
