@@ -20,9 +20,20 @@ extension LogDefect {
         case .name: "the name is no segment's, and a node does not start with it"
         case .identity: "not readable: whose directory this is, is not known"
         case .vote: "neither copy is readable"
-        case .persist: "no record is readable"
+        case .persist: "no readable record says how far the log was durable"
         case .manifest: "not whole"
-        default: "\(self)"
+        case .missingManifest(let segment):
+            "no manifest is left, and the compacted segment \(segment) cannot be read without one"
+        case .missingState(let segment):
+            "no state file is intact, and none can be rebuilt, because \(segment) was compacted"
+        case .indexTable: "the index table is not readable"
+        case .voteBehindLog(let stored, let log):
+            "the vote (term \(stored)) is older than the log (term \(log)), so the disk was set "
+                + "back to an earlier state"
+        case .unjudgeable: "nothing readable tells whether the entry there was acknowledged"
+        case .contradicted(let position):
+            "another file names entry \(position.index) of term \(position.term), which "
+                + "contradicts this one"
         }
     }
 }

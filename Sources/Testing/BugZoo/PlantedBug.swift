@@ -1,7 +1,7 @@
 /// Mistakes that real systems made, planted on purpose in one test build to test the tests.
 ///
-/// This is the whole list: the sentence above each is what docs/internals/bug-zoo.md says of it, and
-/// `tools/simulate --zoo` demands that each is found. One mistake is one line where it would be made.
+/// This is the whole list, and `tools/simulate --zoo` demands that each is found.
+/// One mistake is one line where it would be made.
 package enum PlantedBug: String, CaseIterable, Sendable {
     // MARK: Elections
 
