@@ -139,7 +139,10 @@ struct ColumnGuess {
         }
         var completed: EventFile.Options = options
         completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
-            .compactMap { try? EventConstant("\($0)=unknown") }
+            .compactMap { name in
+                let value = name == "script_name" && sources[name] == nil ? logName : nil
+                return try? EventConstant("\(name)=\(value ?? "unknown")")
+            }
         if !times.hasUnusedEnds(besides: sources), sources["stop_time"] == nil,
             !sources.keys.contains(where: RunDuration.isTarget),
             options.constant("duration") == nil, options.constant("stop_time") == nil
@@ -149,6 +152,16 @@ struct ColumnGuess {
         completed.derivesID = isLacking(EventParameter.uniqueID)
         completed.keepsOtherColumns = Set(sources.values.joined()).count < width
         return completed
+    }
+
+    /// The file's name without its extension, and without the date or number that rotation adds.
+    private var logName: String? {
+        let stem = options.path?.split(separator: "/").last?.split(separator: ".").first ?? ""
+        let words = stem.split { !$0.isLetter && !$0.isNumber }.filter {
+            $0.first?.isLetter == true
+        }
+        let name = words.joined(separator: "_")
+        return Self.fits(name) ? name : nil
     }
 
     // MARK: Writing
@@ -244,6 +257,10 @@ struct ColumnGuess {
         OutcomeColumnGuess(rows: rows, columns: columns, hints: hints)
     }
 
+    private func jobs(among free: [Int]) -> JobColumnGuess {
+        JobColumnGuess(rows: rows, hints: hints, free: free, isText: isJobName)
+    }
+
     /// What the rows leave open about the flags, as sentences.
     func doubts() -> [String] {
         guard let sources = sources() else { return [] }
@@ -254,25 +271,36 @@ struct ColumnGuess {
         }
         let free = columns.filter { !sources.values.joined().contains($0) }
         let omitted = omissions.map { ColumnKey($0).text }
-        let others = free.filter {
-            isJobName($0) && !hints[$0].isNoJob && !times.all.joined().contains($0)
-                && !omitted.contains(keys[$0])
-        }
+        let name: Int? = sources["script_name"]?.first
+        let timed = Set(times.all.joined())
+        let jobs = jobs(
+            among: columns.filter {
+                $0 == name
+                    || free.contains($0) && !timed.contains($0) && !omitted.contains(keys[$0])
+            })
+        let others = jobs.columns.filter { $0 != name }
         let choice =
             others.isEmpty ? "" : " Others: \(others.prefix(3).map(shown).joined(separator: ", "))."
         var doubts: [String] = []
-        if let name = sources["script_name"]?.first {
+        if let name {
             if rows.count > 3, isNumbered(name) {
                 doubts.append(
                     "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
                 )
-            } else if name != stated("script_name"), !hints[name].namesJob {
+            } else if name != stated("script_name"), !jobs.isSure {
                 doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
             }
         } else if options.constant("script_name") == nil {
             doubts.append(
-                "No column seems to name the job: replace script_name=unknown before you import, because the ids depend on it.\(choice)"
+                "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown"). Correct it before you import, because the ids depend on it.\(choice)"
             )
+        }
+        for (parameter, noun) in [("host_name", "host"), ("file_name", "file")] where header == nil
+        {
+            guard let column = sources[parameter]?.first, column != stated(parameter) else {
+                continue
+            }
+            doubts.append("\(shown(column)) is taken as the \(noun).")
         }
         doubts += times.doubts(sources, shown)
         if let status = outcomes.announcement {
@@ -312,30 +340,20 @@ struct ColumnGuess {
         if header == nil, open.contains("file_name") {
             take("file_name", free.first { isName($0) && rows[0][$0].hasSuffix(".fmp12") })
         }
-        func ranked(as name: String) -> [(rank: Int, column: Int)] {
-            free.filter(isJobName).compactMap { column in
+        for name in open {
+            if name == "script_name", header != nil {
+                take(name, jobs(among: free).best)
+                continue
+            }
+            let ranked: [(rank: Int, column: Int)] = free.compactMap { column in
                 let rank =
                     header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name)
-                return rank.map { ($0, column) }
-            }.sorted { $0 < $1 }
-        }
-        for name in open {
-            let best = ranked(as: name).first {
-                name != "script_name" || $0.rank < ColumnHints.weakRank || groupsRuns($0.column)
+                let blanks = rows.count { ForeignTime.isBlank($0[column]) }
+                return rank.flatMap {
+                    isJobName(column) && 2 * blanks <= rows.count ? ($0, column) : nil
+                }
             }
-            take(name, best?.column)
-        }
-        if open.contains("script_name") {
-            // Whatever it is called, a log begins with what has run.
-            let first = free.filter { !hints[$0].isNoJob }.prefix(2).first { column in
-                isJobName(column) && groupsRuns(column)
-                    && rows.allSatisfy {
-                        (1...64).contains($0[column].count) && !$0[column].contains("@")
-                    }
-            }
-            take(
-                "script_name",
-                first ?? ranked(as: "script_name").first { !isNumbered($0.column) }?.column)
+            take(name, ranked.min { $0 < $1 }?.column)
         }
         return sources
     }
@@ -388,17 +406,10 @@ struct ColumnGuess {
         return (parameter == "script_name" || isShort) && !isIdentifier(column) ? 0 : nil
     }
 
-    /// Whether its values tell jobs apart: neither the same in all rows, nor numbered.
-    private func groupsRuns(_ column: Int) -> Bool {
-        rows.count <= 2 || !isNumbered(column) && rows.contains { $0[column] != rows[0][column] }
-    }
-
     private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }
 
-    /// Whether each row has its own value, with a number in it.
     private func isNumbered(_ column: Int) -> Bool {
-        Set(rows.map { $0[column] }).count == rows.count
-            && rows.allSatisfy { $0[column].contains(where: \.isNumber) }
+        JobColumnGuess.areNumbered(rows.map { $0[column] })
     }
 
     /// Whether it could name a script, host or file. Each run may have an id of its own, but no name.
@@ -408,13 +419,13 @@ struct ColumnGuess {
             keys[column].hasSuffix("id") && isNumbered(column)
             || cells.allSatisfy { $0.count >= 16 && $0.allSatisfy { $0.isHexDigit || $0 == "-" } }
         return isName(column) && !isID && !outcomes.isStatus(column) && !outcomes.isFlag(column)
-            && 2 * cells.count(where: ForeignTime.isBlank) <= cells.count
     }
 
     private func isName(_ column: Int) -> Bool {
         let cells = rows.map { $0[column] }.filter { header == nil || !$0.isEmpty }
-        return !cells.allSatisfy(ForeignTime.isBlank)
-            && cells.allSatisfy { Self.fits($0) && $0.contains(where: \.isLetter) }
+        return cells.allSatisfy(Self.fits)
+            && 10 * cells.count { !$0.contains(where: \.isLetter) } <= cells.count
+            && cells.contains { !ForeignTime.isBlank($0) && $0.contains(where: \.isLetter) }
     }
 
     private static func fits(_ cell: String) -> Bool {

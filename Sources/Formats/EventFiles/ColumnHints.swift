@@ -2,24 +2,10 @@ import Records
 
 /// What the name of a column suggests, by its words: `jobStartTime` has job, start and time.
 package struct ColumnHints {
-    /// Each list of words that a name can begin with is better than the next.
-    private static let names: [String: [[String]]] = [
-        "script_name": [
-            ["script", "skript"],
-            [
-                "job", "task", "tarea", "tarefa", "process", "proces", "prozess", "procedure",
-                "workflow",
-            ],
-            ["pipeline", "dag", "flow", "package", "program", "robot", "command", "cmd"],
-            ["name", "nome", "nombre", "nom", "label"],
-            [
-                "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
-                "module", "routine", "rotina",
-            ],
-            ["source", "table", "dataset", "event"],
-        ],
-        "host_name": [["host", "server", "serveur", "servidor", "machine", "computer", "node"]],
-        "file_name": [["file", "database", "datei", "fichier"]],
+    /// The beginnings of words for a host and for a file.
+    private static let places: [String: [String]] = [
+        "host_name": ["host", "server", "serveur", "servidor", "machine", "computer", "node"],
+        "file_name": ["file", "database", "datei", "fichier"],
     ]
     private static let attributes: Set<String> = [
         "id", "type", "status", "state", "count", "size", "version", "message", "result", "path",
@@ -70,11 +56,8 @@ package struct ColumnHints {
         "std", "squared", "margin", "log", "file", "path",
     ]
 
-    /// From this rank on, the name alone is too little to go by.
-    static let weakRank: Int = 8
-
     let key: String
-    private let words: [String]
+    let words: [String]
 
     /// `isQualified`: the table's name before `::` counts too.
     package init(_ text: String, isQualified: Bool = false) {
@@ -98,33 +81,16 @@ package struct ColumnHints {
         hasWord(beginning: hints) || hints.contains { key.hasSuffix($0) }
     }
 
-    /// How well it suits `script_name`, `host_name` or `file_name`: less is better; nil for not at all.
+    /// How well it suits `host_name` or `file_name`: less is better; nil for not at all.
     func rank(as parameter: String) -> Int? {
-        let isNamed = key.hasSuffix("name")
-        let level = Self.names[parameter]?.firstIndex { hints in
-            // `Account Name` names no script, and `Profile` no file.
-            hints.contains { key.hasPrefix($0) }
-                || hints[0] != "name" && (isNamed || parameter == "script_name")
-                    && hasWord(beginning: hints)
-        }
-        // `tool_name` is better than a stage, unless it names a host, a file or a person.
-        let isOtherName =
-            parameter == "script_name" && isNamed && !isNoJob
-            && rank(as: "host_name") == nil && rank(as: "file_name") == nil
-        guard let level else { return isOtherName ? Self.weakRank - 1 : nil }
-        let isAttribute = words.count > 1 && words.last.map(Self.attributes.contains) == true
-        guard
-            !isAttribute
-                || parameter == "script_name" && ["id", "path", "type"].contains(words.last)
+        let (hints, isNamed) = (Self.places[parameter] ?? [], key.hasSuffix("name"))
+        // `Profile` names no file.
+        guard hints.contains(where: key.hasPrefix) || isNamed && hasWord(beginning: hints),
+            words.count == 1 || !Self.attributes.contains(words.last ?? "")
         else { return nil }
-        return (isAttribute ? words.last == "id" ? 9 : 10 : 0) + 2 * level
-            + (isNamed || words.count == 1 ? 0 : 1)
+        return isNamed || words.count == 1 ? 0 : 1
     }
 
-    /// Whether it leaves no doubt that the column is the script's name.
-    var namesJob: Bool {
-        rank(as: "script_name").map { $0 < Self.weakRank && $0.isMultiple(of: 2) } == true
-    }
     var isStart: Bool { has(Self.starts) }
     var isStop: Bool { has(Self.stops) }
     /// The time of the record, or of something else than the run.
@@ -144,23 +110,17 @@ package struct ColumnHints {
             || words.count == 2 && ["ok", "success"].contains(words[1])
                 && !["not", "no", "non"].contains(words[0])
     }
-    /// Whether it is about a person, or is text of another kind than a name.
-    var isNoJob: Bool {
-        hasWord(beginning: [
-            "user", "account", "first", "last", "full", "customer", "owner", "author", "mail",
-            "email", "desc", "detail", "note",
-            "comment", "hash", "uuid", "id", "guid", "branch", "mode", "application", "token",
-            "key",
-            "pass",
-        ])
-            || words.last == "by" || isError || isMessage || decidesOutcome
-            || words.last.map(Self.attributes.contains) == true
-    }
     var isMessage: Bool { ["message", "msg", "meldung", "mensaje", "mensagem"].contains(key) }
 
     /// Whether the outcome's rules know it.
     var decidesOutcome: Bool {
         NotesObject.decidesOutcome(key) || OutcomeDecision.statusNames.contains(key)
+    }
+
+    /// Whether numbers in it would be the length of a run, as in `build_time`.
+    var mayBeDuration: Bool {
+        words.count > 1 && words.last == "time" && !isStart && !isStop && !isBookkeeping
+            && !words.contains(where: Self.otherLengths.contains)
     }
 
     /// What `--columns` calls it if it is the duration of a run.

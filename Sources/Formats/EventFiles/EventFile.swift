@@ -13,6 +13,8 @@ package struct EventFile {
     package struct Options: Sendable {
         /// What events may have.
         package var parameters: [EventParameter]
+        /// Of a regular file, whose name is suggested for the job if no column has one.
+        package var path: String?
         /// The encoding, where no byte order mark names it.
         package var encoding: String?
         package var columns: ColumnNames?

@@ -24,7 +24,7 @@ struct OutcomeColumnGuess {
             return [("notes.success", first)]
                 + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }
         }
-        let error = others.first { column in
+        let error = (others + free.filter(explainsStatus)).first { column in
             hints[column].isError
                 && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
         }
@@ -37,6 +37,21 @@ struct OutcomeColumnGuess {
         }
         guard let message, deciding.isEmpty else { return [] }
         return [(EventParameter.notes, message)]
+    }
+
+    /// Whether its errors stand only beside statuses that are not good, some of which decide nothing.
+    private func explainsStatus(_ column: Int) -> Bool {
+        guard hints[column].isExitCodeOrError, !hints[column].decidesOutcome,
+            let status = deciding.first(where: isStatus)
+        else { return false }
+        let statuses = rows.filter {
+            OutcomeDecision.reportsFailure(status: $0[column], isError: true)
+        }
+        .map { $0[status].lowercased() }
+        return statuses.contains { !StatusWords.isStatus($0) }
+            && !statuses.contains {
+                StatusWords.isGood($0) || $0.contains("skip") || $0.contains("warn")
+            }
     }
 
     func isFlag(_ column: Int) -> Bool {

@@ -191,6 +191,7 @@ struct TimeColumnGuess {
                 hints[$0[0]].isModification
                     || !hints[start[0]].isStart && !hints[$0[0]].isBookkeeping
             }
+            candidates.removeAll { isSameMoment(start, $0) }
             if !hasHeader { candidates += undated.filter { $0[1] == start[1] + 1 } }
         }
         return candidates.first { source in
@@ -208,14 +209,27 @@ struct TimeColumnGuess {
         }
     }
 
+    /// Whether one time only repeats the other, perhaps on the clock of another zone.
+    private func isSameMoment(_ first: [Int], _ second: [Int]) -> Bool {
+        let gaps: [Double] = rows.prefix(20).compactMap { row in
+            CellTime.seconds(text(first, row)).flatMap { begin in
+                CellTime.seconds(text(second, row)).map { $0 - begin }
+            }
+        }
+        guard gaps.count > 2, Set(gaps).count == 1 else { return false }
+        return gaps[0] <= 14 * 3_600 && gaps[0].truncatingRemainder(dividingBy: 1_800) == 0
+    }
+
     private func duration(of start: [Int], besides times: [Int]) -> (target: String, column: Int)? {
         // SQL Server Agent writes 1:30 as 130.
         let isAgent = start.count == 2 && start.allSatisfy { CellTime.isNumber(rows[0][$0]) }
-        return columns.lazy.compactMap { column -> (String, Int)? in
-            guard !times.contains(column), !isAgent, let target = hints[column].durationTarget
-            else {
-                return nil
-            }
+        let named = columns.filter { hints[$0].durationTarget != nil }
+        let possible = columns.filter { column in
+            hints[column].mayBeDuration && !rows.contains { $0[column].contains(":") }
+        }
+        return (named + possible).lazy.compactMap { column -> (String, Int)? in
+            guard !times.contains(column), !isAgent else { return nil }
+            let target = hints[column].durationTarget ?? "duration"
             let cells = rows.map { $0[column] }.filter { !ForeignTime.isBlank($0) }
             let valid = cells.count { RunDuration.microseconds($0, as: target) != nil }
             return 2 * valid > cells.count ? (target, column) : nil

@@ -114,12 +114,44 @@ def test_a_time_is_the_end_if_runs_would_overlap_otherwise(append):
     [
         ("entity,event", "{kind},upsert", "script_name=entity"),
         ("stage,tool_name", "{kind},{kind}", "script_name=tool_name"),
-        ("domain,archive", "WORKGROUP,backup-{number}.7z", "script_name=unknown"),
+        ("domain,archive", "WORKGROUP,backup-{number}.7z", "script_name=log"),
+        ("pipeline_stage,step", "train,{kind}", "script_name=step"),
+        ("notebook_name,rows", "{kind},1", "script_name=notebook_name"),
+        ("command,name", "cp -r -p /a /b /{kind},{kind}", "script_name=name"),
+        ("dataset_changed,action_type", "{kind}.csv,{kind}", "script_name=action_type"),
+        ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=log"),
+        ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
 )
 def test_a_doubtful_column_is_the_name_only_if_it_tells_jobs_apart(append, header, row, name):
     rows = [f"2026-11-24 08:0{n}," + row.format(kind=("orders", "stock")[n % 2], number=n) for n in range(4)]
     assert name in " ".join(suggested(append, "\n".join([f"timestamp,{header}", *rows, ""])))
+
+
+def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server, tmp_path):
+    path = tmp_path / "2026-11-24 nightly-backup_03.csv"
+    path.write_text("timestamp,rows\n2026-11-24 08:00,5\n")
+    said = server.run("append", path, "--application", "planox2", "--dry-run", code=1).stderr
+    assert "all rows get script_name=nightly_backup." in said
+    assert "--set script_name=nightly_backup " in said
+
+
+def test_a_time_on_another_clock_is_no_stop(append):
+    log = "utc,local,job\n" + "".join(f"2026-11-24 08:0{n},2026-11-24 09:0{n},A\n" for n in range(3))
+    assert suggested(append, log)[1] == "script_name=job,start_time=utc"
+
+
+def test_numbers_under_a_header_that_ends_in_time_are_a_duration(append):
+    log = "start,job,wait_time,build_time\n2026-11-24 08:00,A,3,1.5\n"
+    assert suggested(append, log)[1].endswith(",duration=build_time")
+
+
+@pytest.mark.parametrize(("status", "outcomes"), [("bad_input", "2 ok, 1 failed"), ("skipped", "3 ok, 0 failed")])
+def test_an_error_message_decides_beside_an_unknown_status(append, status, outcomes):
+    log = "start,job,status,error_message\n" + "".join(
+        f"2026-11-24 08:0{n},A,{cells}\n" for n, cells in enumerate(("success,", "success,", f"{status},empty file"))
+    )
+    assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
 
 
 def test_a_counted_or_negated_word_fails_no_run(append):
@@ -152,6 +184,8 @@ def test_a_run_in_progress_has_no_stop(append):
             "at,job_id,rows\n2026-11-24 08:00,7a1,5\n2026-11-24 09:00,9c3,6\n",
             "No column seems to name the job",
         ),
+        ("at,job,task\n2026-11-24 08:00,A,B\n", "job (“A”) is taken as the job's name. Others: task"),
+        ("2026-11-24 08:00,Backup,GREEN\n", "column 3 (“GREEN”) is taken as the host"),
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the end, name it as stop_time too"),
         ("at,job,sms_failed\n2026-11-24 08:00,A,2\n", "sms_failed (“2”) fails a run"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),

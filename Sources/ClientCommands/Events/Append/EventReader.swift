@@ -31,9 +31,12 @@ struct EventReader: ~Copyable {
     init(
         _ path: String, _ options: EventFile.Options, from place: FilePlace?
     ) throws(SystemError) {
+        let input = try InputFile(path)
+        var options: EventFile.Options = options
+        options.path = path == "-" || input.size == nil ? nil : path
         self.options = options
+        self.input = input
         name = path == "-" ? "standard input" : path
-        input = try InputFile(path)
         file = EventFile(options, from: place)
     }
 

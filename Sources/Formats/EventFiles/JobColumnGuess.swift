@@ -1,0 +1,106 @@
+/// Ranks the columns of a table as the name of the job, by points for their headers and their cells.
+struct JobColumnGuess {
+    /// Points for the word that a header is about, by its beginning.
+    private static let subjects: [(points: Int, words: [String])] = [
+        (9, ["script", "skript"]),
+        (8, ["job", "task", "tarea", "tarefa", "proces", "prozess", "procedure", "workflow"]),
+        (7, ["pipeline", "dag", "flow", "package", "program", "robot", "etl", "notebook"]),
+        (6, ["command", "cmd", "tool", "scraper", "spider"]),
+        (
+            5,
+            [
+                "step", "stage", "etapa", "action", "activity", "operation", "phase", "function",
+                "module", "routine", "rotina", "service", "component", "label",
+            ]
+        ),
+        (3, ["source", "table", "dataset", "event", "entity", "kind", "category", "project"]),
+    ]
+    private static let nameWords: [String] = ["name", "nome", "nombre", "nom"]
+    /// The points that `job_id` and the like have less than `job`.
+    private static let endings: [String: Int] = ["id": 1, "path": 1, "file": 1, "type": 2]
+    /// Words for people, secrets, prose and the circumstances of a run.
+    private static let otherSubjects: Set<String> = [
+        "user", "usuario", "account", "first", "last", "full", "customer", "owner", "author",
+        "operator", "by", "mail", "email", "token", "key", "pass", "password", "desc",
+        "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
+        "uuid", "guid", "commit", "branch", "mode", "application", "env", "environment", "trigger",
+        "severity", "status", "state", "result", "count", "size", "version", "url",
+    ]
+    /// With fewer points, the log is more likely that of a single job.
+    private static let enough: Int = 2
+    /// A header with so many points says that it names the job.
+    private static let plain: Int = 7
+
+    /// The best first.
+    private let ranking: [(column: Int, header: Int, points: Int)]
+
+    /// `free`: the columns without another use. `isText`: whether the cells of one could be names.
+    init(rows: [[String]], hints: [ColumnHints], free: [Int], isText: (Int) -> Bool) {
+        let headers = free.compactMap { column in Self.points(hints[column]).map { (column, $0) } }
+        ranking = headers.enumerated().filter { isText($1.0) }.map { place, header in
+            // Whatever it is called, a log begins with what has run.
+            let cells: [String] = rows.map { $0[header.0] }
+            let points = max(header.1, place < 2 && !cells.contains("") ? Self.enough : 0)
+            return (header.0, header.1, points + Self.points(cells))
+        }.sorted { ($1.points, $0.column) < ($0.points, $1.column) }
+    }
+
+    var columns: [Int] { ranking.map(\.column) }
+    var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
+
+    /// Whether the best column has a plain header, and no other comes close.
+    var isSure: Bool {
+        guard let first = ranking.first, first.header >= Self.plain else { return false }
+        return ranking.dropFirst().allSatisfy { $0.points + 1 < first.points }
+    }
+
+    /// Whether each cell has its own value, with a number in it.
+    static func areNumbered(_ cells: [String]) -> Bool {
+        Set(cells).count == cells.count && cells.allSatisfy { $0.contains(where: \.isNumber) }
+    }
+
+    /// nil if the header is about something else. Its last word counts: `pipeline_stage` is a stage.
+    private static func points(_ hints: ColumnHints) -> Int? {
+        guard !hints.isError, !hints.isMessage, !hints.decidesOutcome else { return nil }
+        // `username` and `jobid` are two words.
+        var words: [String] = hints.words.flatMap { word in
+            ["name", "id"].first { word.hasSuffix($0) && word.count > $0.count + 2 }
+                .map { [String(word.dropLast($0.count)), $0] } ?? [word]
+        }
+        let isNamed = words.contains(where: nameWords.contains)
+        words.removeAll(where: nameWords.contains)
+        let ending: String = words.last.flatMap { endings[$0] == nil ? nil : $0 } ?? ""
+        if !ending.isEmpty { words.removeLast() }
+        func known(_ word: String) -> Int? {
+            // `files_processed` names no process.
+            word.hasSuffix("ed")
+                ? nil : subjects.first { $0.words.contains(where: word.hasPrefix) }?.points
+        }
+        let last: String = words.last ?? ""
+        if let points = known(last) {
+            return ending.isEmpty && isNamed ? max(points, 6) : points - (endings[ending] ?? 0)
+        }
+        let isOther = words.contains {
+            otherSubjects.contains($0)
+                || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
+        }
+        guard !isOther, !words.contains("id"), ending != "id", ending != "path",
+            hints.rank(as: "host_name") == nil, hints.rank(as: "file_name") == nil
+        else { return nil }
+        if isNamed, ending.isEmpty { return words.isEmpty ? plain : 6 }
+        return max(ending == "type" ? 3 : 0, (words.compactMap(known).max() ?? 0) - 4)
+    }
+
+    /// Names are short, and some come again. One value tells no jobs apart, and numbered ones are runs.
+    private static func points(_ cells: [String]) -> Int {
+        func isMostly(_ test: (String) -> Bool) -> Bool {
+            2 * cells.count(where: test) > cells.count
+        }
+        let isProse = isMostly { $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") }
+        let form = (isProse ? -3 : 0) + (isMostly(ForeignTime.isBlank) ? -4 : 0)
+        guard cells.count > 2 else { return form }
+        let different = Set(cells).count
+        return form
+            + (different == 1 ? -2 : areNumbered(cells) ? -4 : 2 * different <= cells.count ? 1 : 0)
+    }
+}
