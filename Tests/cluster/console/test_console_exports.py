@@ -9,12 +9,16 @@ import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import download
-from support.tar_exports import expect_strict, lines
+from support.tar_exports import both_verdicts, expect_strict, lines
 from support.wire import ask, bearer, event
 
 pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"})
 
 VIENNA = ZoneInfo("Europe/Vienna")
+
+
+def ids_in(tar):
+    return [line["unique_id"] for line in lines(tar, "events") if "unique_id" in line]
 
 
 @pytest.mark.usefixtures("sample_runs")
@@ -33,16 +37,16 @@ class TestTars:
         period = [("f", f"since:{receipt['recorded_at']}"), ("f", f"until:{tomorrow}")]
         return f"{console.url}#/export?{urlencode(period)}"
 
-    def test_a_tar_goes_by_recording_times_and_says_what_it_proves(self, console, cluster, address):
+    def test_only_a_complete_tar_has_what_was_merely_recorded_in_its_period(self, console, cluster, address):
         with console.page(cluster.admin_token) as page:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
-            assert any(line.get("unique_id") == "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("but not that it has all of them")
-            expect(page.locator("#about")).to_contain_text("only events that reached Daybook")
-            expect(page.locator("form [role=status]")).to_contain_text("daybook-recorded-")
+            assert all(line.get("unique_id") != "started-long-ago" for line in found), found
+            expect(page.locator("#about")).to_contain_text("no event in the file was changed.")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
-            expect_strict(download(page, "complete"), key)
+            complete = download(page, "complete")
+            expect_strict(complete, key)
+            assert "started-long-ago" in ids_in(complete)
             console.take(page, "export-complete")
 
     def test_the_complete_export_is_offered_only_where_it_can_be_made(self, console, cluster, address):
@@ -109,5 +113,42 @@ class TestMonth:
             accessible(page, "the export")
             assert re.findall("month-[0-9-]+", download(page, "csv").read_text()) == ["month-03-01", "month-03-31"]
             expect(status).to_have_text(f"daybook-{year}-03.csv is saved: 2 events.")
+
+
+class TestImportedMonth:
+    def test_its_archives_have_all_its_events_and_announce_any_others(self, console, cluster):
+        year = datetime.now(UTC).year - 1
+
+        def add(*days):
+            console.append(*(event(day, start_time=f"{year}-{day}T12:00:00Z") for day in days))
+
+        add("02-10", "03-10", "03-11", "04-10")
+        key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
+        with console.page(cluster.admin_token, bypass_csp=True) as page:
+            page.goto(f"{console.url}#/export")
+            page.get_by_label("Time", exact=True).select_option(f"March {year}")
+            status, others = page.locator("form.export [role=status]"), page.locator("#others")
+            expect(status).to_have_text("The file will have 2 events.")
+            complete = download(page, "complete")
+            expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
+            expect(others).to_be_hidden()
+            assert ids_in(complete) == ["03-10", "03-11"]
+            expect_strict(complete, key)
+
+            add("03-12", "05-10")
+            page.get_by_role("button", name="Export").click()
+            expect(status).to_contain_text("Nothing was saved yet")
+            expect(others).to_have_text("The file will also have 1 event from outside this period.")
+            plain = download(page, "tar")
+            expect(others).to_be_hidden()
+            assert ids_in(plain) == ["03-10", "03-11", "03-12"]
+            both_verdicts(plain, key)
+
             page.get_by_label("Format").select_option("complete")
-            expect(status).to_contain_text("The file would be empty")
+            expect(status).to_contain_text("The file will have 3 events")
+            expect(others).to_contain_text("1 event from outside")
+            accessible(page, "the export of an imported month")
+            console.take(page, "export-imported")
+            complete = download(page, "complete")
+            assert ids_in(complete) == ["03-10", "03-11", "04-10", "03-12"]
+            expect_strict(complete, key)

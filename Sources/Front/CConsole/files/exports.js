@@ -5,6 +5,7 @@ import { find, make, offer, plural } from "./dom.js";
 import { errorText } from "./forms.js";
 import { isEdge, periodChoice, periodSlug } from "./period.js";
 import { address, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
+import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
 import { zoneName } from "./time.js";
@@ -13,6 +14,7 @@ import { zoneName } from "./time.js";
 /**
  * `format` is that of the API, or "complete" for the tar that proves a period.
  * @typedef {{ format: string, revisions: string }} Choice
+ * @typedef {{ selection: Query, others: string }} Plan what the file is asked for with, and its events from outside the period in words, if any
  */
 
 /**
@@ -20,60 +22,54 @@ import { zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "The archive proves that no event of the period was changed or secretly left out. The file also lists who changed users and settings. Your auditor can check it by running “daybook verify --strict”.",
-  tar: "The archive proves that its events were not changed, but not that it has all of them. Your auditor can check it by running “daybook verify”.",
+  complete: "With the command “daybook verify --strict”, your auditor can check that no event in the file was changed or taken out. The file also shows who logged in or changed settings.",
+  tar: "With the command “daybook verify”, your auditor can check that no event in the file was changed.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
 /** Of a file's end: enough for its last line. */
 const END_BYTES = 1024;
 
-/**
- * A search's period as one of recording times: senders choose start times, so no proof can cover a period of those.
- * @param {string[]} edges filters
- */
-function recordedEdges(edges) {
-  const recorded = edges.filter((filter) => filter.startsWith("recorded_"));
-  return recorded.length ? recorded : edges.map((filter) => `recorded_${filter}`);
-}
-
 /** @param {Choice} choice */
 const isTar = ({ format }) => format in PROVES;
 
-/** @param {Query} query @returns {Query} */
-function byRecording(query) {
-  return { ...query, filters: [...query.filters.filter((filter) => !isEdge(filter)), ...recordedEdges(query.filters.filter(isEdge))] };
-}
-
 /**
- * What the file is asked for with. Nothing proves a time to come, so this month's tar ends with what is signed.
- * @param {Query} query @param {Choice} choice @returns {Query}
+ * A tar proves a period of recording times, so it gets the one that has the search's events. Only a complete one then has others too.
+ * @param {Query} query @param {Choice} choice @param {AbortSignal} signal @returns {Promise<Plan>}
  */
-function selection(query, choice) {
-  const isToCome = (/** @type {string} */ filter) => filter.startsWith("recorded_until:") && Date.parse(filter.slice("recorded_until:".length)) > Date.now();
-  return isTar(choice) ? { ...query, filters: byRecording(query).filters.filter((filter) => !isToCome(filter)) } : query;
+async function plan(query, choice, signal) {
+  const isComplete = choice.format === "complete";
+  if (!isTar(choice)) return { selection: query, others: "" };
+  const { since, until_time: until, recorded_since, recorded_until } = Object.fromEntries(replayParameters(query));
+  const rest = query.filters.filter((filter) => !isEdge(filter));
+  const isAsAsked = recorded_since || recorded_until || (!isComplete && !may("events/replay"));
+  const recorded = isAsAsked ? { recorded_since, recorded_until } : await recordingPeriod({}, { since, until }, signal);
+  // Nothing proves a time to come, so this month's tar ends with what is signed.
+  if (Date.parse(recorded.recorded_until ?? "") > Date.now()) recorded.recorded_until = undefined;
+  const edges = Object.entries(recorded).flatMap(([name, time]) => (time ? [`${name}:${time}`] : []));
+  if (!isComplete) return { selection: { ...query, filters: [...query.filters.filter((filter) => !filter.startsWith("recorded_")), ...edges] }, others: "" };
+  const others = await readOthers(recorded, { since, until }, signal);
+  return { selection: { ...query, filters: [...rest, ...edges] }, others: others.ids.size ? foundText(others) : "" };
 }
 
 /** @param {Query} query @param {Choice} choice */
 function fileName(query, choice) {
-  const edges = (isTar(choice) ? byRecording(query) : query).filters.filter(isEdge);
-  return `daybook-${periodSlug(edges)}${choice.format === "complete" ? "-complete" : ""}.${isTar(choice) ? "tar" : choice.format}`;
+  return `daybook-${periodSlug(query.filters.filter(isEdge))}${choice.format === "complete" ? "-complete" : ""}.${isTar(choice) ? "tar" : choice.format}`;
 }
 
 /**
- * How many events the file will have. Only events are counted in advance, not revisions.
+ * How many of the search's events the file will have. Only events are counted in advance, not revisions.
  * @param {Query} query @param {Choice} choice @param {AbortSignal} signal
  */
 async function promise(query, choice, signal) {
-  const chosen = selection(query, choice);
-  const { count, complete } = await explainIfSlow(call("audit_events_fmp/counts", { ...bodyParameters(chosen), "page.seconds": 20 }, signal), signal);
+  const { count, complete } = await explainIfSlow(call("audit_events_fmp/counts", { ...bodyParameters(query), "page.seconds": 20 }, signal), signal);
   // An export shows events as they were at the period's end. A search lacks those that were revised since.
-  const isPast = Date.parse(replayParameters(chosen).get("recorded_until") ?? "") < Date.now();
-  const isExact = complete && !isPast && !isTar(choice);
-  if (!count && isExact) return "No event matches, so the file would be empty.";
+  const isPast = Date.parse(replayParameters(query).get("recorded_until") ?? "") < Date.now();
+  // A tar takes each revision that matches, and a search only the newest.
+  const isExact = complete && !isPast && !(isTar(choice) && (query.text || !query.filters.every(isEdge)));
   if (!count) {
-    const isEmpty = complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(chosen)}&newest=1`, signal)).length;
-    return isEmpty ? "The file would be empty, because no event matches." : "Daybook cannot tell in advance how many events the file will have.";
+    const isEmpty = isExact || (complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
+    return isEmpty ? "There are no such events to export." : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
   return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
@@ -81,32 +77,29 @@ async function promise(query, choice, signal) {
 
 /**
  * Downloads the file, and returns what its last line says; null for a tar.
- * @param {Query} query @param {Choice} choice @param {(text: string) => void} tell @param {AbortSignal} signal
+ * @param {Query} selection @param {string} name @param {Choice} choice @param {(text: string) => void} tell @param {AbortSignal} signal
  */
-async function save(query, choice, tell, signal) {
-  const asked = replayParameters(selection(query, choice));
+async function save(selection, name, choice, tell, signal) {
+  const asked = replayParameters(selection);
   const isComplete = choice.format === "complete";
   asked.set("format", isTar(choice) ? "tar" : choice.format);
   if (isComplete) asked.set("complete", "true");
   if (choice.format === "csv") asked.set("columns", "outcome,reason");
-  if (isTar(choice)) tell("Waiting for Daybook to sign the newest events. This takes up to a minute."); else asked.set("revisions", choice.revisions);
+  if (isTar(choice)) tell("Daybook is signing the archive, which can take a minute."); else asked.set("revisions", choice.revisions);
   const response = await send(`/v1/export?${asked}`, { signal, headers: { Prefer: "wait=90" } });
   // Behind a load balancer, an older gateway may answer and ignore the parameter.
   if (isComplete && !response.headers.has("Daybook-Complete")) throw new Error("A server runs an older version of Daybook, which cannot make this kind of file.");
   const parts = await receive(response, (bytes) => tell(`${(bytes / 1e6).toFixed(1)} MB so far`));
   const totals = isTar(choice) ? null : readTotals(await new Blob(parts).slice(-END_BYTES).text(), choice.format);
-  const name = fileName(query, choice);
   offer(name, parts);
   const size = totals ? `: ${plural(totals.rows, choice.revisions === "newest" ? "event" : "row")}` : "";
   tell(`${name} is saved${size}.${response.headers.has("Daybook-Unsigned") ? " It lacks the newest events, which Daybook has not signed yet." : ""}`);
   return totals;
 }
 
-/** @param {Query} query @param {Choice} choice */
-function explain(query, choice) {
-  const isByStart = query.filters.some(isEdge) && !query.filters.some((filter) => filter.startsWith("recorded_"));
-  if (!isTar(choice)) return `${choice.format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
-  return `${PROVES[choice.format]}${isByStart ? " The archive has only events that reached Daybook between these dates. To include runs that were imported later, export a spreadsheet instead." : ""}`;
+/** @param {Choice} choice */
+function explain({ format }) {
+  return PROVES[format] ?? `${format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
 }
 
 /**
@@ -139,17 +132,28 @@ export async function showExport(parameters, signal) {
   const rowsLabel = make("label", { for: "revisions" }, "Rows");
   const about = make("p", { class: "wide soft", id: "about" });
   const missing = make("p", { class: "wide warn", id: "missing", role: "alert", hidden: true });
+  const others = make("p", { class: "wide warn", id: "others", "aria-live": "polite", hidden: true });
+  /** Returns whether that is news. */
+  const showOthers = (/** @type {Plan} */ next) => {
+    const before = others.textContent;
+    others.textContent = next.others && `The file will also have ${next.others} from outside this period.`;
+    others.hidden = !next.others;
+    return !others.hidden && others.textContent !== before;
+  };
   const status = make("p", { class: "wide", role: "status" });
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main" }, "Export"));
   // A count that comes late must not replace what a newer count or an export has said.
   let turn = 0;
   const update = async () => {
     const mine = ++turn;
-    missing.hidden = true;
+    missing.hidden = others.hidden = true;
+    others.textContent = "";
     rowsLabel.hidden = revisions.hidden = isTar(choice());
-    about.textContent = explain(query, choice());
+    about.textContent = explain(choice());
     status.textContent = "Counting …";
-    const text = await promise(query, choice(), signal).catch((error) => {
+    const isComplete = button.disabled = format.value === "complete";
+    const planning = isComplete && plan(query, choice(), signal).then((next) => mine === turn && showOthers(next)).finally(() => { if (mine === turn) button.disabled = false; });
+    const text = await Promise.all([promise(query, choice(), signal), planning]).then(([promised]) => promised, (error) => {
       if (error instanceof Refusal && error.status === 400) throw error;
       return `The events could not be counted: ${errorText(error)}`;
     });
@@ -161,7 +165,10 @@ export async function showExport(parameters, signal) {
     button.disabled = missing.hidden = true;
     turn += 1;
     try {
-      const totals = await save(query, choice(), (text) => { status.textContent = text; }, signal);
+      const chosen = choice();
+      const next = await plan(query, chosen, signal);
+      if (showOthers(next)) throw new Error("Nothing was saved yet. Check the number of events below, and click Export again.");
+      const totals = await save(next.selection, fileName(query, chosen), chosen, (text) => { status.textContent = text; }, signal);
       missing.textContent = totals ? describeMissing(totals) : "";
       missing.hidden = !missing.textContent;
     } catch (error) {
@@ -175,7 +182,7 @@ export async function showExport(parameters, signal) {
     make("form", { class: "fields export", onsubmit: run }, make("span", null, "Events"),
       make("span", { class: "found" }, conditions.length ? conditions.map((text) => make("span", { class: "chip fixed" }, make("span", null, text))) : "All"),
       make("label", { for: "period" }, "Time", make("small", { class: "soft" }, zoneName().split(",")[0], " time")), periodChoice(query, "export"),
-      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, missing, make("div", { class: "wide" }, button)));
+      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, others, missing, make("div", { class: "wide" }, button)));
   await update();
 }
 

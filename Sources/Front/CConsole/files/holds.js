@@ -5,22 +5,25 @@ import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { findByIDs } from "./erasure-search.js";
 import { checkbox, errorText, field, formDialog, pause, reasonField, sectionHead, select } from "./forms.js";
-import { covers, findMissed, readCovered } from "./hold-coverage.js";
+import { conditionsOf, covers } from "./hold-coverage.js";
 import { agreed, table } from "./lists.js";
+import { foundText, readIDs, readOthers, recordingPeriod } from "./recording-period.js";
 import { may } from "./session.js";
-import { fromField, moment, whole, zoneName } from "./time.js";
+import { clock, day, fromField, moment, whole, zoneName } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
  * @typedef {(permission: string, text: string, act: () => Promise<unknown>) => import("./dom.js").Child} Button a button that shows the page again after `act`
  * @typedef {import("./hold-coverage.js").Scope} Scope
- * @typedef {{ scope: Scope, count: string, isEmpty: boolean, missed: string }} CasePlan the counts are in words, and empty if there is none
+ * @typedef {{ scope: Scope, count: string, isEmpty: boolean, others: string }} CasePlan the counts are in words, and empty if there is none
  */
 
 /** Holds that are listed until the user asks for all. */
 const SHOWN_HOLDS = 50;
 const TYPING_MILLISECONDS = 300;
 const REASON_BYTES = 1000;
+/** What `withAskedPeriod` adds to a reason. */
+const ASKED_PERIOD = / \(for the events (that happened [^()]+)\)$/;
 
 /** The case hold that was added last in this tab. */
 let newCase = "";
@@ -45,7 +48,7 @@ export async function heldText(revisions, signal) {
   const [holds, { case_holds: cases }] = await Promise.all([listHolds(signal), ask("/v1/case-holds", { signal })]);
   const names = cases.filter((/** @type {Scope} */ hold) => covers(hold, revisions)).map((/** @type {Row} */ hold) => `“${hold.name}”`);
   const isHeld = names.length > 0 || holds.some((hold) => hold.unique_id === revisions[revisions.length - 1].unique_id);
-  return isHeld ? `This event is on legal hold${names.length ? ` for ${names.join(", ")}` : ""}, so it cannot be removed or erased.` : "";
+  return isHeld ? `This event is on legal hold${names.length ? ` for ${names.join(", ")}` : ""}, so it cannot be deleted.` : "";
 }
 
 /** @param {Button} button @param {AbortSignal} signal */
@@ -54,20 +57,24 @@ export async function holdsSection(button, signal) {
   const list = make("div", { id: "holds" });
   const fill = (/** @type {number} */ most) => list.replaceChildren(table(["Event", "Reason", "Since", ""], holds.slice(0, most).map((hold) => [
     make("a", { href: `#/event/${encodeURIComponent(hold.unique_id)}` }, idText(hold.unique_id)), hold.reason, moment(hold.since),
-    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${idText(hold.unique_id)}?`, "the event"))]), ""),
+    button("holds/delete", "Release", () => release("holds", hold.unique_id, `Release the hold on ${idText(hold.unique_id)}?`, "The event"))]), ""),
   holds.length > most ? make("p", { class: "actions" }, make("button", { onclick: () => fill(holds.length) }, `Show all ${plural(holds.length, "hold")}`)) : "");
   fill(SHOWN_HOLDS);
   return [sectionHead("Legal holds", button("holds/create", "Hold an event", () => holdEvent("")), button("holds/create", "Hold many events", () => holdCase(signal))),
-    make("p", { class: "admin prose" }, "A legal hold stops events from being deleted. Use it for an audit or a lawsuit."),
+    make("p", { class: "admin prose" }, "A legal hold protects events from deletion, for example during an audit."),
     holds.length + cases.length === 0 && make("p", { id: "no-holds", class: "soft" }, "No event is on hold."), holds.length > 0 && list,
     cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Versions of events", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
-      hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
-      button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold for case ${hold.name}?`, "its events"))]), ""))];
+      hold.name, scopeText(hold), countCell(hold, signal), hold.reason.replace(ASKED_PERIOD, ""), moment(hold.since),
+      button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold “${hold.name}”?`, "Its events"))]), ""))];
 }
 
 /** @param {Scope} scope */
 function periodText({ recorded_since: since, recorded_until: until }) {
-  return [since && `from ${whole(since)}`, until && `before ${whole(until)}`].filter(Boolean).join(" and ");
+  const isWholeDays = [since, until].every((time) => !time || clock(time) === "00:00:00");
+  const text = isWholeDays ? day : whole;
+  if (!since || !until) return since ? `since ${text(since)}` : until ? `before ${text(until)}` : "";
+  const [first, last] = [text(since), text(isWholeDays ? new Date(Date.parse(until) - 1) : until)];
+  return first === last ? `on ${first}` : `from ${first} to ${last}`;
 }
 
 /**
@@ -76,16 +83,14 @@ function periodText({ recorded_since: since, recorded_until: until }) {
  */
 function withAskedPeriod(reason, typed, saved) {
   const longer = `${reason} (for the events that happened ${periodText(typed)}, ${zoneName()})`;
-  return periodText(typed) !== periodText(saved) && new Blob([longer]).size <= REASON_BYTES ? longer : reason;
+  return (typed.recorded_since !== saved.recorded_since || typed.recorded_until !== saved.recorded_until) && new Blob([longer]).size <= REASON_BYTES ? longer : reason;
 }
 
 /** @param {Row} hold */
 function scopeText(hold) {
-  const { application, script_name: script } = hold;
-  const { recorded_since: since, recorded_until: until } = hold;
-  const isInstant = since && until && whole(since) === whole(until);
-  const period = isInstant ? `at ${whole(since)}` : periodText(hold);
-  return [isInstant ? "events" : "all events", application && `of ${application}`, script && `with the script "${script}"`, period && `that reached Daybook ${period}`].filter(Boolean).join(" ");
+  const { application, script_name: script, reason } = hold;
+  const period = ASKED_PERIOD.exec(reason)?.[1] ?? (periodText(hold) && `recorded ${periodText(hold)}`);
+  return [period ? "Events" : "All events", script && `of the script “${script}”`, application && `in ${application}`, period].filter(Boolean).join(" ");
 }
 
 /**
@@ -152,7 +157,7 @@ export function holdEvent(id) {
   consent.hidden = true;
   return formDialog("Hold an event", "Hold", [field("unique_id", "Event ID, as on the event's page", id, { required: true, autocomplete: "off" }), reasonField(), consent],
     (given) => (hasOuterSpace(String(given.get("unique_id"))) ? "This ID begins or ends with a space, which counts as part of it. The event without that space would not be held."
-      : "The event cannot be removed or erased until you release the hold."),
+      : "The event cannot be deleted until you release the hold."),
     async (given) => {
       const held = String(given.get("unique_id"));
       const doubt = await doubtAbout(held);
@@ -167,28 +172,23 @@ export function holdEvent(id) {
     });
 }
 
-/** @param {number} count @param {boolean} isComplete */
-const eventCount = (count, isComplete) => `${isComplete ? "" : "at least "}${plural(count, "event")}`;
-
 /**
  * What a hold would do.
- * @param {Scope} typed @param {boolean} widens whether it is to cover the events that only started in the period @param {AbortSignal} signal
- * @returns {Promise<CasePlan>}
+ * @param {Scope} typed whose times are those at which events started @param {AbortSignal} signal @returns {Promise<CasePlan>}
  */
-async function planCase(typed, widens, signal) {
-  const own = await readCovered(typed, signal);
-  const missed = await findMissed(typed, own, signal);
-  const scope = missed && widens ? missed.scope : typed;
-  const { times, isComplete } = scope === typed ? own : await readCovered(scope, signal);
-  return { scope, count: eventCount(times.size, isComplete), isEmpty: !times.size, missed: missed ? eventCount(missed.count, missed.isComplete) : "" };
+async function planCase(typed, signal) {
+  const { recorded_since: since, recorded_until: until, ...timeless } = typed;
+  const scope = { ...timeless, ...await recordingPeriod(conditionsOf(timeless), { since, until }, signal) };
+  const [all, others] = await Promise.all([readIDs(conditionsOf(scope), signal), readOthers(conditionsOf(scope), { since, until }, signal)]);
+  return { scope, count: foundText(all), isEmpty: !all.ids.size, others: others.ids.size ? foundText(others) : "" };
 }
 
 /** @param {CasePlan} plan */
-function planParts({ scope, count, isEmpty, missed }) {
-  return [missed && make("p", { class: "warn" }, `${missed[0].toUpperCase()}${missed.slice(1)} happened in this period but were added to Daybook at another time, as imported events are.`),
-    make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
-      !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
-    make("p", null, `The hold applies to ${scopeText(scope)}${Date.parse(scope.recorded_until ?? "") <= Date.now() ? "" : ", also those that arrive later"}. You can release the hold later, but not edit it.`)];
+function planParts({ scope, count, isEmpty, others }) {
+  return [make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
+    !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
+  others && ` That includes ${others} from outside these dates.`),
+  make("p", null, Date.parse(scope.recorded_until ?? "") <= Date.now() ? "Events that you import later are not protected." : "Matching events that arrive later are protected too.")];
 }
 
 /** @param {AbortSignal} signal */
@@ -198,15 +198,15 @@ async function holdCase(signal) {
   const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
     recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
-  const [widen, consent] = [checkbox("widen", "Protect them too, with any other events that reached Daybook in between", true), checkbox("anyway", "Save the hold anyway")];
+  const consent = checkbox("anyway", "Save the hold anyway");
   const preview = make("div", { id: "coverage", role: "status" });
   let [counting, counted] = [new AbortController(), ""];
   /** @type {CasePlan | undefined} */
   let plan;
   const recount = async (/** @type {FormData} */ given) => {
-    const [typed, widens] = [read(given), given.has("widen")];
-    if (counted === JSON.stringify([typed, widens])) return;
-    counted = JSON.stringify([typed, widens]);
+    const typed = read(given);
+    if (counted === JSON.stringify(typed)) return;
+    counted = JSON.stringify(typed);
     counting.abort();
     counting = new AbortController();
     const own = counting.signal;
@@ -215,18 +215,18 @@ async function holdCase(signal) {
     submit?.toggleAttribute("disabled", true);
     preview.replaceChildren(make("p", { class: "soft" }, "Counting the events…"));
     await pause(TYPING_MILLISECONDS, own);
-    const next = await planCase(typed, widens, own).catch(() => ({ scope: typed, count: "", isEmpty: false, missed: "" }));
+    const next = await planCase(typed, own).catch(() => ({ scope: typed, count: "", isEmpty: false, others: "" }));
     if (own.aborted) return;
     plan = next;
-    [widen.hidden, consent.hidden] = [!plan.missed, !plan.isEmpty];
+    consent.hidden = !plan.isEmpty;
     /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
     preview.replaceChildren(...planParts(plan));
     submit?.toggleAttribute("disabled", false);
   };
-  widen.hidden = consent.hidden = true;
+  consent.hidden = true;
   await formDialog("Hold many events", "Hold", [field("name", "Name of the case", "", { required: true, placeholder: "Tax audit 2026", autocomplete: "off" }), reasonField(),
     make("div", { class: "side-by-side" }, select("application", "Application", [["", "Any"], ...applications.options]), field("script_name", "Script, exactly as named", "", { placeholder: "Any" }),
-      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), preview, widen, consent],
+      field("since", `From (${zoneName()})`, "", range), field("until", "Before", "", range)), preview, consent],
   (given) => { recount(given); return ""; },
   async (given) => {
     const shown = plan;
@@ -242,7 +242,7 @@ async function holdCase(signal) {
 /** @param {string} collection @param {string} name @param {string} question @param {string} what */
 async function release(collection, name, question, what) {
   const path = holdPath(collection, name);
-  if (!await agreed(`${question} Unless another hold applies, ${what} can then be erased, or removed by the next clean-up.`, "Release")) return;
+  if (!await agreed(`${question} ${what} can then be deleted, unless another hold applies.`, "Release")) return;
   await ask(path, { method: "DELETE" });
   say("Released");
 }
