@@ -104,7 +104,8 @@ struct MonitorText {
         let text: String =
             "alerts when an expected run is missing (\(Counted.text(scheduled, "schedule")))"
         guard others > 0 else { return text }
-        return "\(text); \(Counted.text(others, "job has", "jobs have")) no schedule yet"
+        let unlearned: String = Counted.text(others, "other job runs", "other jobs run")
+        return "\(text); it has not learned yet when \(unlearned)"
     }
 
     private var waiting: String? {

@@ -34,7 +34,6 @@ class TestFirstAttempts:
         visit.server.append([event("april-0", **april), *march, event("april-1", **april)])
         with visit.page(visit.server.admin_token, "#/retention") as page:
             fill_hold(page, "Imported")
-            expect(page.locator("#coverage")).to_contain_text("3 events happened in this period but were")
             expect(page.locator("#coverage")).to_contain_text("This protects 3 events from deletion.")
             visit.look_twice(page, "hold-imported")
             press(page, "Hold")
@@ -45,13 +44,51 @@ class TestFirstAttempts:
             expect(page.locator("#preview")).to_have_text("No event would be erased.")
             expect(page.get_by_role("dialog")).to_contain_text("Under a legal hold, and not erased (1)")
             page.keyboard.press("Escape")
-            expect(page.locator("#cases")).to_contain_text("audit (for the events that happened from 1 Mar 2020")
+            covers, _, reason = row_with(page, "Audit").get_by_role("cell").all()[1:4]
+            expect(covers).to_contain_text("that happened from 1 Mar 2020 to 31 Mar 2020")
+            expect(reason).to_have_text("audit")
             page.goto(visit.address("#/event/march-1"))
             expect(page.locator("#held")).to_contain_text("on legal hold for “Audit”")
             expect(page.get_by_role("link", name="Erase …")).to_have_count(0)
         erasure = {"unique_id": "march-1", "reason": "test"}
         assert visit.server.ask("POST", "/v1/erasures", erasure).status == 409
         visit.server.call("DELETE", "/v1/case-holds/Audit")
+
+    def test_a_hold_counts_the_events_of_other_dates_that_it_must_cover(self, visit):
+        starts = [f"2020-{month}-05T10:00:00Z" for month in ("03", "07", "03")]
+        runs = [event(f"mixed-{n}", script_name="Mixed", start_time=start) for n, start in enumerate(starts)]
+        visit.server.append(runs)
+        with visit.page(visit.server.admin_token, "#/retention") as page:
+            fill_hold(page, "Mixed")
+            expect(page.locator("#coverage")).to_contain_text(
+                "This protects 3 events from deletion. That includes 1 event from outside these dates."
+            )
+
+    def test_no_way_of_removing_events_is_chosen_for_the_user(self, visit):
+        with visit.page(visit.server.admin_token, "#/retention") as page:
+            for button in ("Clean up once", "Set how long"):
+                press(page, button)
+                expect(page.get_by_role("radio")).to_have_count(3)
+                expect(page.get_by_role("radio", checked=True)).to_have_count(0)
+                press(page, "Preview")
+                expect(page.locator("input:invalid")).to_have_count(3)
+                press(page, "Cancel")
+
+    def test_a_taken_address_is_refused_in_a_sentence(self, visit):
+        add_viewer(visit, "taken@example.com")
+        with visit.page(visit.server.admin_token, "#/people") as page:
+            press(page, "Add a user")
+            page.get_by_label("E-mail address").fill("taken@example.com")
+            press(page, "Add")
+            expect(page.get_by_role("alert")).to_have_text("Another user already has this e-mail address.")
+
+    def test_changes_name_a_token_without_its_id(self, visit):
+        token = {"kind": "ping", "name": "nas-1", "application": "planox2"}
+        made = visit.server.call("POST", "/api/v1/tokens/create", token)["data"]
+        with visit.page(visit.server.admin_token, "#/changes") as page:
+            expect(row_with(page, "nas-1")).to_contain_text("Created a token")
+            expect(row_with(page, "nas-1")).not_to_contain_text(made["id"])
+            expect(row_with(page, "nas-1")).not_to_contain_text("made by")
 
     def test_an_empty_hold_is_not_saved_unasked(self, visit):
         with visit.page(visit.server.admin_token, "#/retention") as page:

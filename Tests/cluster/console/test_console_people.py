@@ -1,5 +1,7 @@
 """Giving a colleague access in the console, changing it, and taking it away."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 from support.console_browser import ROWS
@@ -17,7 +19,7 @@ def log_in(page, email, password):
 
 def change(page, level, application=None):
     press(row_with(page, EMAIL), "Change")
-    page.get_by_role("radio", name=level).check()
+    page.get_by_role("radio", name=re.compile(f"^{level}")).check()
     if application:
         page.get_by_role("combobox", name="Application").select_option(label=application)
     press(page.get_by_role("dialog"), "Change")
@@ -41,10 +43,8 @@ class TestColleague:
         visit.look(page, "people-empty")
         press(page, "Add a user")
         page.get_by_label("E-mail address").fill(EMAIL)
-        expect(page.get_by_role("radio", name="Viewer")).to_be_checked()
+        expect(page.get_by_role("radio", name=re.compile("^Viewer"))).to_be_checked()
         page.get_by_role("combobox", name="Application").select_option(label="Web shop (shop)")
-        sentence = f"{EMAIL} will be Viewer of the application Web shop (shop), and will see no other application."
-        expect(page.get_by_role("dialog").get_by_role("status")).to_have_text(sentence)
         visit.look_twice(page, "add-viewer")
         press(page, "Add")
         login = page.locator("#new-login").inner_text()

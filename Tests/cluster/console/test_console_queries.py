@@ -182,7 +182,7 @@ def test_the_outcome_marks_rows_bars_and_sums_and_an_event_says_why(scene):
     expect(page.locator(".runs figcaption")).to_contain_text("1 failed")
     scene.take("outcome-event")
     scene.open(path="event/stated")
-    expect(page.locator("dl")).to_contain_text("The script itself told Daybook")
+    expect(page.locator("dl")).to_contain_text("as reported by the script")
     expect(page.locator("dl")).not_to_contain_text("a guess")
     page.set_viewport_size({"width": 390, "height": 800})
     scene.open("script_name:Billing")

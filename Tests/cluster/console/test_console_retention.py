@@ -262,8 +262,9 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
 
     with visit.page(server.admin_token, "#/retention") as page:
         press(page, "Clean up once")
+        page.get_by_role("radio", name="Keep only each event's newest version").check()
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text("2 versions would be removed now")
+        expect(page.locator("#preview")).to_contain_text(re.compile(r"^2 of [\d,]+ versions would be removed"))
         expect(page.get_by_role("dialog")).to_contain_text("Subscription warehouse")
         visit.look(page, "compact")
         press(page, "Remove 2 versions")
@@ -271,7 +272,7 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
         assert revisions() == 6, "revisions before the confirmation"
         page.get_by_label("I understand").check()
         press(page, "Remove 2 versions")
-        expect(page.locator("#result")).to_contain_text("is complete: 0 deleted, 2 emptied")
+        expect(page.locator("#result")).to_contain_text("is complete: 2 versions removed")
         visit.look(page, "compacted")
         assert revisions() == 4
         press(page, "Close")
@@ -295,6 +296,7 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
     with visit.page(server.admin_token, "#/retention") as page:
         expect(page.locator("#schedule")).to_contain_text("All events are kept")
         press(page, "Set how long")
+        page.get_by_role("radio", name="Delete old events").check()
         page.get_by_label("Days to keep").fill("400")
         page.get_by_text("Fewer days for some applications").click()
         page.get_by_label("planoorder").fill("30")
@@ -337,12 +339,10 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
         page.get_by_role("radio", name="Delete old events").check()
         page.get_by_label("Days to keep").fill("30")
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text(
-            "3 versions would be removed now: 3 deleted, 0 emptied"
-        )
+        expect(page.locator("#preview")).to_contain_text(re.compile(r"^3 of \d+ versions would be removed"))
         page.get_by_label("I understand").check()
         press(page, "Remove 3 versions")
-        expect(page.locator("#result")).to_contain_text("is complete: 3 deleted, 0 emptied")
+        expect(page.locator("#result")).to_contain_text("is complete: 3 versions removed")
         assert event_ids(cluster) == ["old-held", "recent", "private"], "what is left"
         press(page, "Close")
 

@@ -100,7 +100,7 @@ class TestFirstVisit:
             press(page, "Log in")
             for _ in ("typed", "remembered"):
                 page.locator("#user").click()
-                expect(page.get_by_role("dialog")).to_contain_text("for the application planoorder")
+                expect(page.get_by_role("dialog")).to_contain_text("Application: planoorder")
                 press(page, "Log out")
                 log_in(page, "ben@example.com")
 

@@ -41,10 +41,11 @@ class TestWatches:
         done = server.run(
             "monitor", "create", "all", "--all-scripts", "--grace", "1s", "--notify", "slack:opps"
         )
-        assert "It watches whether 3 jobs run on time; 1 more has no schedule yet." in done.stdout
+        coverage = "whether 3 jobs run on time; it has not learned yet when 1 other job runs"
+        assert f"It watches {coverage}." in done.stdout
         assert "daybook target create opps --kind slack" in done.stderr
         await_hosts(server, ["old1", "old2"])
-        await_watching(server, "all: watches whether 3 jobs run on time; 1 more has no schedule yet")
+        await_watching(server, f"all: watches {coverage}")
 
     def test_a_query_that_matches_no_run_gets_a_warning(self, server):
         assert "matches no run" in server.run("monitor", "create", "typo", "--query", "script:rotat").stderr

@@ -6,12 +6,12 @@ import { applicationName } from "./directory.js";
 
 /** The levels that are for one application. */
 export const LEVELS = [
-  { value: "viewer", title: "Viewer", hint: "Sees one application's scripts and events. Changes nothing." },
-  { value: "editor", title: "Editor", hint: "Can also add and correct that application's events. When an event is corrected, Daybook also keeps the original." },
-  { value: "administrator", title: "Administrator", hint: "Can also erase that application's events, and change its settings and who has access." },
+  { value: "viewer", title: "Viewer", hint: "Can look at the scripts and events of one application, but cannot change anything." },
+  { value: "editor", title: "Editor", hint: "Like a Viewer, but can also add and correct events." },
+  { value: "administrator", title: "Administrator", hint: "Like an Editor, but can also erase events, change the application's settings and give others access to it." },
 ];
 export const EVERYTHING = { value: "everything", title: "Full access", hint: "Can do everything in Daybook, including adding people and setting up alerts." };
-export const NONE = { value: "none", title: "No access", hint: "Can no longer log in. What this person did stays on record." };
+export const NONE = { value: "none", title: "No access", hint: "Can no longer log in. Daybook still shows what this person did." };
 export const CUSTOM = { value: "custom", title: "Custom", hint: "Choose in detail what this person may do, for example to let them see several applications." };
 
 /** @param {unknown} level */

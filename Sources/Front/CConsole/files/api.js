@@ -20,6 +20,11 @@ export class Refusal extends Error {
   isZoneUnknown = false;
   /** The member `reason`, which tells refusals with the same code apart. */
   reason = "";
+  /**
+   * The first parameter that was refused, and why.
+   * @type {{ attr: string, detail: string } | undefined}
+   */
+  fault;
 
   /**
    * @param {number} status
@@ -172,16 +177,36 @@ async function request(path, options, token) {
 /** Gateways before 0.4.0 send no `reason`. */
 const OLD_WORDINGS = [["upgrade finish", "upgrade-unfinished"], ["older release", "older-release"]];
 
+/**
+ * Details of refused parameters that cannot be understood without the API's reference.
+ * @type {Record<string, string>}
+ */
+const FAULTS = {
+  "another user has it": "Another user already has this e-mail address.",
+  "there is one of this name": "This name is already in use. Choose another one.",
+  "nobody would be left who administers the cluster": "Nobody with full access would be left. Give somebody else full access first.",
+};
+
+/**
+ * A refused parameter as a sentence. Forms have no field for an `id`.
+ * @param {Row} fault
+ */
+export function faultText({ attr, detail }) {
+  const text = attr === "id" ? String(detail) : `${String(attr).replaceAll("_", " ")}: ${detail}`;
+  return FAULTS[detail] ?? `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
+}
+
 /** @param {Response} response @param {string} query that was sent */
 async function readRefusal(response, query) {
   const patience = Number(response.headers.get("Retry-After")) || 0;
   /** @type {Row} */
   const body = await response.json().catch(() => ({}));
-  const faults = (body.errors ?? []).map((/** @type {Row} */ fault) => `${fault.attr}: ${fault.detail}`);
-  const message = faults.join("; ") || body.detail || body.message || `The server answered with the error ${response.status}.`;
+  const faults = (body.errors ?? []).map(faultText);
+  const message = faults.join(" ") || body.detail || body.message || `The server answered with the error ${response.status}.`;
   const refusal = new Refusal(response.status, body.status && isNaN(body.status) ? body.status : body.title ?? "",
     message, body.request_id, patience);
   refusal.reason = body.reason ?? (response.status === 503 && OLD_WORDINGS.find(([words]) => message.includes(words))?.[1] || "");
+  refusal.fault = body.errors?.[0];
   const error = body.errors?.find((/** @type {Row} */ fault) => fault.attr === "q");
   if (error) refusal.queryError = { ...error, query };
   refusal.isZoneUnknown = Boolean(body.errors?.some((/** @type {Row} */ fault) => fault.attr === "time_zone"));

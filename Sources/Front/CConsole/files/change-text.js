@@ -48,6 +48,12 @@ const REFUSALS = {
 /** Fields of a monitor that `ruleText` puts into words. */
 const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];
 
+/** Members that name nothing which a row does not show by name, or only repeat its action. */
+const UNSHOWN = ["id", "made_by", "key_id", "held", "dismissed"];
+/** @type {Record<string, string>} */
+const FIELDS = { reach: "applies to", until_time: "before", recorded_until: "recorded before", q: "search" };
+const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
+
 /** The refusals of a user without access count logins and the requests of an open page alike. */
 const REFUSED_ACCESS = "Refused access";
 
@@ -76,7 +82,7 @@ export function actionText(action, details) {
 }
 
 /** @param {string} name */
-const fieldText = (name) => (name === "reach" ? "applies to" : name.replaceAll("_", " "));
+const fieldText = (name) => FIELDS[name] ?? name.replaceAll("_", " ");
 
 /** @param {unknown} value */
 const valueText = (value) => [value ?? []].flat().map((part) => (typeof part === "object" ? JSON.stringify(part) : part)).join(", ");
@@ -87,6 +93,7 @@ const valueText = (value) => [value ?? []].flat().map((part) => (typeof part ===
  */
 function fieldValueText(name, value) {
   if (name === "reach") return REACHES[String(value)] ?? valueText(value);
+  if (/(since|until|until_time|_at|^from)$/.test(name) && TIME.test(String(value))) return whole(String(value));
   if (name !== "targets") return valueText(value);
   return valueText(value).replace(/(\w+):([^\s,]+)/g, (_, kind, target) => targetName(kind, target));
 }
@@ -127,7 +134,7 @@ export function changeTexts({ action, details }, roleName) {
  */
 function fieldTexts(action, details) {
   /** @type {[string, Row][]} */
-  const changes = Object.entries(details?.changes ?? {});
+  const changes = Object.entries(details?.changes ?? {}).filter(([name]) => !UNSHOWN.includes(name));
   const gains = (details?.gains ?? []).map(gainText);
   const [side, absent, word] = /\/create(_sso)?$/.test(action) ? ["new", "old", "set"] : ["old", "new", "removed"];
   if (/\/(create|create_sso|delete)$/.test(action) && changes.every(([, change]) => change.changed || change[absent] === null)) {
@@ -144,7 +151,7 @@ function fieldTexts(action, details) {
 export function detailsText(record) {
   const { action, details = {} } = record;
   if (isByProvider(record)) return "At the user's login. Roles that are assigned in Daybook, or given by a record, stay.";
-  const said = ["changes", "gains", ...details.changes ? ["changed", "rights", ...Object.keys(details.changes)] : []];
+  const said = ["changes", "gains", ...UNSHOWN, ...details.application === record.application ? ["application"] : [], ...details.changes ? ["changed", "rights", ...Object.keys(details.changes)] : []];
   const rest = (/** @type {Row} */ all) => Object.fromEntries(Object.entries(all).filter(([name]) => !said.includes(name)));
   if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
   if (action.endsWith("/refuse")) return refusals(details);

@@ -47,8 +47,7 @@ export async function showCluster(signal) {
     } else if ((isFirst || !document.hidden) && session.token) {
       const cluster = await ask("/v1/cluster", { signal });
       summary.replaceChildren(...summaryParts(cluster));
-      facts.replaceChildren(`Version ${cluster.version}. Daybook has saved ${plural(cluster.next_sequence, "item")}: new events, changes to events and changes to settings. `,
-        upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
+      facts.replaceChildren(`Version ${cluster.version}. `, upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
       space.update(cluster);
       if (!summary.isConnected) find("main").replaceChildren(summary, make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
       showHealth(cluster);

@@ -13,8 +13,8 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "Old events are removed entirely. This is the only choice that keeps disk use from growing forever." },
-  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Daybook remembers which events it emptied, and ignores them if they are imported again." },
+  { value: "expire", title: "Delete old events", hint: "Old events are deleted completely, which frees the most disk space." },
+  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Importing them again does not bring it back." },
   { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
@@ -23,8 +23,8 @@ const INTERVALS = [3600, 21_600, 86_400, 604_800];
 /** @param {string} policy */
 function policyText(policy) {
   const [kind, days] = policy.split(":");
-  if (kind === "latest") return "the earlier versions of each event are emptied, and the newest is kept";
-  return `every event that reached Daybook more than ${plural(Number(days), "day")} ago is ${kind === "expire" ? "deleted" : "emptied"}`;
+  if (kind === "latest") return "Daybook deletes the earlier versions of each event, and keeps the newest";
+  return `Daybook deletes ${kind === "expire" ? "" : "the content of "}the events that it recorded more than ${plural(Number(days), "day")} ago`;
 }
 
 /** @param {Row} schedule */
@@ -34,13 +34,14 @@ export function scheduleText({ policy, every_seconds: seconds, periods = [] }) {
   return `Every ${intervalText(seconds)}, ${policyText(policy)}.${shorter.join("")}`;
 }
 
-/** @param {string} policy to begin with @param {HTMLElement} [forExpiry] shown only for `expire` */
+/** @param {string} policy to begin with; "" for none, because every choice destroys something @param {HTMLElement} [forExpiry] shown only for `expire` */
 function policyFields(policy, forExpiry) {
   const [kind, count = "365"] = policy.split(":");
   const choice = radios("policy", "What to remove", POLICIES, kind);
+  choice.querySelector("input")?.toggleAttribute("required", true);
   const days = field("days", "Days to keep events", count, { ...DAYS, required: true });
   const choose = (/** @type {string} */ value) => {
-    showFields(days, value !== "latest");
+    showFields(days, value !== "" && value !== "latest");
     if (forExpiry) showFields(forExpiry, value === "expire");
   };
   choice.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value);
@@ -60,23 +61,19 @@ async function dryRun(path, body, report, signal) {
   const removed = total.expired + total.compacted;
   const freed = total.before - total.after;
   return { removed, parts: [
-    make("p", { id: "preview" }, make("b", null, `${removed ? plural(removed, "version") : "Nothing"} would be removed now`), removed ? `: ${removalText(total.expired, total.compacted)}. ` : ". ",
-      `${plural(total.kept, "version")} of events would stay. `, removed > 0 && freed > 0 && `That frees ${size(freed)} of ${size(total.before)}.`),
+    make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "version")}` : "Nothing"} would be removed now`),
+      removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
     notes(await previewWarnings(body.policy, signal), "warn"),
-    notes(["A script run usually has two versions: one from its start and one from its end. These numbers also count logins to Daybook and changes to its settings.", "Events on legal hold are not removed.",
-      body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too.",
-      "These numbers are for right now. More events may be old enough when the clean-up runs, or no longer on legal hold."], "soft")] };
+    notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
+      body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }
-
-/** @param {number} expired @param {number} compacted */
-const removalText = (expired, compacted) => `${expired.toLocaleString("en")} deleted, ${compacted.toLocaleString("en")} emptied`;
 
 /** @param {AbortSignal} pageSignal */
 export function compactOnce(pageSignal) {
-  return previewDialog("Clean up once", policyFields("latest"), async (given, report, signal) => {
+  return previewDialog("Clean up once", policyFields(""), async (given, report, signal) => {
     const policy = readPolicy(given);
     const { removed, parts } = await dryRun("/v1/compactions", { policy, dry_run: true }, report, signal);
-    const lead = make("p", null, `In this clean-up, ${policyText(policy)}.`, policy.startsWith("expire") && " Shorter periods of single applications are not used.");
+    const lead = make("p", null, `In this clean-up, ${policyText(policy)}.`);
     if (!removed) return { parts: [lead, ...parts] };
     return { parts: [lead, ...parts], action: {
       label: `Remove ${plural(removed, "version")}`,
@@ -125,7 +122,7 @@ function runResult(run, nodes) {
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
     `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
   const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
-  return { text: `The clean-up ${ending}${figures ? `: ${removalText(figures.events_expired ?? 0, figures.events_compacted)}` : ""}.`,
+  return { text: `The clean-up ${ending}${figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "version")} removed` : ""}.`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 
@@ -141,7 +138,7 @@ async function requireUnchanged(seen) {
 export async function changeSetting(pageSignal) {
   const [current, applications] = await Promise.all([ask("/v1/retention", { signal: pageSignal }), readApplications(pageSignal)]);
   // Nothing is taken over from a node's flags.
-  const stored = current.source === "setting" ? current : { policy: "expire:365", every_seconds: 86_400, periods: [] };
+  const stored = current.source === "setting" ? current : { policy: "", every_seconds: 86_400, periods: [] };
   const periods = new Map(stored.periods.map((/** @type {string} */ period) => period.split(":")));
   const slugs = [...new Set([...applications.options.map(([slug]) => slug), ...periods.keys()])];
   const shorter = make("details", { open: periods.size > 0 }, make("summary", null, "Fewer days for some applications"),
@@ -156,7 +153,7 @@ export async function changeSetting(pageSignal) {
     const change = make("dl", null, make("dt", null, "Now"), make("dd", null, scheduleText(current)), make("dt", null, "New"), make("dd", null, scheduleText(setting)));
     return { parts: [change, ...parts], action: {
       label: "Save",
-      fields: [checkbox("agrees", removed ? `I understand that the first clean-up removes ${plural(removed, "version")} at once and for good, and later ones more`
+      fields: [checkbox("agrees", removed ? `I understand that Daybook removes ${plural(removed, "version")} now and more later, and that they cannot be brought back`
         : "I understand that each clean-up removes data for good, without asking again", false, { required: true })],
       run: async () => {
         await requireUnchanged(current);

@@ -81,22 +81,22 @@ function collectorWay(address) {
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always start the command in the same folder. It keeps its place in the logs there, in the file `collect.state`."]));
+      "Always start the command in the same folder, so that it continues where it stopped."]));
 }
 
 /** @param {Address} address */
 function jobWay(address) {
-  return way("job", "Wrap a job in daybook run", "Records the start, stop, exit code and last output of any command on Linux.",
+  return way("job", "Wrap a job in daybook run", "Records when a Linux command ran, whether it worked, and its last lines of output.",
     commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"),
     notes(["Replace `Nightly backup` with your job's name, and `/usr/local/bin/backup` with its command. Save your token in the file `/etc/daybook/token`.",
-      "The job runs even if Daybook is down, and its events are sent later."]));
+      "If Daybook is down, the job still runs and is recorded later."]));
 }
 
 /** @param {Files | string} templates or why they are missing @param {Address} address */
 function scriptsWay(templates, address) {
   const parts = typeof templates === "string" ? [make("p", { class: "bad", role: "alert" }, `The scripts could not be loaded. ${templates}`)]
     : pasteSteps(fillTemplates(templates, address), address);
-  return way("filemaker", "Paste scripts into a FileMaker file", "Records who ran a script and whether it worked, on the server or on people's computers.", parts);
+  return way("filemaker", "Paste scripts into a FileMaker file", "Records who ran a FileMaker script, and whether it worked.", parts);
 }
 
 /** @param {Files} files @param {Address} address */
@@ -109,17 +109,17 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. It copies a table and some scripts to the clipboard, for you to paste into your file. The scripts send their events to ", code(address.apiURL), "."),
+    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. The program puts a FileMaker table on the clipboard, ready for step 1. Your FileMaker file will then report to Daybook at ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
-      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ", in which FileMaker keeps events until it has sent them to Daybook. If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
+      make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ". If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
       make("li", null, "Go back to Terminal or PowerShell, and press Enter to copy the scripts. In FileMaker Pro, open Scripts > Script Workspace, click into the list of scripts, and paste."),
       make("li", null, "In the script ", code("Daybook Settings"), ", replace ", code("PASTE-TOKEN-HERE"), " with your token."),
-      make("li", null, "Open File > Manage > Security, and edit each privilege set. Allow it to run the scripts that you pasted. Allow it to view the layout ", code("DaybookWaiting"), ". Allow it to view, create, edit and delete records in the table ", code("DaybookWaiting"), "."),
+      make("li", null, "Under File > Manage > Security, allow every privilege set to run the pasted scripts and to view the layout ", code("DaybookWaiting"), ". Also allow every privilege set to view, create, edit and delete records in the table ", code("DaybookWaiting"), "."),
       make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),
       make("li", null, "Type the steps below into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "The makers of Daybook have not tested this table and these scripts in FileMaker. Try them in a copy of your file first."),
+    make("p", { class: "soft" }, "Try this in a copy of your file first, because these scripts have not been tested in FileMaker yet."),
     make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
       make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To skip that window, begin each trigger's script with these steps:"),
       make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),

@@ -76,7 +76,7 @@ function optionText(slug, rows) {
  */
 export function applicationsNote({ options }) {
   return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
-    && make("p", { class: "soft application-note" }, "In Daybook, each FileMaker solution is called an application. If you have only one solution, leave this choice as it is.");
+    && make("p", { class: "soft application-note" }, "If you have only one FileMaker solution, leave the application as it is.");
 }
 
 /**

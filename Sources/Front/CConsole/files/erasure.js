@@ -50,7 +50,7 @@ export function erase(linked, signal) {
       "To find the text inside event IDs too, add `OR id:*text*`.",
       "Encoded text, such as ada%40example.com, is not found. Repeat the erasure for each spelling."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
-    { value: "query", title: "By search", hint: "All events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
+    { value: "query", title: "By search", hint: "Erase all events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
   const choose = (/** @type {boolean} */ byQuery) => { showFields(ids, !byQuery); showFields(query, byQuery); };
   mode.onchange = (event) => choose(/** @type {HTMLInputElement} */ (event.target).value === "query");
   choose(Boolean(linked.query));

@@ -144,7 +144,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "The signature is valid. This check does not cover the text of the event. To prove the text to an auditor, export the event as a signed archive. "
+      const said = canCheck() ? "The signature is valid. To prove to an auditor what the event says, you also need a signed archive from Events > Export. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {
@@ -161,7 +161,7 @@ async function neighbours(row, place, signal) {
   const found = await list(`/v1/events?from=${Math.max(row.sequence - 10, 0)}&until=${row.sequence + 11}`, signal);
   // An event is listed once, by its newest revision among these.
   const newest = new Map(found.map((other) => [other.unique_id, other]));
-  place.append(make("h2", null, "Events just before and after"), make("p", { class: "soft" }, "The time on the left is when Daybook recorded the event."),
+  place.append(make("h2", null, "Events recorded just before and after"),
     make("ol", { class: "around" }, found.filter((other) => other.unique_id && newest.get(other.unique_id) === other).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
       make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`,

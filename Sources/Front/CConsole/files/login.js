@@ -1,6 +1,6 @@
 // The login dialog, and the requests that carry a password.
 
-import { Refusal, baseURL, settings, storageKey } from "./api.js";
+import { Refusal, baseURL, faultText, settings, storageKey } from "./api.js";
 import { make } from "./dom.js";
 import { actionForm, checkbox, errorText, field, openDialog, showFields } from "./forms.js";
 
@@ -54,7 +54,7 @@ export async function callPublicRoute(route, type, content, token) {
   const [error] = body.errors ?? [];
   const wait = response.headers.get("Retry-After");
   if (response.status === 429 && wait) throw new Refusal(429, body.status, `Too many attempts. Try again in ${wait} s.`);
-  if (error) throw new Refusal(response.status, `${error.attr} ${error.message}`, `${error.attr}: ${error.detail}`);
+  if (error) throw new Refusal(response.status, `${error.attr} ${error.message}`, faultText(error));
   throw new Refusal(response.status, body.status ?? "", LOGIN_ERRORS[body.status] ?? body.message ?? `The server responded with HTTP ${response.status}.`);
 }
 

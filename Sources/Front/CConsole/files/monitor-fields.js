@@ -80,12 +80,12 @@ export function scheduleFields(monitor, isNew) {
 export function furtherFields(monitor, isNew) {
   return [
     make("div", { class: "fields-pair" },
-      isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+" }), "Lower-case letters, digits and hyphens."),
+      isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+" }), "Use only lower-case letters, digits and hyphens."),
       labelled("Where it must run", select("per", monitor.per === "all" ? { all: "Anywhere; all runs count as one script", ...GROUPINGS } : GROUPINGS, monitor.per)),
       onlyFor(LATE_KINDS, lengthField("grace_seconds", "A run may be late by", monitor.grace_seconds, "automatic")),
       onlyFor(LATE_KINDS, labelled("Missed runs in a row before an alert", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),
       lengthField("max_duration_seconds", "A run may take at most", monitor.max_duration_seconds, "no limit"),
-      labelled("Failures in a row before an alert", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "Enter 0 to ignore failures."),
+      labelled("Failures in a row before an alert", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "Enter 0 to get no alerts about failed runs."),
       lengthField("reminder_seconds", "Repeat an open alert every", monitor.reminder_seconds, "never"),
       labelled("Search that finds failed runs", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
     checkbox("hung", "Alert when a run hangs", monitor.hung), checkbox("slower", "Alert when runs get much slower", monitor.slower),
@@ -119,7 +119,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Enter your mail address to see the setup instructions." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Type an address here to see how to set up mail." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }), "The sender's address.")));
 }
 

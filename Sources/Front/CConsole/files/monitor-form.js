@@ -212,7 +212,7 @@ function previewer(form, preview, monitor, signal) {
 function markField(form, error) {
   form.querySelector("#monitor-cause")?.remove();
   form.querySelector("[aria-invalid]")?.removeAttribute("aria-invalid");
-  const [, name, cause] = (error instanceof Refusal && /^([a-z_]+): (.*)$/s.exec(error.message)) || [];
+  const { attr: name = "", detail: cause = "" } = (error instanceof Refusal && error.fault) || {};
   const field = name && form.elements.namedItem(name);
   if (!(field instanceof HTMLElement)) return undefined;
   field.setAttribute("aria-invalid", "true");

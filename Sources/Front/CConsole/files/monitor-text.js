@@ -11,7 +11,7 @@ import { currentZone, intervalText, lengthText, shownClock, whole } from "./time
 /** @typedef {import("./api.js").Row} Row */
 
 export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see Status in Settings.";
-const NO_MAIL = "This server cannot send mail yet. Start Daybook with `--smtp-server smtps://mail.example.com --smtp-login-file FILE`. FILE is a text file with the mail account's user name on its first line and the password on its second.";
+const NO_MAIL = "This server cannot send mail yet. Write your mail account's user name and password into a text file, one on each line. Then restart Daybook with your mail server and that file, like this: `--smtp-server smtps://mail.example.com --smtp-login-file login.txt`";
 
 /**
  * A monitor's cron expression or interval; "" without either.
@@ -44,16 +44,20 @@ export function ruleText(monitor) {
 }
 
 /**
- * What a monitor watches now, or would by its preview.
+ * Which missed runs a monitor cannot notice now, or could not by its preview.
  * @param {Row} monitor
  */
 export function coverageText({ watches }) {
-  return Boolean(watches?.summary) && make("small", { class: watches.scheduled ? "watches" : "watches warn" }, `This monitor watches ${watches.summary}.`);
+  if (!watches?.summary || (watches.scheduled && !watches.unscheduled)) return false;
+  const { scheduled, unscheduled } = watches;
+  return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
+    ? `Daybook has not learned yet when ${plural(unscheduled, "job")} should run, so you get no alert if ${unscheduled === 1 ? "it does" : "they do"} not run.`
+    : "This monitor has no job to watch yet, so it cannot report a missed run.");
 }
 
 /** @param {Row} monitor */
 export function waitText({ watches }) {
-  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Daybook came online only minutes ago, so alerts about missed and hanging runs may wait until ", timeElement(watches.waits_until), ".");
+  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Daybook has only just come online, so alerts about missed or hanging runs may be delayed until ", timeElement(watches.waits_until), ".");
 }
 
 /**
@@ -80,7 +84,7 @@ export function recipients({ targets }, available, notifications = []) {
 export function deliveryWarnings(targets, available) {
   const missing = targets.filter(isChatTarget).map((target) => target.split(":")[1]).filter((name) => available && !available.targets.includes(name));
   return [
-    !targets.length && "Nobody receives this monitor's alerts yet. They appear only on the Alerts page.",
+    !targets.length && "Nobody receives this monitor's alerts yet, so they appear only on the Alerts page.",
     available && !available.mail && !targets.every(isChatTarget) && NO_MAIL,
     ...missing.map((name) => `This server has no target named ${name}.`),
   ].filter(Boolean).map((text) => make("p", { class: "warn" }, withCode(String(text))));
@@ -106,7 +110,7 @@ export function previewParts(preview) {
   const days = plural(preview.days, "day");
   return [
     preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `The next run is due ${whole(preview.next_due[0])} (${currentZone()}).`),
-    preview.next_due?.length > 0 && make("p", { class: "soft" }, "Runs that were missed before you save raise no alert."),
+    preview.next_due?.length > 0 && make("p", { class: "soft" }, "You get no alert for runs that were missed in the past."),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), ` (${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")} checked).`),

@@ -37,7 +37,7 @@ export function mute(monitor) {
   const describe = (/** @type {FormData} */ given) => {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
-    return "No new alerts are sent while the monitor is muted. If a problem is still there afterwards, its alert is sent then.";
+    return "No new alerts are sent while the monitor is muted. Afterwards, you get an alert for each problem that is still there.";
   };
   return formDialog(`Mute ${monitor.name}`, "Mute", [once, repeated, more], describe, async (given) => {
     const body = readFields(given);

@@ -10,12 +10,12 @@ import { may } from "./session.js";
 
 /** @type {Entry[]} */
 const SECTIONS = [
-  { name: "people", title: "People", needs: ["users/index"], also: ["sign-in"], purpose: "Who can log in and what they may do, single sign-on, and tokens for programs." },
-  { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect some from removal, or erase personal data." },
-  { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "Who changed users, alerts or settings in Daybook, and who exported or erased events." },
-  { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "Other systems that get a copy of new events, such as Splunk or a syslog server." },
-  { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "Daybook warns you here if it cannot deliver an alert or a mail, or if a setting looks wrong." },
-  { name: "cluster", title: "Status", purpose: "Whether Daybook itself is working, and how much disk space is left." },
+  { name: "people", title: "People", needs: ["users/index"], also: ["sign-in"], purpose: "Choose which people and programs may use Daybook." },
+  { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect them from deletion, or erase personal data." },
+  { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "See who changed settings, and who exported or erased events." },
+  { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "See which other systems, such as Splunk, get a copy of new events." },
+  { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "See warnings from Daybook itself, such as an alert that could not be delivered." },
+  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, and how much disk space is left." },
 ];
 
 /** Of two entries with one title, the first that the user may see is the tab. @type {Entry[]} */

@@ -75,7 +75,7 @@ export async function showPeople(signal) {
       token.application ? applicationCell(token, applications) : "all", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
       token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens, "tokens")),
     make("details", { class: "people-roles", open: areRolesOpen }, make("summary", null, make("h2", null, "Roles")),
-      note("A role is a list of permissions in one application. You need this only if Viewer, Editor and Administrator do not fit."),
+      note("Add a role of your own only if Viewer, Editor and Administrator are not enough."),
       make("div", { class: "actions" }, button("roles/create", "Add a role", () => editRole(null, applications))),
       table(["Role", "Application", "Permissions", ""], roles.map((role) => [
         make("span", null, role.slug, roleRemark(role)), applicationCell(role, applications),

@@ -67,7 +67,7 @@ export function dismissalEffect(details) {
   const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
   if (retired.length) return `Daybook stops reporting missed runs of this script on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A monitor with its own schedule still sends alerts.`;
   const [{ problem }] = details;
-  return problem === "slower" ? "It stays hidden for 28 days." : problem === "overdue" ? "The next missed run is reported again." : "It is shown again if a later run has this problem.";
+  return problem === "slower" ? "The problem stays hidden for 28 days." : problem === "overdue" ? "The next missed run is reported again." : "The problem is shown again if it happens in a later run.";
 }
 
 /** The problems on a page. It remembers what the reader has unfolded, and the last dismissal. */

@@ -49,7 +49,7 @@ async function render(activity, signal) {
     make("div", { id: "schedule", class: "admin prose" }, schedule ? describeSchedule(schedule, cluster) : make("p", null, "The setting cannot be read at the moment."), activity),
     ...holds,
     may(ERASE) && sectionHead("Erase personal data", mayPreviewErasure() && button(ERASE, "Erase events", () => erase({}, signal))),
-    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "You see a preview first. Erased events are hidden at once and then deleted from disk. Daybook logs who erased the events, when and why."),
+    may(ERASE) && make("div", { class: "admin prose" }, make("p", null, "Erasing deletes events for good. You see a preview before anything is erased."),
       notes([!mayPreviewErasure() && "Your role does not allow the preview. Erase on the command line, with `daybook erase EVENT_ID`."], "soft")));
 }
 
@@ -60,7 +60,7 @@ function describeSchedule(schedule, cluster) {
   const oldest = cluster.retention?.oldest_event;
   const differing = source === "setting" ? [] : /** @type {Row[]} */ (cluster.nodes).filter((node) => node.retention && scheduleText(node.retention) !== scheduleText(schedule));
   return [make("p", null, scheduleText(schedule), periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
-    make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next clean-up is on ${whole(next)}. `, oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
+    make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next clean-up is on ${whole(next)}. `, policy && oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
     notes([suspendedBy === "restore" && "Nothing is removed since a backup was restored. Add any holds that are missing, then use “Set how long” to resume.",
       suspendedBy === "upgrade" && "Old events are not deleted until you run `daybook upgrade finish`.",
       isPaused && "The newest event was recorded more than 5 minutes ahead of the server's clock. No old events are removed until the clock has caught up.",

@@ -92,7 +92,7 @@ export function alertSection(report, alerts, reload) {
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
       recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
-      make("small", null, "On the Alerts page, this monitor is called “", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? "”. " : "”, and it can watch other scripts too. ", ruleText(monitor)),
+      make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? ". " : " (not only for this script). ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
 }
@@ -104,7 +104,7 @@ export function alertSection(report, alerts, reload) {
 function gapText({ schedule }, monitors, hasOwn) {
   const isLearned = Boolean(schedule) && !schedule.retired;
   if (monitors.some((monitor) => monitor.targets.length > 0 && (statedText(monitor) || (monitor.observed_schedule && isLearned)))) return "";
-  const advice = may(hasOwn ? "monitors/update" : "monitors/create") ? `Choose “${hasOwn ? "Edit" : "Monitor this script"}” to say who should be told, and when it should run.` : "An administrator can change that.";
+  const advice = may(hasOwn ? "monitors/update" : "monitors/create") ? `Click “${hasOwn ? "Edit" : "Monitor this script"}” to set up an alert.` : "An administrator can change that.";
   return `Nobody is told if this script does not run. ${advice}`;
 }
 

@@ -141,7 +141,7 @@ export async function logInAs(email, password, application) {
 function showMenu() {
   const closing = (/** @type {() => unknown} */ act) => () => { dialog.close(); act(); };
   const { dialog } = openDialog(`You are ${self.name || self.email || "logged in with a token"}`, [
-    make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `You are logged in for the application ${self.application}.` : "This login covers all applications."),
+    make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `Application: ${self.application}` : "This login covers all applications."),
     may("tokens/create") && make("p", null, make("a", { href: "#/welcome", onclick: () => dialog.close() }, "First steps")),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: closing(logOut) }, "Log out"),
       self.kind === "session" && !self.linked && make("button", { onclick: closing(askForPassword) }, "Change password"),

@@ -12,7 +12,7 @@ import { timeElement } from "./problems.js";
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. In the app, subscribe to a topic, which is a name that you make up. Paste the topic's URL here, such as https://ntfy.sh/TOPIC. If ntfy asks for an access token, add a second line like “Authorization: Bearer tk_abc123”.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name. If you have an ntfy access token, add the line “Authorization: Bearer YOUR-TOKEN” below the URL.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
   slack: "In Slack, add an app with an Incoming Webhook for your channel, and paste the webhook's URL.",
   teams: "In Teams, make a workflow that posts to your channel when a webhook request is received, and paste its URL.",
@@ -116,7 +116,7 @@ export function freeName(wanted, taken) {
 /** @param {Row} target */
 async function replaceSecret(target) {
   const [secret, test] = [secretField(), testField()];
-  const isDone = await formDialog(`Change ${target.name}`, "Replace", [secret, test], () => `${secretHint(target.kind)} It replaces the old URL and headers.${target.readable ? "" : " Do this only if the file genesis.target-key is lost: Daybook then changes to a new key."}`,
+  const isDone = await formDialog(`Change ${target.name}`, "Replace", [secret, test], () => `${secretHint(target.kind)} If you had added lines below the old URL, enter them again.${target.readable ? "" : " Do this only if the file genesis.target-key is lost: Daybook then changes to a new key."}`,
     (given) => send(targetPath(target), { method: "PUT", body: { secret: given.get("secret"), new_key: !target.readable } }));
   if (!isDone) return;
   say(`${target.name} was changed`);

@@ -21,10 +21,10 @@ const SUPPRESS_ALERTS = "events/suppress_alerts";
 const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe", SUPPRESS_ALERTS];
 
 const PRESETS = [
-  { value: "post", title: "Post events", hint: "For a FileMaker server or a job that records its runs. It reads nothing.", permissions: [POST] },
-  { value: "read", title: "Read and search", hint: "For reports and dashboards. It records nothing.", permissions: READ },
+  { value: "post", title: "Post events", hint: "For a FileMaker server or a job that only records its runs.", permissions: [POST] },
+  { value: "read", title: "Read and search", hint: "For reports and dashboards that only read events.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
-  { value: "collect", title: "Collect logs", hint: "For reading FileMaker Server's logs into Daybook. With this token you can also import old runs, which then trigger no alerts.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
+  { value: "collect", title: "Collect logs", hint: "For importing FileMaker Server's logs or old runs.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
   { value: "admin", title: "Administer", hint: "Full access to everything. Keep it safe.", permissions: ["*"] },
   { value: "custom", title: "Custom", hint: "Choose the permissions one by one.", permissions: [] },
 ];
@@ -76,7 +76,7 @@ function describe(given) {
   const { application, reach, permissions, expires_at: end } = readToken(given);
   /** @type {Record<string, string>} */
   const abilities = {
-    post: `can record and correct the events of ${application}, but cannot read them`,
+    post: `can record and correct the events of the application ${application}, but cannot read them`,
     read: `can read and search ${reachText(reach, application)}`,
     both: `can record events for ${application}, and read and search ${reachText(reach, application)}`,
     collect: `can record events for ${application}, also without alerts, and look them up one by one`,
@@ -84,7 +84,7 @@ function describe(given) {
     custom: `${permissionsText(permissions)}. This covers ${reachText(reach, application)}`,
   };
   const until = end ? whole(end) : given.get("lifetime") ? "the end of the day that you choose" : "somebody revokes it";
-  return `Whoever has the token ${abilities[String(given.get("preset"))]}. It works until ${until}.`;
+  return `Whoever has the token ${abilities[String(given.get("preset"))]}. The token works until ${until}.`;
 }
 
 /** @param {import("./directory.js").Applications} applications @param {import("./directory.js").Authority} authority */
@@ -163,7 +163,7 @@ export function postCommand(token) {
 
 /** The link opens a new tab, because the token beside it is shown only once. */
 export const connectHint = () => make("p", null, make("b", null, "For FileMaker or a cron job, "), "the page ", make("a", { href: "#/connect", target: "_blank" }, "Connect"),
-  " has scripts to paste and commands to copy. It opens in a new tab.");
+  " has scripts to paste and commands to copy.");
 
 /** @param {Row} token */
 export async function revokeToken(token) {

@@ -49,7 +49,7 @@ function describe(user, given, members, { roles, applications, provider }) {
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  return [title ? `${name} will be ${title} of the application ${applicationName(application, applications)}${user?.mapped_roles?.length ? "" : ", and will see no other application"}.`
+  return [title ? user && `${name} will be ${title} of the application ${applicationName(application, applications)}${user.mapped_roles?.length ? "" : " only"}.`
     : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
@@ -183,7 +183,7 @@ function create(members) {
 async function showLogin({ email, password, cluster_administrator: hasFullAccess }, provider) {
   const isRefused = provider && !provider.allowsPasswords && !hasFullAccess;
   const { dialog, closed } = openDialog(`${email} was added`, [
-    make("p", null, "Daybook sends no invitation, so pass this on yourself. The password is not shown again."),
+    make("p", null, "Send these login details to the person yourself, because Daybook sends no invitation. The password is not shown again."),
     copyBlock(`Daybook: ${consoleAddress()}\nE-mail address: ${email}\nPassword: ${password}`, "Login", "new-login"),
     isRefused ? make("p", { class: "warn" }, `Passwords are off. They log in with ${provider.label}, and need this password only once, to link their user.`)
       : make("p", { class: "soft" }, "They can change the password by clicking their name after they log in."),

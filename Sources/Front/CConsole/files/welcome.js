@@ -50,7 +50,7 @@ export async function showWelcome(_, signal) {
   const current = steps.find((step) => !step.done && !notes[step.name]);
   const items = steps.map((step) => make("li", null, make("details", { open: step === current, name: "step", id: `step-${step.name}` },
     make("summary", null, make("h2", null, step.title), make("span", { class: step.done ? "good" : "soft" }, step.done || (notes[step.name] === "skipped" ? "Skipped" : ""))), ...step.parts)));
-  show("Welcome to Daybook", steps.length > 1 ? "These steps lead to your first recorded run. To come back later, click your name and then First steps."
+  show("Welcome to Daybook", steps.length > 1 ? "Follow these steps to record your first script run. To come back later, click your name and then First steps."
     : "Daybook records each run of a script or job as an event.", make("ol", { class: "steps admin" }, items));
   waiting.abort();
   waiting = new AbortController();
@@ -100,7 +100,7 @@ function zoneStep(setup) {
   showSettings(row);
   return { name: "zone", title: "Set up your application", done: isSet(row) ? `${applicationName(row.slug, setup.applications)}, ${row.time_zone}` : "", parts: [
     make("p", null, "Daybook calls your FileMaker solution an application. FileMaker sends times without a time zone, so Daybook needs to know yours."),
-    actionForm([settings, make("p", { class: "soft" }, "Your application also has a fixed ID, which you will see in commands and on some pages: ", slugName, ". Changing the time zone does not change events that are already recorded."),
+    actionForm([settings, make("p", { class: "soft" }, "Some pages show your application under its built-in name, ", slugName, ". Changing the time zone does not change events that are already recorded."),
       make("details", { hidden: setup.applications.options.length < 2 }, make("summary", null, "Choose another application"), choice, applicationsNote(setup.applications)), make("datalist", { id: "zones" }, ZONES.map((zone) => make("option", { value: zone })))],
       buttons(setup, "zone", "Save"), async (given) => {
         const slug = String(given.get("application"));

@@ -118,11 +118,11 @@ struct MonitorJSON {
         object.member("scheduled", UInt64(coverage.scheduled), to: &output)
         object.member("unscheduled", UInt64(coverage.unscheduled), to: &output)
         let (watched, others) = (Int(coverage.scheduled), Int(coverage.unscheduled))
-        let lack: String = "\(others == 1 ? "has" : "have") no schedule yet"
+        let unlearned: String = Counted.text(others, "other job runs", "other jobs run")
         if watched > 0 {
             let summary: String =
                 "whether \(Counted.text(watched, "job runs", "jobs run")) on time"
-                + (others > 0 ? "; \(others) more \(lack)" : "")
+                + (others > 0 ? "; it has not learned yet when \(unlearned)" : "")
             object.member("summary", summary, to: &output)
         } else if rule.schedule != .none {
             let cause: String =
