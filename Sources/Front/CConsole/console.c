@@ -219,6 +219,9 @@ static const unsigned char query_js[] = {
 static const unsigned char recent_failures_js[] = {
 #embed "files/recent-failures.js"
 };
+static const unsigned char recording_period_js[] = {
+#embed "files/recording-period.js"
+};
 static const unsigned char refresh_js[] = {
 #embed "files/refresh.js"
 };
@@ -376,6 +379,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(provider_js, "provider.js"),
     FILE_OF(query_js, "query.js"),
     FILE_OF(recent_failures_js, "recent-failures.js"),
+    FILE_OF(recording_period_js, "recording-period.js"),
     FILE_OF(refresh_js, "refresh.js"),
     FILE_OF(removal_js, "removal.js"),
     FILE_OF(results_js, "results.js"),

@@ -80,7 +80,7 @@ class TestFirstAttempts:
             press(page, "Add a user")
             page.get_by_label("E-mail address").fill("taken@example.com")
             press(page, "Add")
-            expect(page.get_by_role("alert")).to_have_text("Another user already has this e-mail address.")
+            expect(page.get_by_role("alert")).to_have_text("Email: another user already has this address.")
 
     def test_changes_name_a_token_without_its_id(self, visit):
         token = {"kind": "ping", "name": "nas-1", "application": "planox2"}

@@ -178,22 +178,12 @@ async function request(path, options, token) {
 const OLD_WORDINGS = [["upgrade finish", "upgrade-unfinished"], ["older release", "older-release"]];
 
 /**
- * Details of refused parameters that cannot be understood without the API's reference.
- * @type {Record<string, string>}
- */
-const FAULTS = {
-  "another user has it": "Another user already has this e-mail address.",
-  "there is one of this name": "This name is already in use. Choose another one.",
-  "nobody would be left who administers the cluster": "Nobody with full access would be left. Give somebody else full access first.",
-};
-
-/**
  * A refused parameter as a sentence. Forms have no field for an `id`.
  * @param {Row} fault
  */
 export function faultText({ attr, detail }) {
-  const text = attr === "id" ? String(detail) : `${String(attr).replaceAll("_", " ")}: ${detail}`;
-  return FAULTS[detail] ?? `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
+  const text = attr === "id" ? String(detail) : `${attr === "slug" ? "name" : String(attr).replaceAll("_", " ")}: ${detail}`;
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
 }
 
 /** @param {Response} response @param {string} query that was sent */

@@ -29,8 +29,9 @@ extension Refusal {
         case .unknownApplication:
             self = Self.fault("application", .unrecognized, "no such application")
         case .unknownRole: self = Self.fault("role", .unknownID, "no such role")
-        case .emailTaken: self = Self.fault("email", .conflict, "another user has it")
-        case .exists: self = Self.fault("slug", .conflict, "there is one of this name")
+        case .emailTaken:
+            self = Self.fault("email", .conflict, "another user already has this address")
+        case .exists: self = Self.fault("slug", .conflict, "this one is already in use")
         case .inUse:
             var detail: String = "tokens, users or this session depend on it"
             if case .directory(.deleteApplication) = change {
