@@ -4,6 +4,7 @@ import Records
 import SegmentInspection
 import SegmentLog
 import Transparency
+import TreeFiles
 
 /// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 package enum VerifyCommand {
@@ -272,8 +273,7 @@ package enum VerifyCommand {
 
     /// Whether a node can always rebuild the file from its segments.
     private static func isDerived(_ file: String) -> Bool {
-        file.hasSuffix(".index") || file.hasSuffix(".places") || file == FileName.treeHead
-            || (file.hasPrefix(FileName.treeHead + ".") && !file.hasSuffix(".segment"))
+        file.hasSuffix(".index") || file.hasSuffix(".places") || FileName.isTree(file)
     }
 
     /// Whether a start does without the file if it can, by another copy or by reading the log.

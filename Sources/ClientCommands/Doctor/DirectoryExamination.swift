@@ -238,10 +238,9 @@ struct DirectoryExamination {
             command: "ls -l \(ShellWord.quoted(directory))")
     }
 
-    /// `serve` keeps the genesis beside the node's directory.
+    /// Only a directory of `serve` has the administrator's token, and it needs the genesis too.
     private mutating func lookAtGenesis() {
-        guard path != given, SmallFile.exists(given + "/admin-token"),
-            !SmallFile.exists(given + "/genesis")
+        guard SmallFile.exists(given + "/admin-token"), !SmallFile.exists(given + "/genesis")
         else { return }
         findings.append(
             Finding(

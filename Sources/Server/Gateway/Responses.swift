@@ -25,10 +25,11 @@ extension GatewayServer {
             connection.compressor = compressor(for: connection)
             headers += codingHeaders(connection.compressor)
         }
+        let isHead: Bool = connection.http.head.method == .head
         let isLong: Bool =
             response.body.count > GatewayLimits.readBytesPerTurn && connection.http.canStream
         if isLong || connection.compressor != nil {
-            if connection.http.head.method != .head { connection.unsentBody = response.body[...] }
+            if !isHead { connection.unsentBody = response.body[...] }
             connection.http.beginStream(
                 status: response.status, contentType: response.contentType, extraHeaders: headers,
                 length: connection.compressor == nil ? response.body.count : nil,
@@ -38,7 +39,7 @@ extension GatewayServer {
         connection.http.respond(
             status: response.status, contentType: response.contentType, extraHeaders: headers,
             body: response.body.span, now: now.nanoseconds)
-        connection.access?.answerBytes = response.body.count
+        connection.access?.answerBytes = isHead ? 0 : response.body.count
         finishResponse(connection, now: now)
     }
 

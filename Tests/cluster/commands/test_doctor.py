@@ -323,10 +323,10 @@ def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
     assert "Move it out" in advice and "backup" not in advice
     stray.unlink()
     (data / "genesis").rename(scratch / "genesis")
-    assert "genesis is missing" in daybook("doctor", data, code=1).output
     # The advice works for the directory of `serve`, and again for the restored one, which also records its restore.
     for old, new, events in (data, scratch / "new", "1 event"), (scratch / "new", scratch / "newer", "2 events"):
         (old / "genesis").unlink(missing_ok=True)
+        assert "genesis is missing" in daybook("doctor", old, code=1).output
         token = (old / "admin-token").read_text()
         advice = daybook("serve", "--data", old, "--listen", "127.0.0.1:0", code=4).output
         assert not (old / "genesis").exists() and (old / "admin-token").read_text() == token

@@ -42,7 +42,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert all(line.get("unique_id") != "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("no event in the file was changed.")
+            expect(page.locator("#about")).to_contain_text("no event in the file was changed, but")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             complete = download(page, "complete")
             expect_strict(complete, key)

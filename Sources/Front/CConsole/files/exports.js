@@ -14,7 +14,7 @@ import { zoneName } from "./time.js";
 /**
  * `format` is that of the API, or "complete" for the tar that proves a period.
  * @typedef {{ format: string, revisions: string }} Choice
- * @typedef {{ selection: Query, others: string }} Plan what the file is asked for with, and its events from outside the period in words, if any
+ * @typedef {{ selection: Query, others: string }} Plan what the file is asked for with, and how it differs from the period, if it does
  */
 
 /**
@@ -23,7 +23,7 @@ import { zoneName } from "./time.js";
  */
 const PROVES = {
   complete: "With the command “daybook verify --strict”, your auditor can check that no event in the file was changed or taken out. The file also shows who logged in or changed settings.",
-  tar: "With the command “daybook verify”, your auditor can check that no event in the file was changed.",
+  tar: "With the command “daybook verify”, your auditor can check that no event in the file was changed, but not whether one is missing.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -42,14 +42,17 @@ async function plan(query, choice, signal) {
   if (!isTar(choice)) return { selection: query, others: "" };
   const { since, until_time: until, recorded_since, recorded_until } = Object.fromEntries(replayParameters(query));
   const rest = query.filters.filter((filter) => !isEdge(filter));
-  const isAsAsked = recorded_since || recorded_until || (!isComplete && !may("events/replay"));
-  const recorded = isAsAsked ? { recorded_since, recorded_until } : await recordingPeriod({}, { since, until }, signal);
+  const mayLook = may("events/replay");
+  const recorded = recorded_since || recorded_until || (!mayLook && !isComplete) ? { recorded_since, recorded_until }
+    : mayLook ? await recordingPeriod({}, { since, until }, signal) : { recorded_since: since, recorded_until: until };
   // Nothing proves a time to come, so this month's tar ends with what is signed.
   if (Date.parse(recorded.recorded_until ?? "") > Date.now()) recorded.recorded_until = undefined;
   const edges = Object.entries(recorded).flatMap(([name, time]) => (time ? [`${name}:${time}`] : []));
   if (!isComplete) return { selection: { ...query, filters: [...query.filters.filter((filter) => !filter.startsWith("recorded_")), ...edges] }, others: "" };
+  const selection = { ...query, filters: [...rest, ...edges] };
+  if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
-  return { selection: { ...query, filters: [...rest, ...edges] }, others: others.ids.size ? foundText(others) : "" };
+  return { selection, others: others.ids.size ? `The file will also have ${foundText(others)} from outside this period.` : "" };
 }
 
 /** @param {Query} query @param {Choice} choice */
@@ -136,7 +139,7 @@ export async function showExport(parameters, signal) {
   /** Returns whether that is news. */
   const showOthers = (/** @type {Plan} */ next) => {
     const before = others.textContent;
-    others.textContent = next.others && `The file will also have ${next.others} from outside this period.`;
+    others.textContent = next.others;
     others.hidden = !next.others;
     return !others.hidden && others.textContent !== before;
   };

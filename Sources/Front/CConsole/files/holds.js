@@ -89,7 +89,8 @@ function withAskedPeriod(reason, typed, saved) {
 /** @param {Row} hold */
 function scopeText(hold) {
   const { application, script_name: script, reason } = hold;
-  const period = ASKED_PERIOD.exec(reason)?.[1] ?? (periodText(hold) && `recorded ${periodText(hold)}`);
+  const asked = ASKED_PERIOD.exec(reason)?.[1];
+  const period = asked ? `${asked}${hold.recorded_until ? `, unless imported after ${whole(hold.recorded_until)}` : ""}` : periodText(hold) && `recorded ${periodText(hold)}`;
   return [period ? "Events" : "All events", script && `of the script “${script}”`, application && `in ${application}`, period].filter(Boolean).join(" ");
 }
 
@@ -183,12 +184,12 @@ async function planCase(typed, signal) {
   return { scope, count: foundText(all), isEmpty: !all.ids.size, others: others.ids.size ? foundText(others) : "" };
 }
 
-/** @param {CasePlan} plan */
-function planParts({ scope, count, isEmpty, others }) {
+/** @param {CasePlan} plan @param {Scope} typed */
+function planParts({ count, isEmpty, others }, typed) {
   return [make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
-    !count ? "The events could not be counted." : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
+    !count ? `The events could not be counted.${periodText(typed) && " The hold may miss imported events of these dates."}` : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
   others && ` That includes ${others} from outside these dates.`),
-  make("p", null, Date.parse(scope.recorded_until ?? "") <= Date.now() ? "Events that you import later are not protected." : "Matching events that arrive later are protected too.")];
+  make("p", null, Date.parse(typed.recorded_until ?? "") <= Date.now() ? "Events that you import later are not protected." : "Matching events that arrive later are protected too.")];
 }
 
 /** @param {AbortSignal} signal */
@@ -220,7 +221,7 @@ async function holdCase(signal) {
     plan = next;
     consent.hidden = !plan.isEmpty;
     /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
-    preview.replaceChildren(...planParts(plan));
+    preview.replaceChildren(...planParts(plan, typed));
     submit?.toggleAttribute("disabled", false);
   };
   consent.hidden = true;
