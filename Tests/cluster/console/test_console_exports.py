@@ -9,6 +9,7 @@ import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import download
+from support.program import daybook
 from support.tar_exports import both_verdicts, expect_strict, lines
 from support.wire import ask, bearer, event
 
@@ -123,7 +124,6 @@ class TestImportedMonth:
             console.append(*(event(day, start_time=f"{year}-{day}T12:00:00Z") for day in days))
 
         add("02-10", "03-10", "03-11", "04-10")
-        key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
         with console.page(cluster.admin_token, bypass_csp=True) as page:
             page.goto(f"{console.url}#/export")
             page.get_by_label("Time", exact=True).select_option(f"March {year}")
@@ -131,14 +131,18 @@ class TestImportedMonth:
             expect(status).to_have_text("The file will have 2 events.")
             complete = download(page, "complete")
             expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
-            expect(others).to_be_hidden()
+            expect(others).to_contain_text("but not that all were imported.")
             assert ids_in(complete) == ["03-10", "03-11"]
+            with page.expect_download() as saved:
+                page.get_by_role("button", name="Save the key").click()
+            daybook("verify", complete, "--key", saved.value.path(), "--strict")
+            key = saved.value.path().read_text().strip()
             expect_strict(complete, key)
 
             add("03-12", "05-10")
             page.get_by_role("button", name="Export").click()
             expect(status).to_contain_text("Nothing was saved yet")
-            expect(others).to_have_text("The file will also have 1 event from outside this period.")
+            expect(others).to_contain_text("The file will also have 1 event from outside this period.")
             plain = download(page, "tar")
             expect(others).to_be_hidden()
             assert ids_in(plain) == ["03-10", "03-11", "03-12"]

@@ -65,6 +65,7 @@ async function dryRun(path, body, report, signal) {
       removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
     notes(await previewWarnings(body.policy, signal), "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
+      body.policy !== "latest" && "The age of an imported event counts from the day of its import.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }
 

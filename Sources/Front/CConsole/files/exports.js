@@ -8,7 +8,7 @@ import { address, bodyParameters, readQuery, replayParameters, validate, words }
 import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
-import { zoneName } from "./time.js";
+import { day, zoneName } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
 /**
@@ -22,8 +22,8 @@ import { zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "With the command “daybook verify --strict”, your auditor can check that no event in the file was changed or taken out. The file also shows who logged in or changed settings.",
-  tar: "With the command “daybook verify”, your auditor can check that no event in the file was changed, but not whether one is missing.",
+  complete: "Give your auditor the file and the key. The command “daybook verify FILE --key log.vkey --strict” shows that no event was changed or taken out. The file also lists the logins and changes of settings from the same time.",
+  tar: "Give your auditor the file and the key. The command “daybook verify FILE --key log.vkey” shows that no event in the file was changed, but not whether one is missing.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -52,7 +52,9 @@ async function plan(query, choice, signal) {
   const selection = { ...query, filters: [...rest, ...edges] };
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
-  return { selection, others: others.ids.size ? `The file will also have ${foundText(others)} from outside this period.` : "" };
+  const start = recorded.recorded_since ?? "";
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `Daybook recorded these events only later, from ${day(start)} on. Your auditor can check that none was taken out since then, but not that all were imported.`,
+    others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 
 /** @param {Query} query @param {Choice} choice */
@@ -145,6 +147,8 @@ export async function showExport(parameters, signal) {
   };
   const status = make("p", { class: "wide", role: "status" });
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main" }, "Export"));
+  const saveKey = () => send("/tlog/vkey", { signal }).then(async (response) => offer("log.vkey", [await response.text()])).catch((error) => { status.textContent = errorText(error); });
+  const key = make("button", { type: "button", onclick: saveKey }, "Save the key");
   // A count that comes late must not replace what a newer count or an export has said.
   let turn = 0;
   const update = async () => {
@@ -152,6 +156,7 @@ export async function showExport(parameters, signal) {
     missing.hidden = others.hidden = true;
     others.textContent = "";
     rowsLabel.hidden = revisions.hidden = isTar(choice());
+    key.hidden = !isTar(choice());
     about.textContent = explain(choice());
     status.textContent = "Counting …";
     const isComplete = button.disabled = format.value === "complete";
@@ -170,7 +175,7 @@ export async function showExport(parameters, signal) {
     try {
       const chosen = choice();
       const next = await plan(query, chosen, signal);
-      if (showOthers(next)) throw new Error("Nothing was saved yet. Check the number of events below, and click Export again.");
+      if (showOthers(next)) throw new Error("Nothing was saved yet. Read the note below, and click Export again.");
       const totals = await save(next.selection, fileName(query, chosen), chosen, (text) => { status.textContent = text; }, signal);
       missing.textContent = totals ? describeMissing(totals) : "";
       missing.hidden = !missing.textContent;
@@ -185,7 +190,7 @@ export async function showExport(parameters, signal) {
     make("form", { class: "fields export", onsubmit: run }, make("span", null, "Events"),
       make("span", { class: "found" }, conditions.length ? conditions.map((text) => make("span", { class: "chip fixed" }, make("span", null, text))) : "All"),
       make("label", { for: "period" }, "Time", make("small", { class: "soft" }, zoneName().split(",")[0], " time")), periodChoice(query, "export"),
-      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, others, missing, make("div", { class: "wide" }, button)));
+      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, others, missing, make("div", { class: "wide" }, button, " ", key)));
   await update();
 }
 
