@@ -9,7 +9,6 @@ import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import download
-from support.program import daybook
 from support.tar_exports import both_verdicts, expect_strict, lines
 from support.wire import ask, bearer, event
 
@@ -135,7 +134,6 @@ class TestImportedMonth:
             assert ids_in(complete) == ["03-10", "03-11"]
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the key").click()
-            daybook("verify", complete, "--key", saved.value.path(), "--strict")
             key = saved.value.path().read_text().strip()
             expect_strict(complete, key)
 

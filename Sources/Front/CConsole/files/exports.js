@@ -22,8 +22,8 @@ import { day, zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "Give your auditor the file and the key. The command “daybook verify FILE --key log.vkey --strict” shows that no event was changed or taken out. The file also lists the logins and changes of settings from the same time.",
-  tar: "Give your auditor the file and the key. The command “daybook verify FILE --key log.vkey” shows that no event in the file was changed, but not whether one is missing.",
+  complete: "Give your auditor the file and the key. The command “daybook verify FILE --key $(cat log.vkey) --strict” shows that no event was changed or taken out. The file also lists the logins and changes of settings from the same time.",
+  tar: "Give your auditor the file and the key. The command “daybook verify FILE --key $(cat log.vkey)” shows that no event in the file was changed, but not whether one is missing.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
