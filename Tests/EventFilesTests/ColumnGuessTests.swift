@@ -56,7 +56,7 @@ struct ColumnGuessTests {
         ("Date,Start,End\n11/24/2026,23:50,00:10\n", "start_time=Date+Start,stop_time=Date+End"),
         (
             "Date,Duration,Time\n11/24/2026,00:00:40,8:05\n",
-            "start_time=Date+Time,duration=Duration"
+            "start_time=Date+Time,stop_time=Date+Time,duration=Duration"
         ),
         ("開始,終了\n2026-11-24,2026-11-25\n", "start_time=開始,stop_time=終了"),
         (

@@ -140,7 +140,7 @@ struct ColumnGuess {
         var completed: EventFile.Options = options
         completed.constants += Self.names.filter { isLacking($0) && options.constant($0) == nil }
             .compactMap { name in
-                let value = name == "script_name" && sources[name] == nil ? logName : nil
+                let value = name == "script_name" ? logName : nil
                 return try? EventConstant("\(name)=\(value ?? "unknown")")
             }
         if !times.hasUnusedEnds(besides: sources), sources["stop_time"] == nil,
@@ -200,7 +200,7 @@ struct ColumnGuess {
         let name: String =
             isAmbiguous && !full.contains { ",=+".contains($0) }
             ? full
-            : ColumnKey.field(of: full).split { !$0.isLetter && !$0.isNumber && $0 != "_" }
+            : ColumnKey.field(of: full).split { !$0.isLetter && !$0.isNumber && !"_.".contains($0) }
                 .joined(separator: " ")
         let isPlain: Bool = name.unicodeScalars.allSatisfy {
             ![.format, .control].contains($0.properties.generalCategory)
@@ -263,7 +263,11 @@ struct ColumnGuess {
 
     /// What the rows leave open about the flags, as sentences.
     func doubts() -> [String] {
-        guard let sources = sources() else { return [] }
+        guard var sources = sources() else { return [] }
+        // A list of all columns gives each only one use.
+        if sources["stop_time"] == sources["start_time"], flags()?[1].contains("=") != true {
+            sources["stop_time"] = nil
+        }
         func shown(_ column: Int) -> String {
             let name = keys[column].isEmpty ? "column \(column + 1)" : header?.cells[column] ?? ""
             let cell = rows.map { $0[column] }.first { !$0.isEmpty } ?? ""
@@ -289,6 +293,12 @@ struct ColumnGuess {
                 )
             } else if name != stated("script_name"), !jobs.isSure {
                 doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
+            }
+            let blanks: Int = rows.count { $0[name].isEmpty }
+            if blanks > 0, options.constant("script_name") == nil {
+                doubts.append(
+                    "\(shown(name)) is empty in \(blanks) of the first \(rows.count) rows. Such rows get script_name=\(logName ?? "unknown")."
+                )
             }
         } else if options.constant("script_name") == nil {
             doubts.append(

@@ -101,9 +101,11 @@ struct EventCompletion {
 
     var warnings: [String] {
         var warnings = (unseen ?? []).map {
-            "the events have no member \($0.abbreviated)"
-                + (omitted.contains(ColumnKey($0)) ? " to leave out" : "")
-                + ($0.contains(".") ? " (nested members are not read: move it up with jq)" : "")
+            let advice: String =
+                $0.contains(".")
+                ? " (a nested one is left out only with the member that holds it)" : ""
+            return "the events have no member \($0.abbreviated)"
+                + (omitted.contains(ColumnKey($0)) ? " to leave out\(advice)" : "")
         }
         if let text = durationWithoutUnit {
             warnings.append(
@@ -251,15 +253,20 @@ struct EventCompletion {
         var (members, used): ([(name: String, json: [UInt8])], Set<Int>) = ([], [])
         for (assignment, key) in zip(options.assignments, assignedKeys) {
             let found = nodes[key] ?? assignment.dateAndTime?.compactMap { nodes[$0]?.first } ?? []
-            guard !found.isEmpty else { continue }
+            let nested: Int? =
+                found.isEmpty && assignment.target != nil
+                ? document.nestedValue(at: assignment.column, in: event) : nil
+            guard !found.isEmpty || nested != nil else { continue }
             unseen?.removeAll { $0 == assignment.column }
             used.formUnion(found)
-            let values = (nodes[key] == nil ? found : [found[0]]).map(document.value(of:))
+            let values: [Int] =
+                nested.map { [$0] }
+                ?? (nodes[key] == nil ? found : [found[0]]).map(document.value(of:))
             guard let target = assignment.target,
                 !values.contains(where: { document.kind($0) == .null })
             else { continue }
             // A date is no value without its time of day: a run that has not stopped may have one.
-            if nodes[key] == nil,
+            if nodes[key] == nil, nested == nil,
                 values.count < 2
                     || ForeignTime.isBlank(Self.text(of: Array(event[document[values[1]].range])))
             {

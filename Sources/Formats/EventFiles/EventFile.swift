@@ -48,7 +48,17 @@ package struct EventFile {
         /// The columns of `=COLUMN`.
         var omissions: [String] { assignments.filter { $0.target == nil }.map(\.column) }
 
-        func constant(_ name: String) -> String? { constants.last { $0.name == name }?.value }
+        package func constant(_ name: String) -> String? {
+            constants.last { $0.name == name }?.value
+        }
+
+        /// How to give `target` the column from which a member of the notes comes.
+        package func advice(toUse note: String, as target: String) -> String {
+            if case .inOrder? = columns { return "call its column \(target) in --columns" }
+            let column: String = assignments.first { $0.target?.member == note }?.column ?? note
+            // Punctuation does not count in a name, and a comma would end it.
+            return "add \(target)=\(column.filter { $0 != "," }) to --columns"
+        }
 
         /// The required parameters that no flag supplies.
         var neededParameters: [String] {

@@ -8,6 +8,8 @@ struct JSONSample {
     /// In the order in which they first occur.
     private var names: [String] = []
     private var objects: [[String: String]] = []
+    /// Members of members that are named like a duration, such as `stats.duration`.
+    private var nestedDurations: Set<String> = []
 
     /// Whether the text begins as JSON does, and not as `[Start],[End]` or `{6F9619FF-…}`.
     static func isJSON(_ text: ArraySlice<UInt8>) -> Bool {
@@ -27,19 +29,20 @@ struct JSONSample {
             bytes[first] == UInt8(ascii: "{"),
             let end = try? document.parseFirst(bytes.span, in: first..<bytes.count)
         {
-            var (object, next): ([String: String], Int?) = (
-                [:], document.firstChild(of: document.root)
-            )
-            while let node = next {
-                next = document.nextName(after: node, in: document.root)
-                let (name, value) = (
-                    document.string(node, from: bytes.span) ?? "", document.value(of: node)
-                )
-                if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
-                guard ![.null, .object, .array].contains(document.kind(value)) else { continue }
-                object[name] =
-                    document.string(value, from: bytes.span)
+            func text(_ value: Int) -> String? {
+                guard ![.null, .object, .array].contains(document.kind(value)) else { return nil }
+                return document.string(value, from: bytes.span)
                     ?? String(decoding: bytes[document[value].range], as: UTF8.self)
+            }
+            var object: [String: String] = [:]
+            for (name, value) in document.namedValues(of: document.root, in: bytes) {
+                if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
+                object[name] = text(value)
+                for (inner, value) in document.namedValues(of: value, in: bytes)
+                where !(name + inner).contains(".") && ColumnHints(inner).durationTarget != nil {
+                    nestedDurations.insert("\(name).\(inner)")
+                    object["\(name).\(inner)"] = text(value)
+                }
             }
             objects.append(object)
             offset = end
@@ -67,6 +70,9 @@ struct JSONSample {
 
     private var table: TableSample {
         var text = TextWindow()
+        // Several durations are those of a run's parts.
+        let names: [String] =
+            names + (nestedDurations.count == 1 ? nestedDurations.subtracting(names) : [])
         for row in [names] + objects.map({ object in names.map { object[$0] ?? "" } }) {
             let cells = row.map { "\"\($0.replacing("\"", with: "\"\""))\"" }
             text.bytes += (cells.joined(separator: ",") + "\n").utf8

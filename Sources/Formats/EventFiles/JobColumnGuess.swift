@@ -23,9 +23,11 @@ struct JobColumnGuess {
         "user", "usuario", "account", "first", "last", "full", "customer", "owner", "author",
         "operator", "by", "mail", "email", "token", "key", "pass", "password", "desc",
         "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
-        "uuid", "guid", "commit", "branch", "mode", "application", "env", "environment", "trigger",
+        "uuid", "guid", "commit", "branch", "application", "env", "environment", "trigger",
         "severity", "status", "state", "result", "count", "size", "version", "url",
     ]
+    /// With these, a step says how far a run got, as in `current_stage`.
+    private static let progressWords: Set<String> = ["current", "last", "latest", "final", "next"]
     /// With fewer points, the log is more likely that of a single job.
     private static let enough: Int = 2
     /// A header with so many points says that it names the job.
@@ -78,6 +80,7 @@ struct JobColumnGuess {
         }
         let last: String = words.last ?? ""
         if let points = known(last) {
+            guard points >= plain || progressWords.isDisjoint(with: words) else { return nil }
             return ending.isEmpty && isNamed ? max(points, 6) : points - (endings[ending] ?? 0)
         }
         let isOther = words.contains {

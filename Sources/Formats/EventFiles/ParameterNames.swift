@@ -39,7 +39,12 @@ struct ParameterNames {
     /// `assignments` give a use to further names.
     init(_ parameters: [EventParameter], assignments: [ColumnAssignment] = []) {
         known = parameters.map { Array($0.name.utf8) }
-        assigned = Set(assignments.flatMap { [ColumnKey($0.column)] + ($0.dateAndTime ?? []) })
+        assigned = Set(
+            assignments.flatMap { assignment -> [ColumnKey] in
+                let outer = String(assignment.column.prefix { $0 != "." })
+                return [ColumnKey(assignment.column), ColumnKey(outer)]
+                    + (assignment.dateAndTime ?? [])
+            })
     }
 
     /// Those that were found since the last call.

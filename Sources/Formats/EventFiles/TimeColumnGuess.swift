@@ -50,7 +50,8 @@ struct TimeColumnGuess {
             let (target, column) = duration(of: start, besides: Array(times.joined()))
         {
             if stop == nil, !isNamed,
-                hints[start[0]].isStop || hasStartRows || isEnd(start, of: column, as: target)
+                hints[start[0]].isStop || hasStartRows
+                    || hasClock(start) && isEnd(start, of: column, as: target)
             {
                 stop = start
             }
@@ -71,7 +72,11 @@ struct TimeColumnGuess {
         let others = all.filter { $0 != start && $0 != stop }.prefix(3).map { shown($0[0]) }
         let choice = others.isEmpty ? "" : " Other times: \(others.joined(separator: ", "))."
         let name = shown(start[0])
-        if stop == start { return ["\(name) is taken as the end of a run.\(choice)"] }
+        if stop == start {
+            return [
+                "\(name) is taken as the end of a run. If it is the start, leave out stop_time.\(choice)"
+            ]
+        }
         if let stop {
             return [
                 "A run is taken to last from \(name) to \(shown(stop[stop.count - 1])).\(choice)"
@@ -114,7 +119,8 @@ struct TimeColumnGuess {
         return nil
     }
 
-    /// Whether runs would overlap if the time were their start, and hardly if it is their end.
+    /// A row that knows its duration was written after the run, unless its time is named like
+    /// `submitted`. The other reading wins if far fewer runs overlap in it.
     private func isEnd(_ time: [Int], of duration: Int, as target: String) -> Bool {
         let runs: [(time: Double, length: Double)] = rows.compactMap { row in
             guard let seconds = CellTime.seconds(text(time, row)),
@@ -123,9 +129,12 @@ struct TimeColumnGuess {
             return (seconds, Double(length) / 1e6)
         }.sorted { $0.time < $1.time }
         let pairs = zip(runs, runs.dropFirst())
-        let asStart = pairs.count { $0.length > $1.time - $0.time + 1 }
-        let asEnd = pairs.count { $1.length > $1.time - $0.time + 1 }
-        return asStart >= 2 && 4 * asEnd <= asStart
+        let hasSeconds: Bool = runs.contains { $0.time.truncatingRemainder(dividingBy: 60) != 0 }
+        let precision: Double = hasSeconds ? 1 : 60
+        let asStart = pairs.count { $0.length > $1.time - $0.time + precision }
+        let asEnd = pairs.count { $1.length > $1.time - $0.time + precision }
+        let isEarly: Bool = hints[time[0]].isBookkeeping && !hints[time[0]].isModification
+        return isEarly ? asStart > 4 * asEnd : asEnd <= 4 * asStart
     }
 
     /// A column of stops that cannot be read, or is empty, must not pass for runs without a length.

@@ -1,6 +1,7 @@
 """Invented job logs in the shapes that other programs write, imported with the flags that `append` suggests."""
 
 import json
+import re
 import shlex
 
 import pytest
@@ -17,7 +18,7 @@ WITH_STOPS = {
     "2026-11-24,2026-11-24 08:01:30,a1,full,Backup,2026-11-24 08:00:00,OK\n"
     "2026-11-24,2026-11-24 09:01:00,a2,full,Import,2026-11-24 09:00:00,Error 301\n",
     "millis.csv": "timestamp,task,duration_ms,success\n"
-    "20261124T080000Z,Backup,90000,True\n20261124T090000Z,Import,5,False\n",
+    "20261124T080130Z,Backup,90000,True\n20261124T090000Z,Import,5,False\n",
     "parallel.tsv": "Seq\tStarttime\tJobRuntime\tExitval\tCommand\n"
     "1\t1795507200.000\t  90.000\t0\tBackup\n2\t1795510800.000\t  1.5\t2\tImport\n",
     "ends.csv": "[Step],[Finished],[Elapsed],[Result]\n"
@@ -25,7 +26,7 @@ WITH_STOPS = {
     "trace.csv": "Start,End,Script,Message\n2026-11-24 08:00,2026-11-24 08:01:30,Backup,done\n"
     '2026-11-24 09:00,NULL,Import,"failed\n[SQL: select 1]"\n',
     "range.csv": "Timestamp,Ticker,Start_Date,End_Date,elapsed_sec,is_success\n"
-    "2026-11-24 03:00:00 ET,Backup,2019-09-25,2020-10-21,90,true\n"
+    "2026-11-24 03:01:30 ET,Backup,2019-09-25,2020-10-21,90,true\n"
     "2026-11-24 04:00:00 ET,Import,2019-09-25,2020-10-21,1,false\n",
     "bare.csv": "2026-11-24T08:00Z,Backup,ok,2026-11-24T08:01:30Z\n2026-11-24T09:00Z,Import,failed,2026-11-24T09:01Z\n",
     "cancelled.csv": "dag_id,task_id,job_type,start_date,end_date,state\n"
@@ -36,9 +37,11 @@ WITH_STOPS = {
     "local.csv": "job,datetime,completed_at,duration_s,error_reason\n"
     "Backup,2026-11-24 05:01:30,2026-11-24T08:01:30Z,90,\nImport,2026-11-24 06:01:00,2026-11-24T09:01:00Z,60,disk full\n",
     "total.csv": "job,date,total_runtime,time,num_errors\n"
-    "Backup,2026-11-24 08:00,00:01:30,,0\nImport,2026-11-24 09:00,00:01:00,,2\n",
-    "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:00:00","duration":"1m 30s","rc":0}\n'
+    "Backup,2026-11-24 08:01:30,00:01:30,,0\nImport,2026-11-24 09:00,00:01:00,,2\n",
+    "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:01:30","duration":"1m 30s","rc":0}\n'
     '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
+    "nested.json": '{"job":"Backup","at":"2026-11-24 08:01:30","stats":{"rows":5,"duration_ms":90000},"rc":0}\n'
+    '{"job":"Import","at":"2026-11-24 09:00:00","stats":{"duration_ms":5},"rc":3}\n',
     "wrapped.json": json.dumps(
         {
             "total": 2,
@@ -100,13 +103,28 @@ def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_name
     assert "1 row is the same in every column" in done.stderr
 
 
-def test_a_time_is_the_end_if_runs_would_overlap_otherwise(append):
-    log = "timestamp,step,seconds\n" + "".join(
-        f"2026-11-24 08:{minute:02},Copy,{seconds}\n"
-        for minute, seconds in ((5, 300), (6, 60), (16, 600), (17, 60))
-    )
-    assert "is taken as the end of a run" in append(log, "--dry-run", code=1).stderr
-    assert "2026-11-24T08:00:00" in append(log, *suggested(append, log), "--dry-run").stdout
+@pytest.mark.parametrize(
+    ("header", "runs", "taken"),
+    [
+        ("timestamp", ((5, 300), (30, 60)), "end"),
+        ("timestamp", ((0, 60), (1, 600), (11, 60), (12, 300)), "start"),
+        ("submitted", ((0, 300), (30, 60)), "start"),
+        ("submitted", ((5, 300), (6, 60), (16, 600), (17, 60)), "end"),
+    ],
+)
+def test_a_time_beside_a_duration_is_the_end_unless_its_name_or_overlaps_say_otherwise(append, header, runs, taken):
+    log = f"{header},step,seconds\n" + "".join(f"2026-11-24 08:{at:02},Copy,{took}\n" for at, took in runs)
+    assert f"is taken as the {taken} of a run" in append(log, "--dry-run", code=1).stderr
+    first = append(log, *suggested(append, log), "--dry-run", "--json").rows[0]["event"]
+    assert first["start_time_utc"][:19] == "2026-11-24T08:00:00"
+
+
+def test_a_nested_member_is_read_but_not_left_out(append):
+    log = json.dumps({"job": "A", "at": "2026-11-24 08:00", "stats": {"took": {"s": 90}, "pin": 7}})
+    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,duration_s=stats.took.s,=stats.pin"]
+    done = append(log, *flags, "--dry-run")
+    assert "2026-11-24 08:01:30" in done.stdout
+    assert "no member stats.pin to leave out" in done.stderr and "stats.took" not in done.stderr
 
 
 @pytest.mark.parametrize(
@@ -120,6 +138,8 @@ def test_a_time_is_the_end_if_runs_would_overlap_otherwise(append):
         ("command,name", "cp -r -p /a /b /{kind},{kind}", "script_name=name"),
         ("dataset_changed,action_type", "{kind}.csv,{kind}", "script_name=action_type"),
         ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=log"),
+        ("mode,rows", "{kind},1", "script_name=mode"),
+        ("current_stage,rows", "{kind},1", "script_name=log"),
         ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
 )
@@ -186,7 +206,9 @@ def test_a_run_in_progress_has_no_stop(append):
         ),
         ("at,job,task\n2026-11-24 08:00,A,B\n", "job (“A”) is taken as the job's name. Others: task"),
         ("2026-11-24 08:00,Backup,GREEN\n", "column 3 (“GREEN”) is taken as the host"),
-        ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the end, name it as stop_time too"),
+        ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the start, leave out stop_time"),
+        ("at,job,took\n2026-11-24,A,5s\n", "If it is the end, name it as stop_time too"),
+        ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=log."),
         ("at,job,sms_failed\n2026-11-24 08:00,A,2\n", "sms_failed (“2”) fails a run"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
         ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
@@ -238,11 +260,45 @@ def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
     )
 
 
-def test_other_flags_for_the_same_rows_are_a_warning(append):
+def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_time(server, append):
     log = "job,start,status\nAgain,2026-11-24 01:00,failed\n"
-    flags = suggested(append, log)
-    append(log, *flags)
-    assert "imported before with other flags" in append(log, *flags[:-1]).stderr
+    right = suggested(append, log)
+    wrong = [*right[:-1], "--application", "planoorder"]
+
+    def stored():
+        (row,) = server.run("search", "--query", "script:Again", "--json").rows
+        return row["application"], row["outcome"]
+
+    def advice(done):
+        return "--set", re.search(r"--set (updated_in=\S+)", done.stderr)[1]
+
+    append(log, *right)
+    done = append(log, *wrong)
+    assert "imported before with other flags" in done.stderr and "moves an event to planoorder" in done.stderr
+    assert stored() == ("planoorder", "ok")
+    append(log, *right, *advice(done))
+    assert stored() == ("planox2", "failed")
+    for flags, meant in ((wrong, ("planoorder", "ok")), (right, ("planox2", "failed"))):
+        done = append(log, *flags)
+        assert "outcomes in the file" in done.stdout and "may differ from the file" in done.stderr
+        assert stored() != meant
+        append(log, *flags, *advice(done))
+        assert stored() == meant
+
+
+def test_advice_names_the_column_of_a_renamed_note(append):
+    log = "job,start,pump\nA,2026-11-24 01:00,FAIL\n"
+    flags = [*suggested(append, log), "--dry-run", "--columns"]
+    columns = "script_name=job,start_time=start,notes.eror=pump"
+    assert "add outcome=pump to --columns" in append(log, *flags, columns).stderr
+    assert "1 failed" in append(log, *flags, f"{columns},outcome=pump").stdout
+
+
+@pytest.mark.parametrize(("zone", "offset", "count"), [("UTC", "", 1), ("UTC", "Z", 0), ("Europe/Vienna", "", 0)])
+def test_times_that_become_utc_by_default_get_one_note(server, append, zone, offset, count):
+    server.run("application", "update", "planoorder", "--time-zone", zone)
+    log = HEADER + "".join(f"\n{name},S,h,f,2026-11-24 08:00{offset}" for name in "ab")
+    assert append(log, "--application", "planoorder", "--dry-run").stderr.count("are read as UTC") == count
 
 
 def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):

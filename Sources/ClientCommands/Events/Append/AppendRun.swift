@@ -80,11 +80,7 @@ struct AppendRun: ~Copyable {
                 "events that were recorded earlier keep their dates. If those were misread, post "
                     + "the events again with dates such as 2026-11-02")
         }
-        if totals.duplicates > 0, let application = plan.application {
-            tell(
-                "events that were already there keep their application and times, also if that is "
-                    + "not \(application)")
-        }
+        rows.explainEarlierEvents(application: plan.application)
     }
 
     /// For an export of this cluster, which has all of its rows.
@@ -215,7 +211,7 @@ struct AppendRun: ~Copyable {
         case .refused(let refusal): report(event.line, refusal.description)
         case .unreadable(let reason): report(event.line, reason)
         case .recorded(_, let isRevision): rows.add(event, isRevision: isRevision)
-        case .duplicate: rows.add(event)
+        case .duplicate: rows.add(event, isDuplicate: true)
         default: break
         }
         place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)

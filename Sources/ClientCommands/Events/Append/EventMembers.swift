@@ -1,6 +1,7 @@
 import Bytes
 import EventFiles
 import JSON
+import Records
 import Times
 
 /// The members of an event that decide how it is read: its application and its times.
@@ -29,6 +30,12 @@ struct EventMembers {
         let stop = text("stop_time")
         guard !beginsWithYear(start) || stop.map(beginsWithYear) == false else { return [] }
         return [start, stop].compactMap(\.self).map(unescaped)
+    }
+
+    /// Whether its start is read in its application's time zone.
+    var lacksOffset: Bool {
+        guard let start = text("start_time") else { return false }
+        return (try? WrittenTime(bytes.span, document[start].content))?.namesZone == false
     }
 
     /// For a row of an export: the moments that its start and stop were recorded as.

@@ -1,3 +1,4 @@
+import Bytes
 import EventFiles
 import HTTPWire
 import JSON
@@ -44,7 +45,9 @@ struct ImportPlan {
     /// By the name in the event. nil: the gateway refuses events with that name.
     private var settings: [String: Settings?] = [:]
     private var evidence: [String: DateEvidence] = [:]
-    private var zones: [String: ZoneRules?] = [:]
+    /// The names of applications' time zones, by slug.
+    private var zones: [String: String?] = [:]
+    private var hasToldOfUTC: Bool = false
     private var warnings = Warnings()
 
     /// Throws unless the gateway would honour `--no-alerts`.
@@ -186,7 +189,7 @@ struct ImportPlan {
                 "the token belongs to no application, so neither do events that name none: "
                     + "applications' tokens will not see them, and times without an offset are "
                     + "read as UTC. Use --application SLUG; it does not move events that are "
-                    + "already recorded")
+                    + "already recorded with the same content")
         }
         let recorded: [DateOrder] = recordedOrders
         if recorded.isEmpty {
@@ -196,14 +199,23 @@ struct ImportPlan {
             eventOrder = recorded[0]
         }
         let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
-        let zone = event.duration == nil ? nil : zone(of: settings[name]??.application ?? name)
+        let slug: String = settings[name]??.application ?? name
+        if !hasToldOfUTC, !slug.isEmpty, members.lacksOffset, zoneName(of: slug) == "UTC" {
+            hasToldOfUTC = true
+            Warnings.print(
+                "note: times without an offset are read as UTC. If they are local, set the zone "
+                    + "before they are recorded: daybook application update \(ShellWord.quoted(slug)) --time-zone ZONE"
+            )
+        }
+        let zone: ZoneRules? =
+            event.duration == nil ? nil : zoneName(of: slug).flatMap { TimeZones.ofThisMachine[$0] }
         event = members.finishing(event, sharesDate: sharesDate, order: order, zone: zone)
         guard let application else { return event }
         return members.event(event, application: application)
     }
 
-    /// nil if the gateway does not say, or this machine does not know it.
-    private mutating func zone(of slug: String) -> ZoneRules? {
+    /// nil if the gateway does not say.
+    private mutating func zoneName(of slug: String) -> String? {
         if let known = zones[slug] { return known }
         guard zones.count < Self.applicationLimit else { return nil }
         let read = IdempotentRequest.post("/api/v1/applications/read", [("slug", slug)])
@@ -215,9 +227,8 @@ struct ImportPlan {
             let root = response.document.root
             return response.optionalText("time_zone", response.member("data", root) ?? root)
         }.first
-        let zone = name.flatMap { TimeZones.ofThisMachine[$0] }
-        zones.updateValue(zone, forKey: slug)
-        return zone
+        zones.updateValue(name, forKey: slug)
+        return name
     }
 
     /// Whether the last event needs a request of its own, because its dates have another order.

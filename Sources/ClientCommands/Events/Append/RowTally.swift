@@ -1,6 +1,7 @@
 import Bytes
 import EventFiles
 import JSON
+import Linux
 import Records
 
 /// What the accepted rows of an import say: their outcomes, and whatever suggests that they were misread.
@@ -18,9 +19,9 @@ struct RowTally {
         var count: UInt64 = 0
     }
 
+    private let options: EventFile.Options
     /// Whether flags have made the notes of columns, any of which may be the status.
     private let hasColumns: Bool
-    private let derivesID: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
     /// By the member, the outcome and the first word.
@@ -31,19 +32,25 @@ struct RowTally {
     private var starts: [Int: Int] = [:]
     /// By the name of the member.
     private var kinds: [String: Kind] = [:]
-    /// Rows with a derived id that were recorded before with other content.
+    /// Events that were recorded before this import with other content.
     private var replacedCount: UInt64 = 0
+    /// Whether one of them has a derived id, so that its row is the same and only the flags differ.
+    private var hasOtherFlags: Bool = false
+    /// Whether a row was recorded before this import with the same content, perhaps not as the newest revision.
+    private var hasKnownRows: Bool = false
+    /// Whether a row has an `updated_in` that `--set` does not replace.
+    private var hasOwnUpdatedIn: Bool = false
     /// What `--columns` would need to judge the statuses that decide nothing.
     private var statusAdvice: String = ""
     private var movedID: Finding?
     private var repeatedCount: UInt64 = 0
 
     init(_ options: EventFile.Options) {
-        derivesID = options.derivesID
+        self.options = options
         hasColumns = options.keepsOtherColumns || options.columns != nil
     }
 
-    mutating func add(_ event: FileEvent, isRevision: Bool = false) {
+    mutating func add(_ event: FileEvent, isRevision: Bool = false, isDuplicate: Bool = false) {
         guard case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil
         else {
             return
@@ -64,14 +71,21 @@ struct RowTally {
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
         let isDerived =
-            derivesID
+            options.derivesID
             && bytes[document[id].range].starts(with: "\"\(EventParameter.derivedIDPrefix)".utf8)
-        if isRevision, isDerived { replacedCount += 1 }
+        if let node = member("updated_in"),
+            document.string(node, from: bytes.span) != options.constant("updated_in")
+        {
+            hasOwnUpdatedIn = true
+        }
         let (key, time) = (
             bytes[document[id].range].hashValue, bytes[document[start].range].hashValue
         )
         guard let first = starts[key] else {
             if starts.count < Self.idLimit { starts[key] = time }
+            if isRevision { replacedCount += 1 }
+            hasOtherFlags = hasOtherFlags || isRevision && isDerived
+            hasKnownRows = hasKnownRows || isDuplicate
             return
         }
         if isDerived {
@@ -108,9 +122,11 @@ struct RowTally {
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
                 if kind == .status, Int(text) != nil {
-                    statusAdvice = ". For exit codes, use --columns notes.exit_code=COLUMN"
+                    statusAdvice =
+                        ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
                 } else if let meant = StatusWords.outcome(ofJob: text), meant != outcome {
-                    statusAdvice = ". If it is a job's status, add outcome=\(name) to --columns"
+                    statusAdvice =
+                        ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
                 }
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
@@ -170,7 +186,7 @@ struct RowTally {
     func text(skipped: UInt64) -> String {
         let counts = EventOutcome.allCases.map { "\(outcomes[Int($0.rawValue)]) \($0.name)" }
         guard outcomes.contains(where: { $0 > 0 }) else { return "" }
-        return "outcomes: \(counts.joined(separator: ", "))"
+        return "outcomes\(hasKnownRows ? " in the file" : ""): \(counts.joined(separator: ", "))"
             + (skipped > 0 ? "; \(Counted.text(skipped, "row")) skipped" : "") + "\n"
     }
 
@@ -183,6 +199,32 @@ struct RowTally {
             JSONWriter.append(outcomes[Int(outcome.rawValue)], to: &output)
         }
         counts.close(to: &output)
+    }
+
+    /// Flags that make each row differ from all earlier revisions of its event; nil if none do.
+    private var renewal: String? {
+        hasOwnUpdatedIn ? nil : "--set updated_in=import-\(Clock.wallMicroseconds() / 1_000)"
+    }
+
+    /// Says what became of events that an earlier import has recorded. `application`: that of the flag.
+    func explainEarlierEvents(application: String?) {
+        if hasKnownRows, hasColumns || application != nil {
+            let other: String = application.map { " (also if that is not \($0))" } ?? ""
+            let advice: String? = renewal.map { " To make them match this file, add \($0)" }
+            Warnings.print(
+                "note: events that were already there keep their application\(other), their times "
+                    + "and any later revision, so they may differ from the file.\(hasColumns ? advice ?? "" : "")"
+            )
+        }
+        guard replacedCount > 0, hasOtherFlags || application != nil else { return }
+        let advice: String? = renewal.map {
+            " To undo that, import again with the earlier flags and \($0)"
+        }
+        Warnings.print(
+            "\(hasOtherFlags ? "warning" : "note"): \(Counted.text(replacedCount, "row was", "rows were")) "
+                + "imported before with other \(hasOtherFlags ? "flags" : "content"), and got a new revision. "
+                + "That moves an event to \(application ?? "the application of this import") if it had another application."
+                + (hasOtherFlags ? advice ?? "" : ""))
     }
 
     func printWarnings() {
@@ -204,14 +246,9 @@ struct RowTally {
         for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
             Warnings.print(
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
-                    + "count as failed (\(rows(finding))). If it should decide, add "
-                    + "\(kinds[name] == .error ? "notes.error" : "outcome")=\(name) to --columns")
-        }
-        if replacedCount > 0 {
-            Warnings.print(
-                "warning: \(Counted.text(replacedCount, "row was", "rows were")) imported before with other flags, and "
-                    + "got a new revision. To undo that, import again with the earlier flags and --set updated_in=undo"
-            )
+                    + "count as failed (\(rows(finding))). If it should decide, "
+                    + options.advice(
+                        toUse: name, as: kinds[name] == .error ? "notes.error" : "outcome"))
         }
         if let movedID {
             Warnings.print(
