@@ -39,7 +39,7 @@ struct JSONSample {
                 if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
                 object[name] = text(value)
                 for (inner, value) in document.namedValues(of: value, in: bytes)
-                where !(name + inner).contains(".") && ColumnHints(inner).durationTarget != nil {
+                where !(name + inner).contains(".") && Self.isDuration(inner) {
                     nestedDurations.insert("\(name).\(inner)")
                     object["\(name).\(inner)"] = text(value)
                 }
@@ -47,6 +47,12 @@ struct JSONSample {
             objects.append(object)
             offset = end
         }
+    }
+
+    /// Nested members are about anything, so only the plainest words count.
+    private static func isDuration(_ name: String) -> Bool {
+        ["duration", "elapsed"].contains(where: name.lowercased().contains)
+            && ColumnHints(name).durationTarget != nil
     }
 
     var hasTimes: Bool { objects.contains { $0.values.contains { CellTime.time($0) != nil } } }

@@ -24,7 +24,7 @@ struct JobColumnGuess {
         "operator", "by", "mail", "email", "token", "key", "pass", "password", "desc",
         "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
         "uuid", "guid", "commit", "branch", "application", "env", "environment", "trigger",
-        "severity", "status", "state", "result", "count", "size", "version", "url",
+        "severity", "status", "state", "result", "count", "size", "version", "url", "preview",
     ]
     /// With these, a step says how far a run got, as in `current_stage`.
     private static let progressWords: Set<String> = ["current", "last", "latest", "final", "next"]
@@ -96,11 +96,12 @@ struct JobColumnGuess {
 
     /// Names are short, and some come again. One value tells no jobs apart, and numbered ones are runs.
     private static func points(_ cells: [String]) -> Int {
-        func isMostly(_ test: (String) -> Bool) -> Bool {
-            2 * cells.count(where: test) > cells.count
+        let filled: [String] = cells.filter { !ForeignTime.isBlank($0) }
+        let prose: Int = filled.count {
+            $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@")
         }
-        let isProse = isMostly { $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") }
-        let form = (isProse ? -3 : 0) + (isMostly(ForeignTime.isBlank) ? -4 : 0)
+        let form: Int =
+            (2 * prose > filled.count ? -3 : 0) + (2 * filled.count < cells.count ? -4 : 0)
         guard cells.count > 2 else { return form }
         let different = Set(cells).count
         return form

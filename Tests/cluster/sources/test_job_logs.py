@@ -40,7 +40,7 @@ WITH_STOPS = {
     "Backup,2026-11-24 08:01:30,00:01:30,,0\nImport,2026-11-24 09:00,00:01:00,,2\n",
     "lines.json": '{"stage":"Backup","date":"2026-11-24","time":"08:01:30","duration":"1m 30s","rc":0}\n'
     '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
-    "nested.json": '{"job":"Backup","at":"2026-11-24 08:01:30","stats":{"rows":5,"duration_ms":90000},"rc":0}\n'
+    "nested.json": '{"job":"Backup","at":"2026-11-24 08:01:30","stats":{"tempo":5,"duration_ms":90000},"rc":0}\n'
     '{"job":"Import","at":"2026-11-24 09:00:00","stats":{"duration_ms":5},"rc":3}\n',
     "wrapped.json": json.dumps(
         {
@@ -139,7 +139,7 @@ def test_a_nested_member_is_read_but_not_left_out(append):
         ("dataset_changed,action_type", "{kind}.csv,{kind}", "script_name=action_type"),
         ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=log"),
         ("mode,rows", "{kind},1", "script_name=mode"),
-        ("current_stage,rows", "{kind},1", "script_name=log"),
+        ("current_stage,script_preview", "{kind},{kind}", "script_name=log"),
         ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
 )
