@@ -302,7 +302,7 @@ struct ColumnGuess {
             }
         } else if options.constant("script_name") == nil {
             doubts.append(
-                "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown"). Correct it before you import, because the ids depend on it.\(choice)"
+                "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown"). Correct it before you import, because the ids depend on it: a log that was imported before needs the same name again.\(choice)"
             )
         }
         for (parameter, noun) in [("host_name", "host"), ("file_name", "file")] where header == nil

@@ -132,7 +132,7 @@ class TestOpenOrders:
         said = importer.pipe(importer.file(*DAY_FIRST))
         assert "cannot be checked in advance" in said and "use --date-order dmy" in said, said
         path = importer.file(*DAY_FIRST)
-        assert "warning" not in importer.pipe(path, "--date-order", "dmy")
+        assert importer.pipe(path, "--date-order", "dmy") == "", "what it says"
         assert importer.days(path) == DAY_FIRST_DAYS
         importer.append(path, "--date-order", "first").expect(2, "mdy, dmy or ymd")
 

@@ -117,7 +117,7 @@ class TestFiles:
         said = server.run("append", INPUTS / row.file, *row.flags, token=server.token, code=row.code).stderr
         for text in row.says:
             assert text in said
-        assert row.says or all("times without an offset" in line for line in said.splitlines())
+        assert row.says or not said
         found = {event["unique_id"]: event for event in recorded(server)[before:]}
         assert sorted(found) == sorted(row.recorded)
         for unique_id, members in row.recorded.items():

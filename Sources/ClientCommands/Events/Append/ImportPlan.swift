@@ -47,7 +47,8 @@ struct ImportPlan {
     private var evidence: [String: DateEvidence] = [:]
     /// The names of applications' time zones, by slug.
     private var zones: [String: String?] = [:]
-    private var hasToldOfUTC: Bool = false
+    /// Whether the note on UTC is still due. A scheduled import does not get it, or cron would mail it each time.
+    private var notesUTC: Bool
     private var warnings = Warnings()
 
     /// Throws unless the gateway would honour `--no-alerts`.
@@ -56,6 +57,7 @@ struct ImportPlan {
             client: client, waitSeconds: waitSeconds,
             suppressesAlerts: arguments.isSet("no-alerts"))
         application = try ImportFlags.application(arguments)
+        notesUTC = arguments.isSet("dry-run") || StandardStream.error.isTerminal
         statedOrder = try ImportFlags.dateOrder(arguments)
         sharesDate = try ImportFlags.columns(arguments)?.sharesDate ?? false
         (dateOrder, requestOrder, eventOrder) = (statedOrder, statedOrder, statedOrder)
@@ -200,8 +202,8 @@ struct ImportPlan {
         }
         let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
         let slug: String = settings[name]??.application ?? name
-        if !hasToldOfUTC, !slug.isEmpty, members.lacksOffset, zoneName(of: slug) == "UTC" {
-            hasToldOfUTC = true
+        if notesUTC, !slug.isEmpty, members.lacksOffset, zoneName(of: slug) == "UTC" {
+            notesUTC = false
             Warnings.print(
                 "note: times without an offset are read as UTC. If they are local, set the zone "
                     + "before they are recorded: daybook application update \(ShellWord.quoted(slug)) --time-zone ZONE"
