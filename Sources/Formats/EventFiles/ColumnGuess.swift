@@ -302,7 +302,7 @@ struct ColumnGuess {
             }
         } else if options.constant("script_name") == nil {
             doubts.append(
-                "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown"). Correct it before you import, because the ids depend on it: a log that was imported before needs the same name again.\(choice)"
+                "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown").\(choice)"
             )
         }
         for (parameter, noun) in [("host_name", "host"), ("file_name", "file")] where header == nil
@@ -326,6 +326,24 @@ struct ColumnGuess {
         where target == "notes.error" && !hints[column].isExitCodeOrError {
             doubts.append(
                 "\(shown(column)) fails a run wherever it is not zero. If it only counts items, leave out notes.error."
+            )
+        }
+        return doubts + cautions(start: sources["start_time"])
+    }
+
+    /// What is hard to correct once the rows are recorded.
+    private func cautions(start: [Int]?) -> [String] {
+        var doubts: [String] = []
+        if let start, let row = rows.first,
+            CellTime.time(start.map { row[$0] }.joined(separator: " "))?.namesZone == false
+        {
+            doubts.append(
+                "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
+            )
+        }
+        if flags()?.contains("--derive-id") == true, flags()?.contains("--set") == true {
+            doubts.append(
+                "Correct the names in --set before the first import, and keep them: with other names, the rows are recorded again."
             )
         }
         return doubts

@@ -42,7 +42,8 @@ struct ParameterNames {
         assigned = Set(
             assignments.flatMap { assignment -> [ColumnKey] in
                 let outer = String(assignment.column.prefix { $0 != "." })
-                return [ColumnKey(assignment.column), ColumnKey(outer)]
+                return [ColumnKey(assignment.column)]
+                    + (assignment.target == nil ? [] : [ColumnKey(outer)])
                     + (assignment.dateAndTime ?? [])
             })
     }

@@ -209,6 +209,8 @@ def test_a_run_in_progress_has_no_stop(append):
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the start, leave out stop_time"),
         ("at,job,took\n2026-11-24,A,5s\n", "If it is the end, name it as stop_time too"),
         ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=log."),
+        ("at,job\n2026-11-24 08:00,A\n", "The times name no zone"),
+        ("at,job\n2026-11-24 08:00,A\n", "Correct the names in --set before the first import"),
         ("at,job,sms_failed\n2026-11-24 08:00,A,2\n", "sms_failed (“2”) fails a run"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
         ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
@@ -278,9 +280,9 @@ def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_ti
     assert stored() == ("planoorder", "ok")
     append(log, *right, *advice(done))
     assert stored() == ("planox2", "failed")
-    for flags, meant in ((wrong, ("planoorder", "ok")), (right, ("planox2", "failed"))):
+    for flags, meant in ((wrong, ("planoorder", "ok")), ([*right, "--application", "planox2"], ("planox2", "failed"))):
         done = append(log, *flags)
-        assert "outcomes in the file" in done.stdout and "may differ from the file" in done.stderr
+        assert "running in the file" in done.stdout and "may differ from the file" in done.stderr
         assert stored() != meant
         append(log, *flags, *advice(done))
         assert stored() == meant

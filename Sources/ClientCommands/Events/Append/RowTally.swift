@@ -186,7 +186,7 @@ struct RowTally {
     func text(skipped: UInt64) -> String {
         let counts = EventOutcome.allCases.map { "\(outcomes[Int($0.rawValue)]) \($0.name)" }
         guard outcomes.contains(where: { $0 > 0 }) else { return "" }
-        return "outcomes\(hasKnownRows ? " in the file" : ""): \(counts.joined(separator: ", "))"
+        return "outcomes: \(counts.joined(separator: ", "))\(hasKnownRows ? " in the file" : "")"
             + (skipped > 0 ? "; \(Counted.text(skipped, "row")) skipped" : "") + "\n"
     }
 
@@ -208,7 +208,9 @@ struct RowTally {
 
     /// Says what became of events that an earlier import has recorded. `application`: that of the flag.
     func explainEarlierEvents(application: String?) {
-        if hasKnownRows, hasColumns || application != nil {
+        // Scheduled imports of a growing log repeat and revise rows, and cron would mail each note.
+        let isWatched: Bool = StandardStream.error.isTerminal
+        if hasKnownRows, hasColumns && isWatched || application != nil {
             let other: String = application.map { " (also if that is not \($0))" } ?? ""
             let advice: String? = renewal.map { " To make them match this file, add \($0)" }
             Warnings.print(
@@ -216,7 +218,7 @@ struct RowTally {
                     + "and any later revision, so they may differ from the file.\(hasColumns ? advice ?? "" : "")"
             )
         }
-        guard replacedCount > 0, hasOtherFlags || application != nil else { return }
+        guard replacedCount > 0, hasOtherFlags || application != nil && isWatched else { return }
         let advice: String? = renewal.map {
             " To undo that, import again with the earlier flags and \($0)"
         }
