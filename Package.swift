@@ -236,7 +236,7 @@ let package = Package(
                 "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
                 "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
-                "SegmentLog", "Times", "Transparency",
+                "SegmentInspection", "SegmentLog", "Times", "Transparency",
             ]),
         module(
             "ClientCommands",

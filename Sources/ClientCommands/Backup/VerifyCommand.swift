@@ -248,21 +248,29 @@ package enum VerifyCommand {
                 text += "         \(SegmentVerifyCommand.text(damage))\n"
             }
         }
-        return text + "\n" + advice(found) + "\n"
+        return text + "\n" + advice(found, directory) + "\n"
     }
 
     /// What to do about the damaged files.
-    private static func advice(_ found: Examination) -> String {
+    private static func advice(_ found: Examination, _ directory: InspectedDirectory) -> String {
         guard found.marker == nil else {
             return "Run `daybook backup --verify` while the cluster is running to copy the damaged "
                 + "files again."
         }
+        if found.damaged.contains(where: \.isStray) {
+            return "The files marked “stranger” are not Daybook's. Move them out of the directory, "
+                + "or give them back their names, and verify again."
+        }
         let others: [String] = found.damaged.map(\.file).filter { !isDerived($0) }
         // A tree that the events contradict is evidence, and must not be deleted.
-        guard found.validation.audit.contradicted.isEmpty, others.allSatisfy(isCheckedAtStart)
-        else {
+        guard found.validation.audit.contradicted.isEmpty else {
             return "Keep a copy of this directory. Then let the node join its cluster again, or "
                 + "`daybook restore` a backup."
+        }
+        guard others.allSatisfy(isCheckedAtStart) else {
+            let path: String = "\(directory.path)/\(directory.prefix)"
+            return "Keep a copy of this directory. Then let the node join its cluster again. "
+                + DamageAdvice.forSingleNode(others, in: path) + "."
         }
         return others.isEmpty
             ? "The damaged files hold no events, and Daybook makes them again. Stop Daybook, "

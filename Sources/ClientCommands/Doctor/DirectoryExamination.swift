@@ -269,7 +269,8 @@ struct DirectoryExamination {
                 problem: "\(path)/\(first.file) is damaged (\(reason))\(others).",
                 meaning:
                     "A node with peers tries to repair its files when it starts, and says what to "
-                    + "do if it cannot. A single node needs a backup. The command lists all damage.",
+                    + "do if it cannot. \(DamageAdvice.forSingleNode(damaged.map(\.file), in: path)). "
+                    + "The command lists all damage.",
                 command: "daybook segment verify --data \(ShellWord.quoted(given))"))
     }
 }

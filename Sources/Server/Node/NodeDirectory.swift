@@ -6,6 +6,7 @@ import Maintenance
 package import Records
 import Replica
 import RevisionTables
+import SegmentInspection
 import SegmentLog
 
 /// A node's directory from the outside: founding it, locking it, recovering it.
@@ -138,8 +139,8 @@ package enum NodeDirectory {
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
                 "\(path)/\(file) is damaged at offset \(offset): \(defect.text). "
-                    + "Nothing was changed. \(comeback(of: node)). For a single-node cluster, "
-                    + "restore a backup with `daybook restore`")
+                    + "Nothing was changed. \(comeback(of: node)). "
+                    + DamageAdvice.forSingleNode([file], in: path))
         case .faulty(let faulty): Self.failure(faulty, in: path)
         case .disk(let error):
             NodeFailure(

@@ -335,15 +335,9 @@ enum ServerCommands {
         // A restored directory is the node's own.
         let isFlat = SmallFile.exists(directory + "/" + FileName.identity)
         let data = isFlat ? directory : directory + "/node"
-        if isNew {
-            guard !SmallFile.exists(data + "/identity") else {
-                let key = TargetKeyCommand.standardFile(genesis: genesisPath)
-                throw NodeFailure(
-                    "\(genesisPath) is missing. Nothing was changed. Put the file back, or copy the "
-                        + "events to a new directory: "
-                        + "daybook restore \(ShellWord.quoted(data)) --data NEW --keep-tokens"
-                        + (key.exists ? " --target-key \(ShellWord.quoted(key.path))" : ""))
-            }
+        if SmallFile.exists(data + "/identity") {
+            try requireGenesis(genesisPath, of: data)
+        } else if isNew {
             let member = Member(id: NodeID(1), address: "127.0.0.1:7401")
             _ = try Founding.writeCluster([member], genesis: genesisPath, token: tokenPath)
         }
@@ -383,6 +377,22 @@ enum ServerCommands {
             let host = reachableHost(of: listenAddress(arguments))
             try ready("\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
         }
+    }
+
+    /// Says how to keep the events in `data` if their genesis is lost: a new one would not fit them.
+    private static func requireGenesis(_ path: String, of data: String) throws {
+        var fault: String = "missing"
+        if SmallFile.exists(path) {
+            do {
+                _ = try GenesisFile(reading: path)
+                return
+            } catch is NodeFailure { fault = "damaged" }
+        }
+        let key = TargetKeyCommand.standardFile(genesis: path)
+        throw NodeFailure(
+            "\(path) is \(fault). Nothing was changed. Put a good copy back, or copy the events to "
+                + "a new directory: daybook restore \(ShellWord.quoted(data)) --data NEW --keep-tokens"
+                + (key.exists ? " --target-key \(ShellWord.quoted(key.path))" : ""))
     }
 
     /// The host part of a URL at which this machine reaches a server that listens on `address`.

@@ -1,5 +1,7 @@
 """What `verify`, `init node` and a start say about a directory that they cannot use."""
 
+import re
+
 import pytest
 from support.files import flip
 from support.harness import until
@@ -55,6 +57,31 @@ def test_a_start_says_in_words_what_it_lacks(stopped, pattern, words):
         path.unlink()
     said = daybook("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}", code=4).stderr
     assert words in said and "besides:" not in said
+
+
+@pytest.mark.parametrize("lost", ["vote", "persist"])
+def test_intact_events_are_copied_before_a_backup_is_advised(stopped, tmp_path, lost):
+    (stopped.files() / lost).unlink()
+    start = ("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}")
+    for number, (command, code) in enumerate(
+        [(start, 4), (("doctor", stopped.data()), 1), (("verify", stopped.data()), 1)]
+    ):
+        said = " ".join(daybook(*command, code=code).output.split())
+        source = re.search(r"`daybook restore (\S+) --data NEW --keep-tokens`", said)[1]
+        new = tmp_path / f"new-{number}"
+        restored = daybook("restore", source, "--data", new, "--keep-tokens").output
+        assert int(re.search(r"with the (\d+) events", restored)[1]) >= 600
+
+
+def test_a_damaged_genesis_is_not_made_anew(stopped):
+    flip(stopped.data() / "genesis", 20)
+    said = daybook("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}", code=4).stderr
+    assert "genesis is damaged" in said and "--keep-tokens" in said and "init cluster" not in said
+
+
+def test_verify_advises_to_move_a_stray_file_out(stopped):
+    (stopped.files() / "1 copy.segment").touch()
+    assert "Move them out" in daybook("verify", stopped.data(), code=1).stdout
 
 
 def test_init_node_says_in_words_that_a_directory_is_of_another_cluster(stopped, tmp_path):
