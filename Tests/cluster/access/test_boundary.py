@@ -9,6 +9,7 @@ import re
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 
+from support.harness import until
 from support.two_applications import api, create_applications, create_token, create_user, new_session
 from support.wire import CREATE, event
 
@@ -75,6 +76,11 @@ class Payroll:
             ),
         ]:
             server.call("POST", path, body, token=self.session)
+        until(
+            lambda: "watches" in server.call("GET", "/v1/monitors", token=self.session)["monitors"][0],
+            60,
+            "the monitor is evaluated",
+        )
 
     def requests(self):
         """None of them changes anything."""

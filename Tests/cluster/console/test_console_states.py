@@ -103,7 +103,7 @@ class TestSearching:
 
     def test_other_errors_have_their_reason_and_a_request_id_to_copy(self, page, console):
         page.goto(f"{console.url}#/events?f=longer_than:soon")
-        expect(page.locator("main")).to_contain_text(re.compile("That did not work.*filters"))
+        expect(page.locator("main")).to_contain_text(re.compile("That did not work.*Filters: longer_than"))
         page.goto(f"{console.url}#/event/no-such-event")
         expect(page.get_by_role("heading", name="There is no such event")).to_be_visible()
         # As without HTTPS.
