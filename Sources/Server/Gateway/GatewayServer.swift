@@ -178,6 +178,7 @@ package final class GatewayServer {
 
     /// Runs this loop's turns until it is stopped.
     func serve() throws {
+        Thread.shortenTimeSlice()
         var ready: [Readiness] = []
         while true {
             try poller.wait(timeoutNanoseconds: timeout(), into: &ready)

@@ -40,6 +40,7 @@ final class LogThread: Sendable {
         let persist = try PersistThread(
             directory: directory, recovered: recovered, report: report)
         let thread = try Thread.start(name: "log-writer") {
+            Thread.shortenTimeSlice()
             do throws(DiskError) {
                 try Self.run(writer, disk, work, spares, persist)
             } catch {

@@ -190,6 +190,7 @@ package final class NodeServer {
     }
 
     private func runTurns() throws -> Ending {
+        Thread.shortenTimeSlice()
         var ready: [Readiness] = []
         var messages: [Message] = []
         var wantsTurn = true

@@ -73,6 +73,22 @@ void daybook_lower_thread(void) {
     setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), 10);
 }
 
+void daybook_shorten_time_slice(void) {
+    id_t thread = (id_t)syscall(SYS_gettid);
+    int nice = getpriority(PRIO_PROCESS, thread);
+    // A policy or a higher priority that the administrator has set must reach new threads too.
+    if (sched_getscheduler(0) != SCHED_OTHER || nice < 0) return;
+    // The kernel's `sched_attr`, which older C libraries lack. Flag 1 keeps the slice from new threads.
+    struct {
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice;
+        uint32_t priority;
+        uint64_t runtime, deadline, period;
+    } attributes = {.size = sizeof attributes, .flags = 1, .nice = nice, .runtime = 200000};
+    syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
+
 uint64_t daybook_clock(int which) {
     static const clockid_t clocks[] = {CLOCK_MONOTONIC, CLOCK_REALTIME, CLOCK_PROCESS_CPUTIME_ID};
     struct timespec now = {0, 0};

@@ -43,6 +43,11 @@ package struct Thread: ~Copyable, Sendable {
     /// Lets the calling thread give way to others on busy cores (nice 10), for good.
     package static func giveWay() { daybook_lower_thread() }
 
+    /// For threads that every post passes through. With a shorter time slice than the running thread's,
+    /// one that wakes need not wait for the next tick. It gets no more processor time. Linux before
+    /// 6.12 ignores the request.
+    package static func shortenTimeSlice() { daybook_shorten_time_slice() }
+
     /// Waits until the thread's body has returned.
     package consuming func join() {
         let handle = handle

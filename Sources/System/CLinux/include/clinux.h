@@ -136,6 +136,8 @@ int daybook_terminal_columns(int descriptor);
 void daybook_name_thread(const char *name);
 /// Lets the calling thread give way to others: nice 10, for good.
 void daybook_lower_thread(void);
+/// Asks for a time slice of 0.2 ms for the calling thread. Failures are ignored.
+void daybook_shorten_time_slice(void);
 /// Nanoseconds of clock `which`: 0 monotonic, 1 wall, 2 this process's processor time.
 uint64_t daybook_clock(int which);
 /// What `main` got at `position`, the program's name first; NULL past the end.
