@@ -110,7 +110,7 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     until(lambda: not cluster.view()[3]["reachable"], TIMEOUT, "node 3 is down")
     assert "good copy" in cluster.run("compact", "--policy", "drop-damaged", code=3).output
     cluster.restart(3)
-    until(lambda: cluster.view()[3]["reachable"], TIMEOUT, "node 3 is back")
+    until(lambda: (row := cluster.view()[3])["reachable"] and row.get("answers_leader"), TIMEOUT, "node 3 is back")
     assert "20 events dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
     assert len(cluster.replay()) == COUNT - 20
 
