@@ -31,13 +31,12 @@ struct RestorationTests {
         try restore(log.disk, until: until, keepsTokens: keepsTokens, onto: target)
     }
 
-    /// `node`: whose directory `source` is; nil for a backup.
     private func restore(
-        _ source: SimulatedDisk, of node: DiskIdentity? = nil, until: UInt64? = nil,
+        _ source: SimulatedDisk, isNode: Bool = false, until: UInt64? = nil,
         keepsTokens: Bool, onto target: SimulatedDisk = SimulatedDisk()
     ) throws -> (restored: Restored, disk: SimulatedDisk) {
         let restoration = try Restoration(
-            from: source, of: node, to: target, founding: founding,
+            from: source, isNode: isNode, to: target, founding: founding,
             until: until.map { Sequence($0) }, keepsTokens: keepsTokens)
         let restored = try restoration.run { _ in }
         try LogDirectory.initialize(
@@ -259,13 +258,10 @@ struct RestorationTests {
 
     // MARK: - The last node of a lost cluster
 
-    private let node = DiskIdentity(
-        clusterID: parentCluster, nodeID: NodeID(2), incarnation: Identifier(high: 2, low: 2))
-
     private func restoreNode(
         _ disk: SimulatedDisk, until: UInt64? = nil
     ) throws -> (restored: Restored, disk: SimulatedDisk) {
-        try restore(disk, of: node, until: until, keepsTokens: true)
+        try restore(disk, isNode: true, until: until, keepsTokens: true)
     }
 
     /// `archived` segments, and behind them one that is sealed and not archived, and an open one.

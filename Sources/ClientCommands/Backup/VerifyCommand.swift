@@ -257,20 +257,25 @@ package enum VerifyCommand {
             return "Run `daybook backup --verify` while the cluster is running to copy the damaged "
                 + "files again."
         }
-        if found.damaged.contains(where: \.isStray) {
-            return "The files marked “stranger” are not Daybook's. Move them out of the directory, "
-                + "or give them back their names, and verify again."
+        // A tree that intact segments contradict is evidence, and must not be deleted.
+        let hasBrokenSegment: Bool = found.damaged.contains {
+            FileName.segment(named: $0.file) != nil && !found.validation.reports.contains($0)
         }
-        let others: [String] = found.damaged.map(\.file).filter { !isDerived($0) }
-        // A tree that the events contradict is evidence, and must not be deleted.
-        guard found.validation.audit.contradicted.isEmpty else {
+        guard hasBrokenSegment || found.validation.audit.contradicted.isEmpty else {
             return "Keep a copy of this directory. Then let the node join its cluster again, or "
                 + "`daybook restore` a backup."
         }
-        guard others.allSatisfy(isCheckedAtStart) else {
-            let path: String = "\(directory.path)/\(directory.prefix)"
-            return "Keep a copy of this directory. Then let the node join its cluster again. "
-                + DamageAdvice.forSingleNode(others, in: path) + "."
+        if found.damaged.contains(where: \.isStray) {
+            return "Daybook gives no file a name like those marked “stranger”. If one was renamed, "
+                + "give it back its name. Move the others out of the directory, and verify again."
+        }
+        let others: [String] = found.damaged.map(\.file).filter { !isDerived($0) }
+        // A start does without a state file if it can, by an older one or by reading the log.
+        guard others.allSatisfy({ FileName.state(named: $0) != nil }) else {
+            return "Keep a copy of this directory. "
+                + DamageAdvice.text(
+                    for: others, in: directory.disk.path, on: directory.disk,
+                    withPeers: "Let a node with peers join its cluster again.")
         }
         return others.isEmpty
             ? "The damaged files hold no events, and Daybook makes them again. Stop Daybook, "
@@ -282,11 +287,5 @@ package enum VerifyCommand {
     /// Whether a node can always rebuild the file from its segments.
     private static func isDerived(_ file: String) -> Bool {
         file.hasSuffix(".index") || file.hasSuffix(".places") || FileName.isTree(file)
-    }
-
-    /// Whether a start does without the file if it can, by another copy or by reading the log.
-    private static func isCheckedAtStart(_ file: String) -> Bool {
-        FileName.state(named: file) != nil
-            || (0..<Manifest.copies).contains { file == FileName.manifest($0) }
     }
 }

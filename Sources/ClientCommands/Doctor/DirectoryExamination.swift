@@ -21,15 +21,9 @@ struct DirectoryExamination {
         given = path
         self.cluster = cluster
         self.flags = flags
-        let isNested = !Self.holdsNode(path) && Self.holdsNode(path + "/node")
+        let isNested =
+            !InspectedDirectory.holdsLog(path) && InspectedDirectory.holdsLog(path + "/node")
         self.path = isNested ? path + "/node" : path
-    }
-
-    /// Also where `identity` is gone.
-    private static func holdsNode(_ path: String) -> Bool {
-        [FileName.identity, FileName.vote, FileName.persist, FileName.manifest(0)].contains {
-            SmallFile.exists(path + "/" + $0)
-        }
     }
 
     mutating func diagnosis() throws(CommandFailure) -> DoctorReport {
@@ -37,7 +31,7 @@ struct DirectoryExamination {
             throw CommandFailure(.local, "there is no directory \(given)")
         }
         if let backup = BackupExamination(given) { return try backup.diagnosis(now: Timestamp.now) }
-        guard Self.holdsNode(path) else {
+        guard InspectedDirectory.holdsLog(path) else {
             throw CommandFailure(
                 .local, "\(given) is neither a node's directory nor a backup")
         }
@@ -60,7 +54,7 @@ struct DirectoryExamination {
             try lookAtIdentity(disk)
             try lookAtRoom(disk)
             lookAtDifference()
-            lookAtGenesis()
+            lookAtFilesOfServe()
             try lookAtFiles(disk)
         } catch {
             let cause = SystemError(
@@ -164,8 +158,7 @@ struct DirectoryExamination {
                     meaning:
                         "No node starts here. Never copy the file from another node: remove the "
                         + "node from the cluster and let it join with an empty directory. "
-                        + "Restore a single-node cluster from a "
-                        + "backup.",
+                        + "For a single node: \(DamageAdvice.copying(path))",
                     command: "daybook member list\(flags)"))
             return
         }
@@ -238,15 +231,24 @@ struct DirectoryExamination {
             command: "ls -l \(ShellWord.quoted(directory))")
     }
 
-    /// Only a directory of `serve` has the administrator's token, and it needs the genesis too.
-    private mutating func lookAtGenesis() {
-        guard SmallFile.exists(given + "/admin-token"), !SmallFile.exists(given + "/genesis")
-        else { return }
+    /// Only a directory of `serve` has the administrator's token or a folder `node`, and it needs
+    /// the genesis too.
+    private mutating func lookAtFilesOfServe() {
+        guard path != given || SmallFile.exists(given + "/admin-token") else { return }
+        if let fault = GenesisFile.fault(at: given + "/genesis") {
+            findings.append(
+                Finding(
+                    name: "files-damaged", problem: "\(given)/genesis is \(fault).",
+                    meaning: "`serve` does not start without it, and says how to keep the events.",
+                    command: "daybook serve --data \(ShellWord.quoted(given))"))
+        }
+        let (key, copy) = ("\(path)/\(FileName.logKey)", "\(given)/genesis.\(FileName.logKey)")
+        guard !SmallFile.exists(key), SmallFile.exists(copy) else { return }
         findings.append(
             Finding(
-                name: "files-damaged", problem: "\(given)/genesis is missing.",
-                meaning: "`serve` does not start without it, and says how to keep the events.",
-                command: "daybook serve --data \(ShellWord.quoted(given))"))
+                name: "files-damaged", problem: "\(key) is missing.",
+                meaning: "New events are stored but not signed. Copy the key, and restart Daybook.",
+                command: "cp -p \(ShellWord.quoted(copy)) \(ShellWord.quoted(key))"))
     }
 
     private mutating func lookAtFiles(_ disk: DirectoryDisk) throws(DiskError) {
@@ -263,14 +265,15 @@ struct DirectoryExamination {
         guard let first = damaged.first else { return }
         let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
         let others = damaged.count > 1 ? ", and \(damaged.count - 1) more" : ""
+        let advice = DamageAdvice.text(
+            for: damaged.map(\.file), in: path, on: disk,
+            withPeers: "A node with peers tries to repair its files when it starts, and says what "
+                + "to do if it cannot.")
         findings.append(
             Finding(
                 name: "files-damaged",
                 problem: "\(path)/\(first.file) is damaged (\(reason))\(others).",
-                meaning:
-                    "A node with peers tries to repair its files when it starts, and says what to "
-                    + "do if it cannot. \(DamageAdvice.forSingleNode(damaged.map(\.file), in: path)). "
-                    + "The command lists all damage.",
+                meaning: "\(advice) The command lists all damage.",
                 command: "daybook segment verify --data \(ShellWord.quoted(given))"))
     }
 }

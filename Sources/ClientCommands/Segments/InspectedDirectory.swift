@@ -28,8 +28,10 @@ package struct InspectedDirectory {
             .local, "\(path) is not a data directory: it has neither `identity` nor a manifest")
     }
 
-    private static func holdsLog(_ directory: String) -> Bool {
-        [FileName.identity, FileName.manifest(0), FileName.manifest(1)].contains {
+    /// Also if the log has lost `identity`, or a manifest.
+    package static func holdsLog(_ directory: String) -> Bool {
+        let own: [String] = [FileName.identity, FileName.vote, FileName.persist]
+        return (own + (0..<Manifest.copies).map(FileName.manifest)).contains {
             SmallFile.exists(directory + "/" + $0)
         }
     }

@@ -23,6 +23,8 @@ struct ClosedLog {
     private var tail: [String: [UInt8]] = [:]
     /// Where damage ended the tail.
     private(set) var cut: String?
+    /// The last entry that was read from a node's segments.
+    private var lastTaken: LogIndex = .zero
     private let revisions = RecordedRevisions()
     private let hash: SHA256
 
@@ -69,11 +71,10 @@ struct ClosedLog {
 
     // MARK: - A node's directory
 
-    /// `identity`: that of the node.
-    init(
-        node identity: DiskIdentity, on disk: some Disk, _ hash: SHA256
-    ) throws(RestorationFailure) {
-        manifest = try Self.manifest(on: disk, hash) ?? Manifest(clusterID: identity.clusterID)
+    init(node disk: some Disk, _ hash: SHA256) throws(RestorationFailure) {
+        let files: SegmentFiles
+        do { files = try SegmentFiles(disk: disk) } catch { throw .source(error) }
+        manifest = try Self.manifest(of: files, on: disk)
         self.hash = hash
         var known: Ledger?
         var applied = manifest.segments.count
@@ -88,14 +89,35 @@ struct ClosedLog {
         ledger = known ?? Ledger(seed: revisions.seed, archive: nil)
         ledger.startedAfterExpiry = manifest.segments.contains(where: \.hasExpiry)
         stateDigest = manifest.segments.last?.stateTable ?? .zero
-        let files: SegmentFiles
-        do { files = try SegmentFiles(disk: disk) } catch { throw .source(error) }
         try revisions.findErased(
             by: files.segments.dropFirst(applied), in: files.segments.prefix(applied), on: disk)
         for file in files.segments.dropFirst(applied) where cut == nil {
             try take(file, from: disk)
         }
         guard !manifest.segments.isEmpty else { throw .noBackup }
+        let last = max(lastTaken, files.manifest?.lastIndex ?? .zero)
+        if cut == nil, files.manifest?.voidsTail != true,
+            let persist = try? disk.smallFile(FileName.persist),
+            let durable = NodeFiles.persist(persist).1?.position.index, durable > last
+        {
+            cut =
+                "The node had stored entries up to \(durable), but its files end with entry \(last)"
+        }
+    }
+
+    /// A log without an archive has none yet. Its first segment names the cluster, also if
+    /// `identity` is lost.
+    private static func manifest(
+        of files: SegmentFiles, on disk: some Disk
+    ) throws(RestorationFailure) -> Manifest {
+        if let manifest = files.manifest { return manifest }
+        guard let first = files.segments.first else { throw .noBackup }
+        let bytes: [UInt8]
+        do { bytes = try disk.read(first.name, at: 0, count: first.headerByteCount) } catch {
+            throw .source(error)
+        }
+        guard let header = try? SegmentHeader(verifying: bytes.span) else { throw .noBackup }
+        return Manifest(clusterID: header.clusterID)
     }
 
     /// Applies the entries of the segment, and closes it when it is of the tail.
@@ -121,6 +143,7 @@ struct ClosedLog {
                 break
             }
             open.append(whole)
+            lastTaken = entry.index
         }
         if let unfinished = entries.unfinished {
             cut =

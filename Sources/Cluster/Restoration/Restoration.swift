@@ -22,19 +22,18 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private let target: Target
     private let genesisEntry: Entry
     private let genesis: Genesis
-    /// Whose directory the source is; nil for a backup.
-    private let node: DiskIdentity?
+    private let isNode: Bool
     private let until: Sequence?
     private let keepsTokens: Bool
     private let hash = SHA256()
 
-    /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `node`:
-    /// the source is the directory of this node, not a backup.
+    /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `isNode`:
+    /// the source is the directory of a node, not a backup.
     package init(
-        from source: Source, of node: DiskIdentity? = nil, to target: Target,
+        from source: Source, isNode: Bool = false, to target: Target,
         founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool
     ) throws(ByteDefect) {
-        self.node = node
+        self.isNode = isNode
         self.source = source
         self.target = target
         self.genesisEntry = genesisEntry
@@ -45,12 +44,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
 
     /// Writes segments, state table and manifest. `progress` is told of bytes that were read.
     package func run(progress: (Int) -> Void) throws(RestorationFailure) -> Restored {
-        let log: ClosedLog
-        if let node {
-            log = try ClosedLog(node: node, on: source, hash)
-        } else {
-            log = try ClosedLog(backup: source, hash)
-        }
+        let log = try isNode ? ClosedLog(node: source, hash) : ClosedLog(backup: source, hash)
         let parent = log.manifest
         guard parent.clusterID != genesis.clusterID else { throw .sameCluster }
         if let until, until > parent.nextSequence { throw .beyondEnd(parent.nextSequence) }

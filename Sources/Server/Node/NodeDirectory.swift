@@ -46,7 +46,7 @@ package enum NodeDirectory {
         let identity = DiskIdentity(
             clusterID: genesis.clusterID, nodeID: node, incarnation: incarnation,
             isJoining: joining)
-        if try disk.byteCount(of: FileName.identity) == nil {
+        if try disk.byteCount(of: FileName.identity) == nil, !hasSegments(path) {
             try LogDirectory.initialize(disk: disk, identity: identity)
         }
         let recovered: Recovered
@@ -64,6 +64,11 @@ package enum NodeDirectory {
         try writer.perform(
             [.append(entry.bytes, at: catalogue.append(entry.header))], marking: &persist)
         _ = consume lock
+    }
+
+    /// Whether there may be events in the directory, whatever else it has lost.
+    package static func hasSegments(_ path: String) -> Bool {
+        (try? SmallFile.names(in: path))?.contains { FileName.segment(named: $0) != nil } ?? false
     }
 
     /// Whether a founding was cut short: the directory has an identity, and its log no genesis entry.
@@ -128,6 +133,11 @@ package enum NodeDirectory {
         _ failure: RecoveryFailure, in path: String, of node: NodeID? = nil
     ) -> NodeFailure {
         switch failure {
+        case .notInitialized
+        where hasSegments(path) && SmallFile.exists("\(path)/\(FileName.vote)"):
+            NodeFailure(
+                "\(path)/\(FileName.identity) is missing. Nothing was changed. "
+                    + advice(for: FileName.identity, in: path, withPeers: comeback(of: nil) + "."))
         case .notInitialized:
             NodeFailure(
                 "\(path) is not initialized: run `daybook init node`"
@@ -139,8 +149,8 @@ package enum NodeDirectory {
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
                 "\(path)/\(file) is damaged at offset \(offset): \(defect.text). "
-                    + "Nothing was changed. \(comeback(of: node)). "
-                    + DamageAdvice.forSingleNode([file], in: path))
+                    + "Nothing was changed. "
+                    + advice(for: file, in: path, withPeers: comeback(of: node) + "."))
         case .faulty(let faulty): Self.failure(faulty, in: path)
         case .disk(let error):
             NodeFailure(
@@ -170,7 +180,12 @@ package enum NodeDirectory {
             "\(path)/\(faulty.file) is damaged at offset \(faulty.offset): "
                 + "\(faulty.defect.text). "
                 + "Entries from \(faulty.firstIndex) to \(faulty.lastPosition.index) were durable "
-                + "here and cannot all be read. Nothing was changed. No other node has them: "
-                + "restore a backup with `daybook restore`")
+                + "here and cannot all be read. Nothing was changed. No other node has them. "
+                + advice(for: faulty.file, in: path, withPeers: nil))
+    }
+
+    private static func advice(for file: String, in path: String, withPeers: String?) -> String {
+        let disk = try? DirectoryDisk(path: path, isReadOnly: true)
+        return DamageAdvice.text(for: [file], in: path, on: disk, withPeers: withPeers)
     }
 }

@@ -159,7 +159,7 @@ package struct Verification<D: Disk> {
             try persistName(), "how far the log was durable", { NodeFiles.persist($0).0 }, report)
         guard Ed25519.isAvailable, let key = try disk.smallFile(FileName.logKey) else { return }
         let isKey = LogSigner(file: String(decoding: key, as: UTF8.self)) != nil
-        let reason = "not a signing key, so the node does not start: copy it from another node"
+        let reason = "not a signing key, so the node does not start"
         report(
             FileReport(
                 FileName.logKey, key.count, "key that signs checkpoints",

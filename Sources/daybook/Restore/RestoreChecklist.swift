@@ -3,7 +3,6 @@ import ClientCommands
 import Crypto
 import Records
 import Restoration
-import SegmentLog
 
 /// What a restore did not bring back, and what the operator has to do about it.
 struct RestoreChecklist {
@@ -13,7 +12,7 @@ struct RestoreChecklist {
 
     /// `hasNewTLS`: the command has made a new certificate authority.
     init(
-        _ restored: Restored, lostNode: DiskIdentity?, hasNewTLS: Bool, targetKey: SecretKey?,
+        _ restored: Restored, lostNode: String?, hasNewTLS: Bool, targetKey: SecretKey?,
         keyPlace: String
     ) {
         addHistory(of: restored, lostNode)
@@ -24,11 +23,11 @@ struct RestoreChecklist {
 
     var text: String { "\nNot restored:\n" + items.map(Self.wrapped).joined() }
 
-    private mutating func addHistory(of restored: Restored, _ lostNode: DiskIdentity?) {
+    private mutating func addHistory(of restored: Restored, _ lostNode: String?) {
         let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
         if let lostNode {
             items.append(
-                "Events: the log of node \(lostNode.nodeID) ends at \(end). Events that only the "
+                "Events: the log of \(lostNode) ends at \(end). Events that only the "
                     + "other nodes stored are missing, and its last events may never have been "
                     + "acknowledged. Have clients post again; duplicates are detected.")
         }

@@ -67,11 +67,11 @@ enum RestoreCommand {
         if files == nil {
             try requireMatch(file, at: genesisPath, restored, data)
         } else {
-            try GenesisFile(file.entry, restore: GenesisFile.name(of: restored))
+            try GenesisFile(file.entry, restore: restored.name)
                 .write(to: genesisPath)
         }
         try LogKeyFile.copy(beside: genesisPath, to: data)
-        try targets.install(for: restored, owner: handover?.owner)
+        try targets.install(for: restored, from: source, owner: handover?.owner)
         do throws(DiskError) {
             try RestoreSource.identify(target, as: node, restored.manifest)
         } catch { throw source.failure(.target(error), writing: target) }
@@ -167,7 +167,7 @@ enum RestoreCommand {
         throw CommandFailure(
             .refused,
             "\(path) belongs to a restore \(restore), but this is a restore "
-                + "\(GenesisFile.name(of: restored)). All members need the same backup, --until "
+                + "\(restored.name). All members need the same backup, --until "
                 + "and --keep-tokens"
                 + RestoreSource.incomplete(data))
     }

@@ -1,5 +1,6 @@
 import Bytes
 import ClientCommands
+import Crypto
 import Linux
 import Maintenance
 import Records
@@ -11,8 +12,8 @@ import Server
 
 /// What `restore` and `setup --restore` read: a backup, or the directory of a stopped node.
 final class RestoreSource {
-    /// The node whose directory it is; nil for a backup.
-    let lostNode: DiskIdentity?
+    /// The name of the node whose directory it is; nil for a backup.
+    let lostNode: String?
     private let path: String
     /// The directory that the command makes.
     private let output: String
@@ -29,7 +30,7 @@ final class RestoreSource {
             path, unpackingIn: Self.existingDirectory(above: output))
         var isOpen: Bool = false
         defer { if !isOpen { backup.close() } }
-        let node: DiskIdentity? = try Self.lostNode(backup.directory)
+        let node: String? = try Self.lostNode(backup.directory)
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
         byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
         try backup.validate(until: until)
@@ -50,6 +51,18 @@ final class RestoreSource {
 
     func close() { backup.close() }
 
+    /// The target key that `serve` keeps beside a node's directory. No backup has one.
+    var targetKey: SecretKey? {
+        guard lostNode != nil, let path = try? Paths.resolved(backup.directory.disk.path) else {
+            return nil
+        }
+        let files: [TargetKeyFile] = [
+            TargetKeyFile(outside: path),
+            TargetKeyFile(beside: SmallFile.parent(of: path) + "/genesis"),
+        ]
+        return files.lazy.compactMap { try? $0.read() }.first
+    }
+
     /// The nearest directory above `path` that exists.
     static func existingDirectory(above path: String) -> String {
         let parent: String = SmallFile.parent(of: path)
@@ -60,7 +73,7 @@ final class RestoreSource {
     /// Writes the log of the cluster that `genesis` founds, without an identity. Durable on return.
     func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
         let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
-            from: backup.directory.disk, of: lostNode, to: target, founding: genesis,
+            from: backup.directory.disk, isNode: lostNode != nil, to: target, founding: genesis,
             until: until.map { Sequence($0) }, keepsTokens: keepsTokens)
         var progress = ScanProgress("restoring", total: byteCount)
         defer { progress.clear() }
@@ -84,24 +97,20 @@ final class RestoreSource {
 
     // MARK: Directories
 
-    /// The node whose directory it is; nil for a backup.
     private static func lostNode(
         _ directory: InspectedDirectory
-    ) throws(CommandFailure) -> DiskIdentity? {
-        guard !SmallFile.exists("\(directory.path)/\(directory.prefix)\(BackupMarker.name)") else {
-            return nil
-        }
-        let identity: [UInt8]?
-        do throws(DiskError) {
-            identity = try directory.disk.smallFile(FileName.identity)
-        } catch { throw directory.failure(error) }
-        guard let node = identity.flatMap(NodeFiles.identity) else {
+    ) throws(CommandFailure) -> String? {
+        func has(_ file: String) -> Bool { SmallFile.exists("\(directory.disk.path)/\(file)") }
+        guard !has(BackupMarker.name) else { return nil }
+        guard [FileName.identity, FileName.vote, FileName.persist].contains(where: has) else {
             throw CommandFailure(
                 .local,
                 "\(directory.path) is neither a complete backup nor a data directory"
             )
         }
-        return node
+        let identity = (try? directory.disk.smallFile(FileName.identity)).flatMap(
+            NodeFiles.identity)
+        return identity.map { "node \($0.nodeID)" } ?? "the node"
     }
 
     /// Keeps the node from starting while its directory is read; nil on a read-only file system, where it
@@ -203,4 +212,9 @@ final class RestoreSource {
                     + "new one: create it with `daybook init cluster`")
         }
     }
+}
+
+extension Restored {
+    /// As the genesis file has it.
+    var name: String { GenesisFile.name(size: size, parent: parent.logName, manifest) }
 }

@@ -24,19 +24,23 @@ struct RestoredTargets {
         }
     }
 
-    /// Puts the given key in its place, unless it decrypts none of the stored secrets.
-    func install(for restored: Restored, owner: FileOwner? = nil) throws {
-        guard let given, !file.exists else { return }
+    /// Puts the given key in its place, or else the source's own, unless it decrypts none of the
+    /// stored secrets.
+    func install(for restored: Restored, from source: RestoreSource, owner: FileOwner? = nil) throws
+    {
         let losses = restored.losses
+        guard let key = given ?? (losses.needsTargetKey ? source.targetKey : nil), !file.exists
+        else { return }
         guard
-            !losses.needsTargetKey || losses.provider?.clientSecret(key: given) != nil
-                || losses.storedTargets.contains(where: { $0.text(key: given) != nil })
+            !losses.needsTargetKey || losses.provider?.clientSecret(key: key) != nil
+                || losses.storedTargets.contains(where: { $0.text(key: key) != nil })
         else {
+            guard given != nil else { return }
             let warning = "daybook: warning: --target-key is not the key of this backup's secrets\n"
             return StandardStream.error.write(warning)
         }
         do throws(SystemError) {
-            try file.write(given)
+            try file.write(key)
             try owner?.take(file: file.path)
         } catch {
             StandardStream.error.write(

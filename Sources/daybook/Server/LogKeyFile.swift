@@ -3,6 +3,7 @@ import Crypto
 import Linux
 import Records
 import Replica
+import SegmentInspection
 import SegmentLog
 import Server
 import Transparency
@@ -66,7 +67,7 @@ enum LogKeyFile {
         }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let signer = LogSigner(file: text) else {
-            throw NodeFailure("\(path) is not a signing key from `daybook tlog create-key`")
+            throw NodeFailure("\(path) is not a signing key. \(DamageAdvice.forLogKey)")
         }
         return signer
     }

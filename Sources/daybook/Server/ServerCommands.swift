@@ -7,6 +7,7 @@ import Gateway
 import Linux
 import Records
 import Replica
+import SegmentInspection
 import SegmentLog
 import Server
 
@@ -333,16 +334,21 @@ enum ServerCommands {
         try SmallFile.createDirectory(directory)
         let isNew = !SmallFile.exists(genesisPath)
         // A restored directory is the node's own.
-        let isFlat = SmallFile.exists(directory + "/" + FileName.identity)
-        let data = isFlat ? directory : directory + "/node"
-        if SmallFile.exists(data + "/identity") {
-            try requireGenesis(genesisPath, of: data)
+        let founded = [directory, directory + "/node"].first { SmallFile.exists($0 + "/identity") }
+        let data =
+            founded ?? (InspectedDirectory.holdsLog(directory) ? directory : directory + "/node")
+        let isFounded = founded != nil || NodeDirectory.hasSegments(data)
+        if isFounded, let fault = GenesisFile.fault(at: genesisPath) {
+            // A new genesis would not fit the events.
+            throw NodeFailure(
+                "\(genesisPath) is \(fault). Nothing was changed. Put a good copy back if you have "
+                    + "one. Otherwise: \(DamageAdvice.copying(data))")
         } else if isNew {
             let member = Member(id: NodeID(1), address: "127.0.0.1:7401")
             _ = try Founding.writeCluster([member], genesis: genesisPath, token: tokenPath)
         }
         let (entry, genesis) = try Founding.readGenesis(genesisPath)
-        if !SmallFile.exists(data + "/identity") {
+        if !isFounded {
             try GenesisFile(reading: genesisPath).requireEmptyStart(genesisPath)
             try NodeDirectory.found(
                 data, genesis: entry, node: NodeID(1), incarnation: Identifier.random())
@@ -377,22 +383,6 @@ enum ServerCommands {
             let host = reachableHost(of: listenAddress(arguments))
             try ready("\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
         }
-    }
-
-    /// Says how to keep the events in `data` if their genesis is lost: a new one would not fit them.
-    private static func requireGenesis(_ path: String, of data: String) throws {
-        var fault: String = "missing"
-        if SmallFile.exists(path) {
-            do {
-                _ = try GenesisFile(reading: path)
-                return
-            } catch is NodeFailure { fault = "damaged" }
-        }
-        let key = TargetKeyCommand.standardFile(genesis: path)
-        throw NodeFailure(
-            "\(path) is \(fault). Nothing was changed. Put a good copy back, or copy the events to "
-                + "a new directory: daybook restore \(ShellWord.quoted(data)) --data NEW --keep-tokens"
-                + (key.exists ? " --target-key \(ShellWord.quoted(key.path))" : ""))
     }
 
     /// The host part of a URL at which this machine reaches a server that listens on `address`.

@@ -1,3 +1,4 @@
+import ClientCommands
 import Crypto
 import Linux
 import Records

@@ -123,9 +123,9 @@ enum SetupCommand {
             }, genesis: genesisPath, token: "\(directory)/admin-token",
             restore: source.map { _ in GenesisFile.unfinishedRestore })
         let restored = try source.map { try restore($0, founding: entry, in: directory) }
-        let file = try GenesisFile(entry, restore: restored.map(GenesisFile.name))
+        let file = try GenesisFile(entry, restore: restored?.name)
         if restored != nil { try file.write(to: genesisPath) }
-        if let restored { try targets.install(for: restored) }
+        if let restored, let source { try targets.install(for: restored, from: source) }
         let targetKey = TargetKeyFile(beside: genesisPath)
         if !targetKey.exists, restored?.losses.needsTargetKey != true {
             try targetKey.write(.random())

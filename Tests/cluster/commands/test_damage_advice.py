@@ -1,14 +1,15 @@
 """What `verify`, `init node` and a start say about a directory that they cannot use."""
 
 import re
+import shutil
+import subprocess
+from pathlib import Path
 
 import pytest
 from support.files import flip
 from support.harness import until
 from support.program import daybook
 from support.wire import event
-
-RESTORE = "`daybook restore`"
 
 
 @pytest.fixture
@@ -27,7 +28,7 @@ def damage(server, pattern):
     flip(path, path.stat().st_size // 2)
 
 
-def test_verify_advises_a_restore_only_for_files_with_events(stopped):
+def test_verify_advises_no_restore_for_files_without_events(stopped):
     def advice():
         return daybook("verify", stopped.data(), code=1).stdout.splitlines()[-1]
 
@@ -43,10 +44,8 @@ def test_verify_advises_a_restore_only_for_files_with_events(stopped):
         until(lambda: (stopped.files() / "tree").exists(), 60, "the tree is built")
         stopped.stop()
         daybook("verify", stopped.data())
-    damage(stopped, "manifest.1")
-    assert "restart Daybook" in advice() and RESTORE not in advice()
-    flip(min(stopped.files().glob("0*.segment")), 100)
-    assert RESTORE in advice()
+    damage(stopped, "*.state")
+    assert "restart Daybook" in advice() and "restore" not in advice()
 
 
 @pytest.mark.parametrize(
@@ -55,33 +54,100 @@ def test_verify_advises_a_restore_only_for_files_with_events(stopped):
 def test_a_start_says_in_words_what_it_lacks(stopped, pattern, words):
     for path in stopped.files().glob(pattern):
         path.unlink()
-    said = daybook("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}", code=4).stderr
+    said = daybook(*start(stopped), code=4).stderr
     assert words in said and "besides:" not in said
 
 
-@pytest.mark.parametrize("lost", ["vote", "persist"])
-def test_intact_events_are_copied_before_a_backup_is_advised(stopped, tmp_path, lost):
-    (stopped.files() / lost).unlink()
-    start = ("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}")
-    for number, (command, code) in enumerate(
-        [(start, 4), (("doctor", stopped.data()), 1), (("verify", stopped.data()), 1)]
-    ):
-        said = " ".join(daybook(*command, code=code).output.split())
+def start(server):
+    return ("serve", "--data", server.data(), "--listen", f"127.0.0.1:{server.port}")
+
+
+def advices(server, starts):
+    """What `doctor` and `verify` say, and the start if it fails."""
+    commands = [(("doctor", server.data()), 1), (("verify", server.data()), 1)]
+    commands += [] if starts else [(start(server), 4)]
+    return [" ".join(daybook(*command, code=code).output.split()) for command, code in commands]
+
+
+@pytest.mark.parametrize("harm", [Path.unlink, lambda path: path.write_bytes(b"junk")], ids=["lost", "damaged"])
+@pytest.mark.parametrize("name", ["vote", "persist", "identity"])
+def test_intact_events_are_copied_before_a_backup_is_advised(stopped, tmp_path, name, harm):
+    harm(stopped.files() / name)
+    for number, said in enumerate(advices(stopped, starts=False)):
         source = re.search(r"`daybook restore (\S+) --data NEW --keep-tokens`", said)[1]
         new = tmp_path / f"new-{number}"
         restored = daybook("restore", source, "--data", new, "--keep-tokens").output
         assert int(re.search(r"with the (\d+) events", restored)[1]) >= 600
+        assert "everything after it is missing" not in " ".join(restored.split())
+
+
+@pytest.mark.parametrize(
+    ("name", "copy", "starts"), [("manifest.0", "manifest.1", True), ("tlog-key", "../genesis.tlog-key", False)]
+)
+def test_a_file_with_a_good_copy_is_replaced_by_it(stopped, name, copy, starts):
+    (stopped.files() / name).write_bytes(b"junk")
+    for said in advices(stopped, starts):
+        assert f"eplace {name} with a copy" in said and Path(copy).name in said and "backup" not in said
+    shutil.copy(stopped.files() / copy, stopped.files() / name)
+    daybook("verify", stopped.data())
+
+
+def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
+    stopped.start()
+    stopped.until_ready()
+    stopped.run("backup", tmp_path / "backup")
+    stopped.append([event("after-the-backup")])
+    stopped.stop()
+    first = min(stopped.files().glob("0*.segment"))
+    flip(first, 8)
+    for said in advices(stopped, starts=True):
+        assert f"replace {first.name} with the file of that name from a backup" in said
+    shutil.copy(tmp_path / "backup" / first.name, first)
+    daybook("verify", stopped.data())
+    stopped.start()
+    stopped.until_ready()
+    assert "after-the-backup" in stopped.run("search", "--limit", "1").stdout
+
+
+def test_a_restore_says_that_the_last_segment_is_missing(stopped, tmp_path):
+    stopped.start()
+    stopped.until_ready()
+    stopped.append([event("last")])
+    stopped.stop()
+    max(stopped.files().glob("0*.segment")).unlink()
+    for said in advices(stopped, starts=False):
+        assert "--data NEW --keep-tokens" in said
+    done = daybook("restore", stopped.data(), "--data", tmp_path / "new", "--json").json
+    assert "had stored entries up to" in done["damage"]
+
+
+def test_a_log_without_identity_and_archive_is_restored_with_its_target_key(start_cluster, tmp_path):
+    server = start_cluster(serve=True, flags=("--sink-allow", "127.0.0.1"))
+    server.run("target", "create", "ops", "--kind", "json", input=f"http://127.0.0.1:{server.port}/hook")
+    server.stop()
+    (server.files() / "identity").unlink()
+    said = daybook("restore", server.data(), "--data", tmp_path / "new").output
+    assert "key of stored targets" not in " ".join(said.split())
+    assert (tmp_path / "new.target-key").read_bytes() == (server.data() / "genesis.target-key").read_bytes()
+
+
+def test_doctor_finds_a_lost_signing_key(stopped):
+    (stopped.files() / "tlog-key").unlink()
+    (finding,) = daybook("doctor", stopped.data(), "--json", code=1).json["findings"]
+    subprocess.run(finding["command"], shell=True, check=True)
+    daybook("doctor", stopped.data())
 
 
 def test_a_damaged_genesis_is_not_made_anew(stopped):
     flip(stopped.data() / "genesis", 20)
-    said = daybook("serve", "--data", stopped.data(), "--listen", f"127.0.0.1:{stopped.port}", code=4).stderr
+    said = daybook(*start(stopped), code=4).stderr
     assert "genesis is damaged" in said and "--keep-tokens" in said and "init cluster" not in said
+    assert "genesis is damaged" in daybook("doctor", stopped.data(), code=1).output
 
 
 def test_verify_advises_to_move_a_stray_file_out(stopped):
     (stopped.files() / "1 copy.segment").touch()
-    assert "Move them out" in daybook("verify", stopped.data(), code=1).stdout
+    assert "give it back its name" in daybook("verify", stopped.data(), code=1).stdout
 
 
 def test_init_node_says_in_words_that_a_directory_is_of_another_cluster(stopped, tmp_path):

@@ -330,8 +330,8 @@ def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
         token = (old / "admin-token").read_text()
         advice = daybook("serve", "--data", old, "--listen", "127.0.0.1:0", code=4).output
         assert not (old / "genesis").exists() and (old / "admin-token").read_text() == token
-        words = advice.partition("directory: daybook ")[2].split()
-        assert "--keep-tokens" in words and "--target-key" in words
+        words = advice.split("`")[1].split()[1:]
+        assert "--keep-tokens" in words
         assert events in daybook(*(new if word == "NEW" else word for word in words)).output
     (scratch / "genesis").rename(data / "genesis")
     shutil.rmtree(data / "node")

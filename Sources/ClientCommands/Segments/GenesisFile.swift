@@ -1,35 +1,33 @@
-import Bytes
-import Linux
-import Records
-import Restoration
-import SegmentLog
-import Server
+package import Bytes
+package import Linux
+package import Records
+package import SegmentLog
 
 /// A genesis file: the genesis entry and, if a restore made the cluster, one line that names it.
 ///
 /// With that line, founders can only be restored from the same backup with the same options. None
 /// can be founded empty.
-struct GenesisFile {
+package struct GenesisFile {
     private static let limit: Int = 1_024 * 1_024
     private static let prefix: String = "\nrestore "
     /// Stands in the file while the restore runs.
-    static let unfinishedRestore: String = "that did not finish"
+    package static let unfinishedRestore: String = "that did not finish"
 
-    let entry: Entry
-    let genesis: Genesis
+    package let entry: Entry
+    package let genesis: Genesis
     /// What follows the word "restore"; nil for a cluster that may begin empty.
-    let restore: String?
+    package let restore: String?
 
-    init(_ entry: Entry, restore: String?) throws(ByteDefect) {
+    package init(_ entry: Entry, restore: String?) throws(ByteDefect) {
         self.entry = entry
         genesis = try Genesis(entry)
         self.restore = restore
     }
 
-    init(reading path: String) throws {
+    package init(reading path: String) throws {
         let bytes: [UInt8] = try SmallFile.read(path, limit: Self.limit)
-        let invalid = NodeFailure(
-            "\(path) is not a genesis file: create one with `daybook init cluster`")
+        let invalid = CommandFailure(
+            .local, "\(path) is not a genesis file: create one with `daybook init cluster`")
         guard let header = try? EntryHeader(verifying: bytes.span, at: 0),
             let entry = try? Entry(verifying: Array(bytes.prefix(header.byteCount)))
         else { throw invalid }
@@ -45,21 +43,31 @@ struct GenesisFile {
         self = file
     }
 
-    var bytes: [UInt8] { entry.bytes + (restore.map { Array("\(Self.prefix)\($0)\n".utf8) } ?? []) }
+    /// "missing" or "damaged"; nil if the file is intact, or this user may not read it.
+    package static func fault(at path: String) -> String? {
+        guard SmallFile.exists(path) else { return "missing" }
+        do { _ = try GenesisFile(reading: path) } catch {
+            if error is CommandFailure { return "damaged" }
+        }
+        return nil
+    }
+
+    package var bytes: [UInt8] {
+        entry.bytes + (restore.map { Array("\(Self.prefix)\($0)\n".utf8) } ?? [])
+    }
 
     /// Durable on return.
-    func write(to path: String) throws(SystemError) {
+    package func write(to path: String) throws(SystemError) {
         try SmallFile.writeDurably(path, bytes, mode: 0o600)
     }
 
     /// The name of a restore. Its digest covers the backup, the genesis and the options.
-    static func name(of restored: Restored) -> String {
-        "of \(Counted.text(restored.size, "event")) of \(restored.parent.logName)"
-            + suffix(of: restored.manifest)
+    package static func name(size: Sequence, parent: String, _ manifest: Manifest) -> String {
+        "of \(Counted.text(size, "event")) of \(parent)" + suffix(of: manifest)
     }
 
     /// Whether the file names the restore that made this log.
-    func names(_ manifest: Manifest) -> Bool {
+    package func names(_ manifest: Manifest) -> Bool {
         restore?.hasSuffix(Self.suffix(of: manifest)) ?? false
     }
 
@@ -68,9 +76,10 @@ struct GenesisFile {
     }
 
     /// Throws if a founder of this cluster must not begin with an empty log.
-    func requireEmptyStart(_ path: String) throws {
+    package func requireEmptyStart(_ path: String) throws {
         guard let restore else { return }
-        throw NodeFailure(
+        throw CommandFailure(
+            .local,
             "\(path) belongs to a restore \(restore), so a founding node cannot start with an "
                 + "empty directory. Restore the node with `daybook restore`, or add it with "
                 + "`daybook init node --join`")
@@ -79,5 +88,5 @@ struct GenesisFile {
 
 extension Manifest {
     /// Of a log that was just restored: the digest of the segment that records the restore.
-    var restoreDigest: Digest { segments.last?.digest ?? .zero }
+    package var restoreDigest: Digest { segments.last?.digest ?? .zero }
 }
