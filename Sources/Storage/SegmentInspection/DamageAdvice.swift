@@ -32,8 +32,9 @@ package enum DamageAdvice {
             let others = rest.count(where: archive.contains) > 1 ? " and the like" : ""
             steps.append(
                 "Stop Daybook, and replace \(segment)\(others) with the file of that name from a "
-                    + "backup. If no backup has it, `daybook compact --policy drop-damaged` gives up "
-                    + "the unreadable events; if Daybook does not start, restore a backup.")
+                    + "backup. If no backup has that name, do what keeps more events: restore a backup, "
+                    + "or give up the unreadable events for good. `daybook compact --policy "
+                    + "drop-damaged --dry-run` counts them.")
         }
         if !rest.allSatisfy(archive.contains) { steps.append(copying(directory)) }
         return steps.joined(separator: " ")
@@ -46,6 +47,7 @@ package enum DamageAdvice {
     package static func copying(_ directory: String) -> String {
         "Copy the events to a new directory with `daybook restore \(ShellWord.quoted(directory)) "
             + "--data NEW --keep-tokens`, and start Daybook on that. If it fails, or copies fewer "
-            + "events than your newest backup has, restore the backup with the same flags."
+            + "events than your newest backup has, restore the backup into another directory, also "
+            + "with --keep-tokens."
     }
 }

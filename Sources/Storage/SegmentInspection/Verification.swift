@@ -50,7 +50,7 @@ package struct Verification<D: Disk> {
                         [Damage(0..<byteCount, LogDefect.missing)]))
             }
         }
-        if isNode { try durableEnd(report) }
+        if isNode { try durableEnd(skipsDamage: true, report) }
         try states(report)
         try tables(progress, report)
     }
@@ -75,7 +75,7 @@ package struct Verification<D: Disk> {
         {
             found.forEach(report)
         }
-        if isNode { try durableEnd(tell) }
+        if isNode { try durableEnd(skipsDamage: false, tell) }
         try neededState(tell)
     }
 
@@ -193,8 +193,8 @@ package struct Verification<D: Disk> {
     /// The log must reach as far as the persist records say that it was durable.
     ///
     /// The record is read first: a log that grows meanwhile reaches further. A truncation takes both
-    /// back, so that another look agrees.
-    private func durableEnd(_ report: (FileReport) -> Void) throws(DiskError) {
+    /// back, so that another look agrees. `skipsDamage`: damage inside the segment is reported elsewhere.
+    private func durableEnd(skipsDamage: Bool, _ report: (FileReport) -> Void) throws(DiskError) {
         var missing: (file: String, damage: Damage)?
         for _ in 0..<SegmentBytes.looks {
             guard let bytes = try disk.smallFile(try persistName()),
@@ -215,7 +215,11 @@ package struct Verification<D: Disk> {
             var entries = SegmentEntries(bytes.span, file: last)
             var index = LogIndex.zero
             while let step = entries.next(bytes.span) {
-                if case .entry(let entry, _) = step { index = entry.index }
+                if case .entry(let entry, _) = step {
+                    index = entry.index
+                } else if !skipsDamage {
+                    break
+                }
             }
             guard index < end.position.index else { return }
             missing = (

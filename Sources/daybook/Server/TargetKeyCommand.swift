@@ -52,7 +52,9 @@ enum TargetKeyCommand {
         let file = standardFile(genesis: genesis)
         guard !file.exists else {
             throw NodeFailure(
-                "\(file.path) already exists, and stored targets or sign-in may need it")
+                (try? file.read()) == nil
+                    ? "\(file.path) cannot be read as a key: put a good copy back, or move it away and try again"
+                    : "\(file.path) already exists, and stored targets or sign-in may need it")
         }
         try file.write(.random())
         if SystemUser.isRoot { try FileOwner(of: genesis).take(file: file.path) }

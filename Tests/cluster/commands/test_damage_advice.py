@@ -109,16 +109,21 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     assert "after-the-backup" in stopped.run("search", "--limit", "1").stdout
 
 
-def test_a_restore_says_that_the_last_segment_is_missing(stopped, tmp_path):
+@pytest.mark.parametrize(
+    ("harm", "words"),
+    [(Path.unlink, "had stored entries up to"), (lambda path: flip(path, 100), "is damaged at offset")],
+    ids=["lost", "damaged"],
+)
+def test_a_restore_says_what_the_last_segment_lacks(stopped, tmp_path, harm, words):
     stopped.start()
     stopped.until_ready()
     stopped.append([event("last")])
     stopped.stop()
-    max(stopped.files().glob("0*.segment")).unlink()
+    harm(max(stopped.files().glob("0*.segment")))
     for said in advices(stopped, starts=False):
         assert "--data NEW --keep-tokens" in said
     done = daybook("restore", stopped.data(), "--data", tmp_path / "new", "--json").json
-    assert "had stored entries up to" in done["damage"]
+    assert words in done["damage"]
 
 
 def test_a_log_without_identity_and_archive_is_restored_with_its_target_key(start_cluster, tmp_path):
@@ -129,6 +134,11 @@ def test_a_log_without_identity_and_archive_is_restored_with_its_target_key(star
     said = daybook("restore", server.data(), "--data", tmp_path / "new").output
     assert "key of stored targets" not in " ".join(said.split())
     assert (tmp_path / "new.target-key").read_bytes() == (server.data() / "genesis.target-key").read_bytes()
+
+
+def test_a_damaged_target_key_is_not_called_needed(stopped):
+    (stopped.data() / "genesis.target-key").write_bytes(b"junk")
+    assert "move it away" in daybook("target", "create-key", "--genesis", stopped.data() / "genesis", code=4).output
 
 
 def test_doctor_finds_a_lost_signing_key(stopped):
