@@ -231,10 +231,10 @@ struct DirectoryExamination {
             command: "ls -l \(ShellWord.quoted(directory))")
     }
 
-    /// Only a directory of `serve` has the administrator's token or a folder `node`, and it needs
-    /// the genesis too.
+    /// Only a directory of `serve` has any of these files, and it needs the genesis.
     private mutating func lookAtFilesOfServe() {
-        guard path != given || SmallFile.exists(given + "/admin-token") else { return }
+        let own: [String] = ["admin-token", "genesis", "genesis.\(FileName.logKey)"]
+        guard own.contains(where: { SmallFile.exists("\(given)/\($0)") }) else { return }
         if let fault = GenesisFile.fault(at: given + "/genesis") {
             findings.append(
                 Finding(

@@ -133,15 +133,16 @@ package enum NodeDirectory {
         _ failure: RecoveryFailure, in path: String, of node: NodeID? = nil
     ) -> NodeFailure {
         switch failure {
-        case .notInitialized
-        where hasSegments(path) && SmallFile.exists("\(path)/\(FileName.vote)"):
+        case .notInitialized where !hasSegments(path):
+            NodeFailure("\(path) is not initialized: run `daybook init node`")
+        case .notInitialized where !SmallFile.exists("\(path)/\(FileName.vote)"):
+            NodeFailure(
+                "\(path) has events, but is not initialized. If it is a backup, make a data "
+                    + "directory of it with `daybook restore`")
+        case .notInitialized:
             NodeFailure(
                 "\(path)/\(FileName.identity) is missing. Nothing was changed. "
                     + advice(for: FileName.identity, in: path, withPeers: comeback(of: nil) + "."))
-        case .notInitialized:
-            NodeFailure(
-                "\(path) is not initialized: run `daybook init node`"
-                    + ", or `daybook restore` if it is a backup")
         case .corrupt(let file, _, .name) where FileName.segment(named: file) == nil:
             NodeFailure(
                 "\(path)/\(file) is not one of Daybook's files. Nothing was changed. Move it out "

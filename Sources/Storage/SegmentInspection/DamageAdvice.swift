@@ -33,7 +33,7 @@ package enum DamageAdvice {
             steps.append(
                 "Stop Daybook, and replace \(segment)\(others) with the file of that name from a "
                     + "backup. If no backup has that name, do what keeps more events: restore a backup, "
-                    + "or give up the unreadable events for good. `daybook compact --policy "
+                    + "or, if Daybook still starts, give up the unreadable events for good. `daybook compact --policy "
                     + "drop-damaged --dry-run` counts them.")
         }
         if !rest.allSatisfy(archive.contains) { steps.append(copying(directory)) }

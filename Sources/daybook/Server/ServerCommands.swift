@@ -338,7 +338,10 @@ enum ServerCommands {
         let data =
             founded ?? (InspectedDirectory.holdsLog(directory) ? directory : directory + "/node")
         let isFounded = founded != nil || NodeDirectory.hasSegments(data)
-        if isFounded, let fault = GenesisFile.fault(at: genesisPath) {
+        if founded == nil, SmallFile.exists("\(data)/\(BackupMarker.name)") {
+            throw NodeFailure(
+                "\(data) is a backup: make a data directory of it with `daybook restore`")
+        } else if isFounded, let fault = GenesisFile.fault(at: genesisPath) {
             // A new genesis would not fit the events.
             throw NodeFailure(
                 "\(genesisPath) is \(fault). Nothing was changed. Put a good copy back if you have "

@@ -98,6 +98,7 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     stopped.run("backup", tmp_path / "backup")
     stopped.append([event("after-the-backup")])
     stopped.stop()
+    assert "is a backup" in daybook("serve", "--data", tmp_path / "backup", "--listen", "127.0.0.1:0", code=4).output
     first = min(stopped.files().glob("0*.segment"))
     flip(first, 8)
     for said in advices(stopped, starts=True):
@@ -139,6 +140,12 @@ def test_a_log_without_identity_and_archive_is_restored_with_its_target_key(star
 def test_a_damaged_target_key_is_not_called_needed(stopped):
     (stopped.data() / "genesis.target-key").write_bytes(b"junk")
     assert "move it away" in daybook("target", "create-key", "--genesis", stopped.data() / "genesis", code=4).output
+
+
+def test_doctor_expects_no_genesis_beside_the_folder_of_a_cluster_node(stopped):
+    for path in (stopped.data() / "admin-token", *stopped.data().glob("genesis*")):
+        path.unlink()
+    daybook("doctor", stopped.data())
 
 
 def test_doctor_finds_a_lost_signing_key(stopped):
