@@ -291,7 +291,7 @@ struct ColumnGuess {
                 doubts.append(
                     "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
                 )
-            } else if name != stated("script_name"), !jobs.isSure {
+            } else if name != stated("script_name") {
                 doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
             }
             let blanks: Int = rows.count { $0[name].isEmpty }
@@ -312,23 +312,8 @@ struct ColumnGuess {
             }
             doubts.append("\(shown(column)) is taken as the \(noun).")
         }
-        doubts += times.doubts(sources, shown)
-        if let status = outcomes.announcement {
-            doubts.append(
-                "Rows with “\(status)” become runs that never end. If other rows end them, remove them first."
-            )
-        } else if outcomes.deciding.isEmpty, outcomes.uses(among: free).isEmpty {
-            doubts.append(
-                "No column seems to say how a run ended, so none counts as failed. In --columns, outcome= takes a status, and notes.error= an exit code or error."
-            )
-        }
-        for (target, column) in outcomes.uses(among: free)
-        where target == "notes.error" && !hints[column].isExitCodeOrError {
-            doubts.append(
-                "\(shown(column)) fails a run wherever it is not zero. If it only counts items, leave out notes.error."
-            )
-        }
-        return doubts + cautions(start: sources["start_time"])
+        return doubts + times.doubts(sources, shown) + outcomes.doubts(among: free, shown)
+            + cautions(start: sources["start_time"])
     }
 
     /// What is hard to correct once the rows are recorded.

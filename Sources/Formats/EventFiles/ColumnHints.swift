@@ -127,7 +127,8 @@ package struct ColumnHints {
     var durationTarget: String? {
         let unit = Self.units.first { !$0.words.isDisjoint(with: words.suffix(1)) }?.target
         let isLength =
-            Self.lengths.contains { key.contains($0) } || unit != nil && words.contains("time")
+            Self.lengths.contains { key.contains($0) }
+            || unit != nil && (words.contains("time") || words.dropLast() == ["total"])
             || ["seconds", "secs"].contains(key)
         guard isLength, !words.contains(where: Self.otherLengths.contains), !key.contains("limit"),
             !key.contains("cpu")

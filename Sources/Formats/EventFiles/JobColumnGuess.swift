@@ -25,6 +25,7 @@ struct JobColumnGuess {
         "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
         "uuid", "guid", "commit", "branch", "application", "env", "environment", "trigger",
         "severity", "status", "state", "result", "count", "size", "version", "url", "preview",
+        "prompt", "dir", "directory", "folder",
     ]
     /// With these, a step says how far a run got, as in `current_stage`.
     private static let progressWords: Set<String> = ["current", "last", "latest", "final", "next"]
@@ -34,27 +35,22 @@ struct JobColumnGuess {
     private static let plain: Int = 7
 
     /// The best first.
-    private let ranking: [(column: Int, header: Int, points: Int)]
+    private let ranking: [(column: Int, points: Int)]
 
     /// `free`: the columns without another use. `isText`: whether the cells of one could be names.
     init(rows: [[String]], hints: [ColumnHints], free: [Int], isText: (Int) -> Bool) {
         let headers = free.compactMap { column in Self.points(hints[column]).map { (column, $0) } }
-        ranking = headers.enumerated().filter { isText($1.0) }.map { place, header in
-            // Whatever it is called, a log begins with what has run.
-            let cells: [String] = rows.map { $0[header.0] }
-            let points = max(header.1, place < 2 && !cells.contains("") ? Self.enough : 0)
-            return (header.0, header.1, points + Self.points(cells))
+        // Whatever it is called, a log begins with what has run, if its rows show several things.
+        let leading: Int? = free.first { hints[$0].rank(as: "host_name") == nil && isText($0) }
+        ranking = headers.filter { isText($0.0) }.map { column, header in
+            let cells: [String] = rows.map { $0[column] }
+            let isLeading: Bool = column == leading && !cells.contains("") && Set(cells).count > 1
+            return (column, max(header, isLeading ? Self.enough : 0) + Self.points(cells))
         }.sorted { ($1.points, $0.column) < ($0.points, $1.column) }
     }
 
     var columns: [Int] { ranking.map(\.column) }
     var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
-
-    /// Whether the best column has a plain header, and no other comes close.
-    var isSure: Bool {
-        guard let first = ranking.first, first.header >= Self.plain else { return false }
-        return ranking.dropFirst().allSatisfy { $0.points + 1 < first.points }
-    }
 
     /// Whether each cell has its own value, with a number in it.
     static func areNumbered(_ cells: [String]) -> Bool {

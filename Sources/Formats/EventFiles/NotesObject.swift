@@ -42,6 +42,7 @@ struct NotesObject {
     private static let wordBytes: Int = 32
 
     private var bytes: [UInt8] = []
+    private var names: Set<String> = []
     /// Whether a status says that the run goes on.
     private(set) var isUnfinished: Bool = false
     /// What the columns of `outcome=` say against a finished, good run.
@@ -98,7 +99,10 @@ struct NotesObject {
 
     private mutating func begin(_ member: Member) {
         bytes.append(bytes.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
-        JSONWriter.append(member.name, to: &bytes)
+        // The gateway refuses an object with a repeated name.
+        var name: String = member.name
+        while !names.insert(name).inserted { name += " (2)" }
+        JSONWriter.append(name, to: &bytes)
         bytes.append(UInt8(ascii: ":"))
     }
 

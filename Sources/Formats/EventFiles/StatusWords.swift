@@ -17,7 +17,7 @@ package enum StatusWords {
     private static let stopped: Set<String> = [
         "cancelled", "canceled", "cancelado", "cancelada", "annulé", "annullato", "interrupted",
         "stopped", "terminated", "preempted", "blocked", "rejected", "denied", "expired", "lost",
-        "ko", "false",
+        "ko", "false", "partial", "partially", "parcial", "incomplete",
     ]
 
     /// `failed` or `running`, if the status of a job says so. With `outcome=` this decides the bytes of an

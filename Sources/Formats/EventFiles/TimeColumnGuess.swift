@@ -225,8 +225,11 @@ struct TimeColumnGuess {
                 CellTime.seconds(text(second, row)).map { $0 - begin }
             }
         }
-        guard gaps.count > 2, Set(gaps).count == 1 else { return false }
-        return gaps[0] <= 14 * 3_600 && gaps[0].truncatingRemainder(dividingBy: 1_800) == 0
+        guard gaps.count > 2 else { return false }
+        let offset: Double = (gaps[0] / 1_800).rounded() * 1_800
+        // The other zone's time may lack seconds.
+        let tolerance: Double = offset == 0 ? 0 : 59
+        return offset <= 14 * 3_600 && gaps.allSatisfy { abs($0 - offset) <= tolerance }
     }
 
     private func duration(of start: [Int], besides times: [Int]) -> (target: String, column: Int)? {

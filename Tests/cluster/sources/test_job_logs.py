@@ -95,11 +95,11 @@ def test_the_suggested_flags_give_names_times_and_outcomes(server, append, name)
 def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_named(append):
     log = "DateTime,TaskName,Status\n" + "".join(
         f"2026-11-24 08:0{minute},Copy,{status}\n"
-        for minute, status in enumerate(("Success", "Partial", "Partial", "FAIL", "Success", "Running"))
+        for minute, status in enumerate(("Success", "Skipped", "Skipped", "FAIL", "Success", "Running"))
     )
     done = append(log + "2026-11-24 08:00,Copy,Success\n", *suggested(append, log), "--dry-run")
     assert "outcomes: 4 ok, 1 failed, 1 running" in done.stdout
-    assert "“Partial” as ok (2 rows, first in line 3)" in done.stderr
+    assert "“Skipped” as ok (2 rows, first in line 3)" in done.stderr
     assert "1 row is the same in every column" in done.stderr
 
 
@@ -140,6 +140,8 @@ def test_a_nested_member_is_read_but_not_left_out(append):
         ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=log"),
         ("mode,rows", "{kind},1", "script_name=mode"),
         ("current_stage,script_preview", "{kind},{kind}", "script_name=log"),
+        ("prompt,worker", "{kind},{kind}", "script_name=log"),
+        ("log_dir,rows", "logs/{kind},1", "script_name=log "),
         ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
 )
@@ -174,6 +176,48 @@ def test_an_error_message_decides_beside_an_unknown_status(append, status, outco
     assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
 
 
+def test_an_error_message_decides_where_most_statuses_are_unknown(append):
+    log = "start,job,status,error_message\n2026-11-24 08:00,A,success,\n" + "".join(
+        f"2026-11-24 09:0{n},A,empty,no rows\n" for n in range(3)
+    )
+    assert "1 ok, 3 failed" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize("status", ["partial", "FAILED"])
+def test_a_status_fails_its_run_also_without_the_other_columns(append, status):
+    log = f"start,job,status,rows\n2026-11-24 08:00,A,ok,5\n2026-11-24 09:00,A,{status},2\n"
+    flags = suggested(append, log)
+    flags.remove("--other-to-notes")
+    assert "1 ok, 1 failed" in append(log, *flags, "--dry-run").stdout
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "at,job,status,outcome\n2026-11-24 08:00,A,ok,all steps\n2026-11-24 09:00,A,FAILED,two steps\n",
+        "".join(
+            json.dumps({"at": "2026-11-24 08:00", "job": "A", "status": status, "outcome": "two steps"}) + "\n"
+            for status in ("ok", "FAILED")
+        ),
+    ],
+    ids=["table", "json"],
+)
+def test_a_text_that_is_called_outcome_gets_no_failed_run_refused(append, log):
+    assert "1 ok, 1 failed" in append(log, *suggested(append, log), "--set", "file_name=called-outcome").stdout
+
+
+def test_a_total_is_the_duration_and_a_time_in_another_zone_is_no_stop(append):
+    rows = [f"2026-11-24T0{hour}:10:{hour}5Z,2026-11-24 0{hour + 5}:40,A" for hour in range(3)]
+    assert "stop_time" not in " ".join(suggested(append, "\n".join(["run_utc,run_ist,job", *rows, ""])))
+    log = "started,job,total_seconds\n2026-11-24 08:00,A,33.9\n"
+    assert "duration_s=total_seconds" in " ".join(suggested(append, log))
+
+
+def test_a_running_row_beside_a_column_of_stops_is_a_run_of_its_own(append):
+    log = "start,end,job,status\n2026-11-24 08:00,,A,running\n2026-11-24 09:00,2026-11-24 09:01,A,ok\n"
+    assert "1 ok, 0 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
 def test_a_counted_or_negated_word_fails_no_run(append):
     log = "start,job,phase,status\n" + "".join(
         f"2026-11-24 08:0{minute},A,{cells}\n"
@@ -197,13 +241,16 @@ def test_a_run_in_progress_has_no_stop(append):
     ("log", "text"),
     [
         (
-            "at,region,plan\n2026-11-24 08:00,east,full\n",
+            "at,region,plan\n2026-11-24 08:00,east,full\n2026-11-24 09:00,west,full\n",
             "region (“east”) is taken as the job's name. Others: plan",
         ),
         (
             "at,job_id,rows\n2026-11-24 08:00,7a1,5\n2026-11-24 09:00,9c3,6\n",
             "No column seems to name the job",
         ),
+        ("at,region\n2026-11-24 08:00,east\n", "all rows get script_name=log. Others: region"),
+        ("at,package\n2026-11-24 08:00,zip\n", "package (“zip”) is taken as the job's name."),
+        ("at,job,status\n2026-11-24 08:00,A,partial\n", "Runs with “partial” count as failed"),
         ("at,job,task\n2026-11-24 08:00,A,B\n", "job (“A”) is taken as the job's name. Others: task"),
         ("2026-11-24 08:00,Backup,GREEN\n", "column 3 (“GREEN”) is taken as the host"),
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the start, leave out stop_time"),
@@ -263,7 +310,7 @@ def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
 
 
 def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_time(server, append):
-    log = "job,start,status\nAgain,2026-11-24 01:00,failed\n"
+    log = "job,start,error\nAgain,2026-11-24 01:00,301\n"
     right = suggested(append, log)
     wrong = [*right[:-1], "--application", "planoorder"]
 
