@@ -30,6 +30,12 @@ def recorded_events(server):
     server.append([event("one", script_name="Import")])
 
 
+def unfold(page):
+    expect(page.locator("#job-command")).to_be_hidden()
+    for way in ("collector", "job", "filemaker"):
+        page.locator(f"#{way}").get_by_text("Show the steps").click()
+
+
 def compare_downloads(page, url):
     page.get_by_text("XML for a clipboard tool").click()
     for button, (name, form) in DOWNLOADS.items():
@@ -56,6 +62,7 @@ def test_downloads_and_copied_xml_have_the_bytes_of_the_command(scene):
     page, url = scene.page, "https://[2001:db8::1]/day/book"
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     scene.open(path="connect")
+    unfold(page)
     compare_downloads(page, scene.server.url)
     page.get_by_label(ADDRESS).fill(url)
     compare_downloads(page, url)
@@ -85,6 +92,7 @@ def test_the_program_knows_the_commands_of_the_page(scene):
     """The program knows the commands and their flags, and --to has the address's port."""
     page = scene.page
     scene.open(path="connect")
+    unfold(page)
     for text, to in (("https://a.example", "https://a.example:443"), ("http://[::1]:81/", "http://[::1]:81")):
         page.get_by_label(ADDRESS).fill(text)
         for name in ("collector", "job"):
@@ -99,6 +107,7 @@ def test_the_program_knows_the_commands_of_the_page(scene):
 
 def test_the_example_has_the_steps_of_the_guide(scene):
     scene.open(path="connect")
+    unfold(scene.page)
     shown = steps(scene.page.locator("#example-script").inner_text())
     expected = [step for step in scripts()["Import Orders"] if step[0] != "#"]
     assert [step for step in shown if step[0] != "#"] == expected
@@ -128,6 +137,7 @@ def test_under_a_sub_path_the_scripts_and_the_commands_get_the_path(scene, scrat
         page.get_by_role("button", name="Use a token").click()
         page.get_by_label("Token", exact=True).fill(scene.server.admin_token)
         page.get_by_role("button", name="Log in").click()
+        unfold(page)
         compare_downloads(page, base)
         for name in ("collector", "job"):
             expect(page.locator(f"#{name}-command")).to_contain_text(f"--to {base} ")
@@ -136,6 +146,7 @@ def test_under_a_sub_path_the_scripts_and_the_commands_get_the_path(scene, scrat
 def test_without_its_templates_the_page_offers_no_download_and_still_has_the_commands(scene):
     scene.page.route("**/filemaker-table.xml", lambda route: route.fulfill(status=404))
     scene.open(path="connect")
+    unfold(scene.page)
     expect(scene.page.locator("#filemaker")).to_contain_text("The scripts could not be loaded.")
     expect(scene.page.locator("#filemaker button")).to_have_count(0)
     expect(scene.page.locator("#job-command")).to_be_visible()
@@ -152,6 +163,7 @@ def test_the_connect_page_is_accessible_fits_a_phone_and_has_no_token(scene):
             scene.server.admin_token, viewport=viewport, color_scheme=scheme, bypass_csp=True
         ) as page:
             page.goto(f"{scene.server.url}/console/#/connect")
+            unfold(page)
             page.get_by_text("XML for a clipboard tool").click()
             accessible(page, name)
             assert page.evaluate("document.documentElement.scrollWidth > innerWidth") is False

@@ -42,7 +42,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert all(line.get("unique_id") != "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("no event in the file was changed, but")
+            expect(page.locator("#about")).to_contain_text("does not notice missing events")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             complete = download(page, "complete")
             expect_strict(complete, key)
@@ -130,12 +130,14 @@ class TestImportedMonth:
             expect(status).to_have_text("The file will have 2 events.")
             complete = download(page, "complete")
             expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
-            expect(others).to_contain_text("but not that all were imported.")
+            expect(others).to_contain_text("gone missing since they were added.")
             assert ids_in(complete) == ["03-10", "03-11"]
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the key").click()
             key = saved.value.path().read_text().strip()
             expect_strict(complete, key)
+            command = f'daybook verify daybook-{year}-03-complete.tar --key "$(cat log.vkey)" --strict'
+            expect(page.locator("#verify-command")).to_have_text(command)
 
             add("03-12", "05-10")
             page.get_by_role("button", name="Export").click()

@@ -166,11 +166,20 @@ class TestFirstAttempts:
             expect(page.locator("#warnings")).to_contain_text("ntfy")
             expect(page.locator("main")).not_to_contain_text("nothing to report")
 
-    def test_the_retention_preview_names_no_field(self, visit):
+    def test_the_retention_preview_says_why_imported_events_stay(self, visit, march):
+        visit.server.append(march)
         with visit.page(visit.server.admin_token, "#/retention") as page:
+            dialog = page.get_by_role("dialog")
             page.get_by_role("button", name="Clean up").click()
             page.get_by_role("radio", name="Delete old events").check()
+            expect(dialog).to_contain_text("If you import the deleted events again, they come back.")
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(page.get_by_role("dialog")).to_contain_text("it is recorded as new")
-            expect(page.get_by_role("dialog")).not_to_contain_text("unique_id")
+            expect(dialog).to_contain_text("they were imported or changed in the last 180 days")
+            expect(dialog).not_to_contain_text("recorded as new")
+            visit.look(page, "retention-imported")
+            press(page, "Back")
+            page.locator("[name=days]").fill("9000")
+            press(page, "Preview")
+            expect(dialog).to_contain_text("more than 9,000 days ago")
+            expect(dialog).not_to_contain_text("Some older events stay")

@@ -125,6 +125,7 @@ def test_a_syntax_error_is_shown_at_its_position_with_the_suggestion(scene):
     expect(page.locator("#syntax pre")).to_have_text("😀 <i> hots:fm1")
     expect(page.locator("#syntax mark")).to_have_text("hots:fm1")
     expect(page.locator("#syntax code")).to_have_text("host:fm1")
+    expect(page.locator("#syntax")).to_contain_text("Daybook has no search field called “hots”.")
     box = page.get_by_label("Search events")
     expect(box).to_be_focused()
     assert box.evaluate("box => box.value.slice(box.selectionStart)") == "hots:fm1", (
@@ -158,7 +159,7 @@ def test_a_link_from_before_the_language_still_has_a_literal_text(scene):
     # As a query, these two words would be found.
     scene.open(q="48213 order")
     expect(scene.page.get_by_text("Nothing matches.")).to_be_visible()
-    expect(scene.page.get_by_text("Earlier versions of changed events were not searched.")).to_be_visible()
+    expect(scene.page.get_by_text("looks only at the newest version of each event")).to_be_visible()
     # As a query, this would not be valid.
     scene.open(q='hi" (a OR')
     scene.shows("odd")

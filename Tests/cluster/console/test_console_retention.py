@@ -207,7 +207,7 @@ def test_the_preview_of_a_query_shows_the_words_that_matched_also_longer_ones(vi
                 "Anna Berger in 2 events, such as anna-1",
             ]
         )
-        expect(page.get_by_role("dialog")).to_contain_text("Text also matches inside words")
+        expect(page.get_by_role("dialog")).to_contain_text("also finds parts of words")
         visit.look(page, "erase-inside")
 
 

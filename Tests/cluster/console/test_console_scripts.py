@@ -314,7 +314,7 @@ def create_monitor(site, page):
     expect(dialog.get_by_label("Expected runs")).to_have_value("daily")
     expect(dialog.get_by_label("Start time")).to_have_value(f"{hour:02}:00")
     expect(dialog.locator("#preview-due")).to_contain_text("The next run is due")
-    expect(dialog.locator("#preview-count")).to_contain_text("of 1 script")
+    expect(dialog.locator("#preview-count")).to_contain_text("would have raised")
     expect(dialog).to_contain_text("Nobody receives")
     dialog.get_by_label("Target pager", exact=True).select_option("json")
     site.review(page, "monitor-form", "light", "dark")

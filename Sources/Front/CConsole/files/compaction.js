@@ -1,7 +1,7 @@
 // The retention setting, and a single compaction.
 
 import { ask } from "./api.js";
-import { estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { estimate, keptOldText, previewWarnings, runningWarning } from "./compaction-preview.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
@@ -13,8 +13,8 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "Old events are deleted completely, which frees the most disk space." },
-  { value: "newer-than", title: "Empty old events", hint: "The content of old events is deleted. Importing them again does not bring it back." },
+  { value: "expire", title: "Delete old events", hint: "This frees the most disk space. If you import the deleted events again, they come back." },
+  { value: "newer-than", title: "Empty old events", hint: "Old events lose their content for good, even if you import them again." },
   { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
@@ -63,10 +63,9 @@ async function dryRun(path, body, report, signal) {
   return { removed, parts: [
     make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "version")}` : "Nothing"} would be removed now`),
       removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
-    notes(await previewWarnings(body.policy, signal), "warn"),
+    notes([await keptOldText(body.policy, signal), ...await previewWarnings(body.policy, signal)], "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
-      body.policy !== "latest" && "The age of an imported event counts from the day of its import.",
-      body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
+      body.policy.startsWith("expire") && "Daybook also deletes its old records of who logged in, searched or exported."], "soft")] };
 }
 
 /** @param {AbortSignal} pageSignal */

@@ -3,7 +3,7 @@
 import { baseURL } from "./api.js";
 import { copy, make, offer } from "./dom.js";
 import { fillTemplates, readTemplates } from "./filemaker-files.js";
-import { copyBlock, errorText, field, notes } from "./forms.js";
+import { commandBlock, errorText, field, notes } from "./forms.js";
 import { parseAddress } from "./gateway-address.js";
 import { show } from "./lists.js";
 import { pingParts } from "./pings.js";
@@ -40,7 +40,7 @@ export async function showConnect(_, signal) {
     try {
       const address = parseAddress(input.value.trim());
       Object.assign(remark, { textContent: address.warning, className: "warn" });
-      ways.replaceChildren(way("ping", "Ping from any job", "You add one line to your job, and it tells Daybook each time the job runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
+      ways.replaceChildren(way("ping", "Ping from any job", "You add a line to your job that tells Daybook each time it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
         tokenSource(), collectorWay(address), jobWay(address), scriptsWay(templates, address));
     } catch (error) {
       Object.assign(remark, { textContent: errorText(error), className: "bad" });
@@ -62,14 +62,14 @@ function tokenSource() {
 const way = (id, title, summary, ...parts) => make("section", { id, "aria-labelledby": `${id}-title` },
   make("h2", { id: `${id}-title` }, title), make("p", { class: "soft" }, summary), ...parts);
 
-/**
- * Each word is a box, because a browser would break a line after the dash of a flag.
- * @param {string} command @param {string} what @param {string} id
- */
-function commandBlock(command, what, id) {
-  const block = copyBlock(command, what, id);
-  block.querySelector("pre")?.replaceChildren(...command.split(/( )/).map((word) => (word === " " ? word : make("span", null, word))));
-  return block;
+/** The ways whose steps are unfolded. The page is drawn again with each key typed into the address. */
+const unfolded = new Set();
+
+/** @type {typeof way} */
+function foldedWay(id, title, summary, ...parts) {
+  const steps = /** @type {HTMLDetailsElement} */ (make("details", { open: unfolded.has(id) },
+    make("summary", { onclick: () => { if (steps.open) unfolded.delete(id); else unfolded.add(id); } }, "Show the steps"), ...parts));
+  return way(id, title, summary, steps);
 }
 
 /** @param {Address} address */
@@ -77,16 +77,16 @@ const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} 
 
 /** @param {Address} address */
 function collectorWay(address) {
-  return way("collector", "Read FileMaker Server's logs", "Records the scripts that FileMaker Server runs on a schedule, and their errors. You do not have to change any script.",
+  return foldedWay("collector", "Read FileMaker Server's logs", "Records the scripts that FileMaker Server runs on a schedule, and their errors. You do not have to change any script.",
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always start the command in the same folder, so that it continues where it stopped."]));
+      "Always run the command from the same folder, where it saves how far it has read."]));
 }
 
 /** @param {Address} address */
 function jobWay(address) {
-  return way("job", "Wrap a job in daybook run", "Records when a Linux command ran, whether it worked, and its last lines of output.",
+  return foldedWay("job", "Start a job with daybook run", "Records when a Linux command ran, whether it worked, and its last lines of output.",
     commandBlock(`daybook run --script 'Nightly backup' ${connection(address)} -- /usr/local/bin/backup`, "Job command", "job-command"),
     notes(["Replace `Nightly backup` with your job's name, and `/usr/local/bin/backup` with its command. Save your token in the file `/etc/daybook/token`.",
       "If Daybook is down, the job still runs and is recorded later."]));
@@ -96,7 +96,7 @@ function jobWay(address) {
 function scriptsWay(templates, address) {
   const parts = typeof templates === "string" ? [make("p", { class: "bad", role: "alert" }, `The scripts could not be loaded. ${templates}`)]
     : pasteSteps(fillTemplates(templates, address), address);
-  return way("filemaker", "Paste scripts into a FileMaker file", "Records who ran a FileMaker script, and whether it worked.", parts);
+  return foldedWay("filemaker", "Paste scripts into a FileMaker file", "Records who ran a FileMaker script, and whether it worked.", parts);
 }
 
 /** @param {Files} files @param {Address} address */

@@ -39,8 +39,8 @@ const BATCH_IDS = 500;
 /** Lines of one list in the dialog. The rest is in the download. */
 const SHOWN_LINES = 100;
 
-const INSIDE_WORDS = 'Text also matches inside words, and in any case: "Anna Berger" finds "Hanna Bergers" too.';
-const OTHER_COPIES = "Exported files and events forwarded to other systems are not erased. Your backups still contain the erased events. To remove them from a backup, run `daybook backup` again with that backup's folder.";
+const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
+const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
@@ -48,7 +48,7 @@ export function erase(linked, signal) {
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
     notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
       "To find the text inside event IDs too, add `OR id:*text*`.",
-      "Encoded text, such as ada%40example.com, is not found. Repeat the erasure for each spelling."], "soft"));
+      "Other spellings are not found, such as ada%40example.com for ada@example.com."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
     { value: "query", title: "By search", hint: "Erase all events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
   const choose = (/** @type {boolean} */ byQuery) => { showFields(ids, !byQuery); showFields(query, byQuery); };
@@ -86,9 +86,8 @@ async function preview(given, report, signal) {
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
-    "It cannot be undone, and these event IDs cannot be used again.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "The text is also erased from old alert settings.",
-    query ? "Only the events listed here are erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
+    "Erasing cannot be undone. Afterwards, Daybook ignores any new event that has the ID of an erased one.",
+    query ? "Events that arrive after this preview are not erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 

@@ -2,7 +2,7 @@
 
 import { Refusal, call, list, send } from "./api.js";
 import { find, make, offer, plural } from "./dom.js";
-import { errorText } from "./forms.js";
+import { commandBlock, errorText } from "./forms.js";
 import { isEdge, periodChoice, periodSlug } from "./period.js";
 import { address, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
 import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
@@ -22,8 +22,8 @@ import { day, zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "Give your auditor the file and the key. The command “daybook verify FILE --key $(cat log.vkey) --strict” shows that no event was changed or taken out. The file also lists the logins and changes of settings from the same time.",
-  tar: "Give your auditor the file and the key. The command “daybook verify FILE --key $(cat log.vkey)” shows that no event in the file was changed, but not whether one is missing.",
+  complete: "With the command below, your auditor can check that no event was changed or taken out. The file also shows who logged in or changed settings.",
+  tar: "With the command below, your auditor can check that no event was changed. The command does not notice missing events.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `Daybook recorded these events only later, from ${day(start)} on. Your auditor can check that none was taken out since then, but not that all were imported.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events were added to Daybook later, starting on ${day(start)}. The command can only check that they have not changed or gone missing since they were added.`,
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 
@@ -100,6 +100,12 @@ async function save(selection, name, choice, tell, signal) {
   const size = totals ? `: ${plural(totals.rows, choice.revisions === "newest" ? "event" : "row")}` : "";
   tell(`${name} is saved${size}.${response.headers.has("Daybook-Unsigned") ? " It lacks the newest events, which Daybook has not signed yet." : ""}`);
   return totals;
+}
+
+/** @param {Query} query @param {Choice} choice of a tar */
+function checkingParts(query, choice) {
+  return [commandBlock(`daybook verify ${fileName(query, choice)} --key "$(cat log.vkey)"${choice.format === "complete" ? " --strict" : ""}`, "Command", "verify-command"),
+    make("p", null, "Click both Export and “Save the key”, and give your auditor the two files.")];
 }
 
 /** @param {Choice} choice */
@@ -149,6 +155,7 @@ export async function showExport(parameters, signal) {
   const button = /** @type {HTMLButtonElement} */ (make("button", { class: "main" }, "Export"));
   const saveKey = () => send("/tlog/vkey", { signal }).then(async (response) => offer("log.vkey", [await response.text()])).catch((error) => { status.textContent = errorText(error); });
   const key = make("button", { type: "button", onclick: saveKey }, "Save the key");
+  const checking = make("div", { class: "wide admin checking" });
   // A count that comes late must not replace what a newer count or an export has said.
   let turn = 0;
   const update = async () => {
@@ -156,7 +163,8 @@ export async function showExport(parameters, signal) {
     missing.hidden = others.hidden = true;
     others.textContent = "";
     rowsLabel.hidden = revisions.hidden = isTar(choice());
-    key.hidden = !isTar(choice());
+    key.hidden = checking.hidden = !isTar(choice());
+    checking.replaceChildren(...isTar(choice()) ? checkingParts(query, choice()) : []);
     about.textContent = explain(choice());
     status.textContent = "Counting …";
     const isComplete = button.disabled = format.value === "complete";
@@ -190,7 +198,7 @@ export async function showExport(parameters, signal) {
     make("form", { class: "fields export", onsubmit: run }, make("span", null, "Events"),
       make("span", { class: "found" }, conditions.length ? conditions.map((text) => make("span", { class: "chip fixed" }, make("span", null, text))) : "All"),
       make("label", { for: "period" }, "Time", make("small", { class: "soft" }, zoneName().split(",")[0], " time")), periodChoice(query, "export"),
-      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, status, others, missing, make("div", { class: "wide" }, button, " ", key)));
+      make("label", { for: "format" }, "Format"), format, rowsLabel, revisions, about, checking, status, others, missing, make("div", { class: "wide" }, button, " ", key)));
   await update();
 }
 

@@ -144,6 +144,19 @@ export const reasonField = () => field("reason", "Reason (kept forever, so leave
 export const copyBlock = (text, what, id) => make("div", { class: "copyable" }, make("pre", { id, tabindex: "0" }, text),
   make("button", { type: "button", "aria-label": `Copy the ${what.toLowerCase()}`, onclick: () => copy(text, what) }, "Copy"));
 
+/**
+ * Each word is a box, because a browser would break a line after the dash of a flag.
+ * @param {string} text
+ */
+const wholeWords = (text) => text.split(/( )/).map((word) => (word === " " ? word : make("span", { class: "whole-word" }, word)));
+
+/** @param {string} command @param {string} what @param {string} id */
+export function commandBlock(command, what, id) {
+  const block = copyBlock(command, what, id);
+  block.querySelector("pre")?.replaceChildren(...wholeWords(command));
+  return block;
+}
+
 /** @param {string} title @param {Child[]} buttons */
 export const sectionHead = (title, ...buttons) => make("div", { class: "title admin" }, make("h2", null, title), make("span", { class: "actions" }, buttons));
 
@@ -151,7 +164,7 @@ export const sectionHead = (title, ...buttons) => make("div", { class: "title ad
  * Sets text between backticks as code.
  * @param {string} text
  */
-export function withCode(text) { return text.split("`").map((part, index) => (index % 2 ? make("code", null, part) : part)); }
+export function withCode(text) { return text.split("`").map((part, index) => (index % 2 ? make("code", null, wholeWords(part)) : part)); }
 
 /**
  * Sentences as a list.

@@ -91,7 +91,7 @@ function causeText({ problem, count, due_at: due, usual_seconds: usual, limit_se
     case "failing": return count > 1 ? `${plural(count, "run")} in a row failed.` : "A run failed.";
     case "overdue":
       if (!due) return "Missed runs are no longer noticed. The script has stopped running regularly, or its runs were deleted.";
-      return count > 1 ? `${plural(count, "run")} in a row did not start, the first due ${timeText(due)}.` : `A run due ${timeText(due)} did not start in time.`;
+      return count > 1 ? `${plural(count, "run")} in a row did not start. The first was due ${timeText(due)}.` : `A run did not start in time. It was due ${timeText(due)}.`;
     case "hung": return `A run had not finished after ${limit ? duration(limit) : "much longer than usual"}.${usually}`;
     default: return recent ? `Runs took about ${duration(recent)}${usual ? ` instead of ${duration(usual)}` : ""}.` : `A run took ${tooLong}.${usually}`;
   }

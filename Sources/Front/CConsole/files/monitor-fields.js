@@ -3,7 +3,8 @@
 import { make } from "./dom.js";
 import { checkbox, showFields } from "./forms.js";
 import { EVERY_DAY, WEEKDAYS, WORKDAYS, dailyCron, readDailyTime } from "./monitor-schedule.js";
-import { TARGET_KINDS, targetName } from "./targets.js";
+import { slugOf } from "./script-links.js";
+import { TARGET_KINDS, TARGET_MEANING, targetName } from "./targets.js";
 import { currentZone } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
@@ -80,7 +81,7 @@ export function scheduleFields(monitor, isNew) {
 export function furtherFields(monitor, isNew) {
   return [
     make("div", { class: "fields-pair" },
-      isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+" }), "Use only lower-case letters, digits and hyphens."),
+      isNew && labelled("Name", input("name", monitor.name, { required: true, maxlength: 64 })),
       labelled("Where it must run", select("per", monitor.per === "all" ? { all: "Anywhere; all runs count as one script", ...GROUPINGS } : GROUPINGS, monitor.per)),
       onlyFor(LATE_KINDS, lengthField("grace_seconds", "A run may be late by", monitor.grace_seconds, "automatic")),
       onlyFor(LATE_KINDS, labelled("Missed runs in a row before an alert", input("misses", monitor.misses ?? 1, { type: "number", min: 1, required: true }))),
@@ -104,7 +105,7 @@ export function targetFields(chosen, available, add) {
     if (kind && (used.get(name) ?? kind) === kind) return checkbox(`${CHAT_PREFIX}${name}`, targetName(kind, name), used.has(name), { value: kind });
     return make("label", null, make("span", { class: "mono" }, name), select(`${CHAT_PREFIX}${name}`, { "": "Not used", ...TARGET_KINDS }, used.get(name) ?? "", `Target ${name}`));
   });
-  const hint = !available ? "The targets could not be read." : `A target is where alerts go: Slack, Teams, PagerDuty or the phone app ntfy.${available.can_change ? "" : " An administrator of the whole server can add one."}`;
+  const hint = !available ? "The targets could not be read." : `${TARGET_MEANING}${available.can_change ? "" : " Somebody with full access can add one."}`;
   return [choices.length > 0 && make("div", { class: "chats" }, choices),
     make("p", { class: "add-target" }, Boolean(available?.can_change) && make("button", { type: "button", "data-key": "add target", onclick: add }, "Add a target"), make("small", null, hint))];
 }
@@ -119,8 +120,8 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server. Type an address here to see how to set up mail." : ""),
-    make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }), "The sender's address.")));
+    labelled("Mail to", addresses, available?.mail === false ? "Daybook cannot send mail until you restart it with your mail server's details." : ""),
+    make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }))));
 }
 
 /** @param {string} target no mail address has a colon */
@@ -150,7 +151,7 @@ export function readFields(form) {
   const chats = [...data].filter(([name, kind]) => name.startsWith(CHAT_PREFIX) && kind).map(([name, kind]) => `${kind}:${name.slice(CHAT_PREFIX.length)}`);
   const days = text("weekday") || (text("schedule") === "workdays" ? WORKDAYS : EVERY_DAY);
   return {
-    name: text("name"),
+    name: slugOf(text("name"), "monitor"),
     rule: {
       query: text("query"), failed_query: text("failed_query"), per: text("per"), cron: text("cron") || dailyCron({ time: text("time"), days }), time_zone: text("time_zone"),
       interval_seconds: seconds("interval_seconds"), observed_schedule: text("schedule") === "observed", grace_seconds: seconds("grace_seconds"),

@@ -127,7 +127,7 @@ async function openForm(title, monitor, isNew, save) {
     make("div", { class: "actions" }, submit, make("button", { type: "button", onclick: () => dialog.close() }, "Cancel"), failure)));
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { class: "monitor", "aria-labelledby": "monitor-title" }, make("h1", { id: "monitor-title" }, title), form));
   const closed = new AbortController();
-  const updatePreview = previewer(form, preview, monitor, closed.signal);
+  const updatePreview = previewer(form, preview, monitor, isNew, closed.signal);
   const read = () => {
     const fields = readFields(form);
     const zone = defaultZone(fields.rule, monitor, applications);
@@ -178,10 +178,10 @@ function dropSuggestedGrace(form) {
 
 /**
  * Returns a function that previews a rule, once the typing pauses.
- * @param {HTMLFormElement} form @param {HTMLElement} preview @param {Row} monitor @param {AbortSignal} signal
+ * @param {HTMLFormElement} form @param {HTMLElement} preview @param {Row} monitor @param {boolean} isNew @param {AbortSignal} signal
  */
-function previewer(form, preview, monitor, signal) {
-  let [wanted, wantedKind, typing] = ["", "", 0];
+function previewer(form, preview, monitor, isNew, signal) {
+  let [first, wanted, wantedKind, typing] = ["", "", "", 0];
   const read = newestOnly((own) => ask("/v1/monitor-previews", { body: { application: monitor.application || undefined, ...JSON.parse(wanted) }, signal: own }), signal);
   const load = async () => {
     const asked = wanted;
@@ -190,7 +190,7 @@ function previewer(form, preview, monitor, signal) {
     if (!result || asked !== wanted) return;
     markField(form, result);
     preview.classList.remove("old");
-    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, result.message) : previewParts(result));
+    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, result.message) : previewParts(result, Boolean(JSON.parse(asked).cron) && (isNew || asked !== first)));
   };
   preview.append(make("p", { class: "soft" }, "Reading the runs …"));
   return (/** @type {Row} */ rule) => {
@@ -202,6 +202,7 @@ function previewer(form, preview, monitor, signal) {
     typing = setTimeout(load, wanted ? TYPING_MILLISECONDS : 0);
     preview.classList.toggle("old", wanted !== "");
     wanted = text;
+    first ||= text;
   };
 }
 

@@ -11,7 +11,7 @@ import { currentZone, intervalText, lengthText, shownClock, whole } from "./time
 /** @typedef {import("./api.js").Row} Row */
 
 export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see Status in Settings.";
-const NO_MAIL = "This server cannot send mail yet. Write your mail account's user name and password into a text file, one on each line. Then restart Daybook with your mail server and that file, like this: `--smtp-server smtps://mail.example.com --smtp-login-file login.txt`";
+const NO_MAIL = "This server cannot send mail yet. To set it up, save your mail account's user name and password as two lines in a file login.txt. Then restart Daybook with these options, using your own mail server: `--smtp-server smtps://mail.example.com --smtp-login-file login.txt`";
 
 /**
  * A monitor's cron expression or interval; "" without either.
@@ -69,7 +69,7 @@ export function recipients({ targets }, available, notifications = []) {
     const [kind, name] = target.split(":");
     if (isChatTarget(target)) {
       const detail = available?.details?.find((/** @type {Row} */ row) => row.name === name);
-      return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Its last message, about any script or as a test: ", deliveryText(detail)));
+      return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Last message to this target: ", deliveryText(detail)));
     }
     const failure = notifications.find((row) => row.recipient === target && !row.read_at);
     return make("div", null, target, failure && make("small", { class: "bad" }, "Mail failed ", timeElement(failure.created_at), `: ${failure.reason}`));
@@ -103,17 +103,17 @@ export function failureWarnings(targets, available) {
 
 /**
  * The next due time, and how often a rule would have alerted.
- * @param {Row} preview
+ * @param {Row} preview @param {boolean} skipsLateRuns as a new cron expression does
  */
-export function previewParts(preview) {
+export function previewParts(preview, skipsLateRuns) {
   const total = Object.values(preview.incidents).reduce((sum, count) => sum + count, 0);
   const days = plural(preview.days, "day");
   return [
     preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `The next run is due ${whole(preview.next_due[0])} (${currentZone()}).`),
-    preview.next_due?.length > 0 && make("p", { class: "soft" }, "You get no alert for runs that were missed in the past."),
+    skipsLateRuns && make("p", null, "If a run is already late now, you get no alert for it."),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
-      : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), ` (${plural(preview.runs, "run")} of ${plural(preview.scripts, "script")} checked).`),
+      : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), preview.scripts > 1 ? `. It covers ${plural(preview.scripts, "script")}.` : "."),
     !preview.complete && make("p", { class: "warn" }, "Not all runs could be read, so these numbers may be wrong."),
   ];
 }

@@ -46,7 +46,7 @@ export async function showMonitors(_, signal) {
         !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
     replaceKeepingFocus(body,
       monitors.length > 0 && !evaluated && notice(NOT_EVALUATED),
-      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : make("p", { class: "empty" }, "No alert is open."),
+      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : make("p", { class: "empty" }, "There are no alerts right now."),
         open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
       targetSection(available, reload),

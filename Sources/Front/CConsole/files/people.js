@@ -58,7 +58,7 @@ export async function showPeople(signal) {
   const button = (permission, text, act, style) => may(permission) && make("button", { class: style, onclick: async () => { if (await act()) await showPeople(signal); } }, text);
   const none = (/** @type {boolean} */ sees, /** @type {string} */ what) => (sees ? `There are no ${what} yet.` : `You may not see the ${what}.`);
   const areRolesOpen = Boolean(document.querySelector(".people-roles[open]"));
-  show("People", `Who can log in, and which programs have access.${expired ? ` ${plural(expired, "token")} ${expired === 1 ? "has" : "have"} expired.` : ""}`,
+  show("People", `This page shows who can log in, and which programs have access.${expired ? ` ${plural(expired, "token")} ${expired === 1 ? "has" : "have"} expired.` : ""}`,
     sectionHead("Users", authority.administersCluster && make("a", { href: "#/sign-in" }, provider ? "Single sign-on" : "Set up single sign-on"),
       button("users/create", "Add a user", () => editUser(null, people), "main")),
     seesUsers && !may("users/create") && note("Only somebody with full access can add a user."),

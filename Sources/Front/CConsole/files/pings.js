@@ -13,9 +13,9 @@ import { isExpired } from "./tokens.js";
 
 const TOOLS = [
   { value: "cron", title: "cron", hint: "Linux or macOS, with curl", text: cronLine,
-    steps: "Run `crontab -e`, and paste the line above. In that line, replace the schedule and `/usr/local/bin/backup` with your job's schedule and command. Daybook then records each run, with its last lines of output." },
+    steps: "Run `crontab -e`, and paste the line above. In that line, replace the schedule and `/usr/local/bin/backup` with your job's schedule and command. Daybook then records each run, and the last lines that it printed." },
   { value: "powershell", title: "PowerShell", hint: "Windows' Task Scheduler", text: powerShellScript,
-    steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. Daybook then records each run, with its last lines of output." },
+    steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. Daybook then records each run, and the last lines that it printed." },
   { value: "borgmatic", title: "borgmatic", hint: "The backup program", text: borgmaticSettings,
     steps: "Add this to borgmatic's configuration. From version 1.8 on, leave out the line `hooks:` and move the other lines two spaces to the left. It reports the start, success or failure, and its log." },
 ];
@@ -40,7 +40,7 @@ export async function pingParts(signal) {
     draw();
   }) : make("p", null, "Ask an administrator for a ping key, the secret part of the address that your job calls.");
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
-    " (opens in a new tab). Open the job there and choose “Monitor this script” to be told when it fails or does not run.");
+    " (opens in a new tab). To get alerts about the job, open it there and click “Monitor this script”.");
   const more = /** @type {HTMLElement} */ (notes(["The ping key works like a password, so keep it secret. All jobs on one machine can use the same key. To add a second job, enter its name above and copy the new text."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");

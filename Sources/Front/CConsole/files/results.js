@@ -169,7 +169,7 @@ function noMatch(query) {
   // A word matches only a whole ID, so "48213" does not find the event "order-48213".
   const isPlain = /^[\p{L}\p{N}][\p{L}\p{N}\s_.-]*$/u.test(query.text);
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
-    (query.text || others.length > 0) && make("p", null, "Earlier versions of changed events were not searched."),
+    (query.text || others.length > 0) && make("p", null, "The search looks only at the newest version of each event."),
     edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
     make("p", { class: "actions" }, isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),

@@ -133,7 +133,7 @@ function whereText({ query, per }, { hosts, host_count: count }) {
 /** @param {Row} monitor @param {Row[]} incidents the newest first */
 function lastAlert(monitor, incidents) {
   const time = incidents.find((incident) => incident.monitor === monitor.name && incident.notified_at)?.notified_at;
-  return time && make("small", null, "The last message about this script was created ", timeElement(time), ".");
+  return time && make("small", null, "The last message about this script is from ", timeElement(time), ".");
 }
 
 /** @param {Row} monitor */

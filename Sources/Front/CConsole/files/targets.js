@@ -5,18 +5,20 @@ import { make, say } from "./dom.js";
 import { checkbox, copyBlock, errorText, field, formDialog, openDialog, sectionHead, select } from "./forms.js";
 import { agreed, table } from "./lists.js";
 import { timeElement } from "./problems.js";
+import { slugOf } from "./script-links.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
 /** @type {Record<string, string>} */
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
+export const TARGET_MEANING = "A target is a place that receives alerts, such as a Slack channel, a Teams channel or your phone.";
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name. If you have an ntfy access token, add the line “Authorization: Bearer YOUR-TOKEN” below the URL.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
-  slack: "In Slack, add an app with an Incoming Webhook for your channel, and paste the webhook's URL.",
-  teams: "In Teams, make a workflow that posts to your channel when a webhook request is received, and paste its URL.",
-  json: "Paste the URL that Daybook should post JSON to. You can add one header a line, such as Authorization: Bearer TOKEN.",
+  slack: "In Slack, create an Incoming Webhook for your channel. Paste its URL here.",
+  teams: "In Teams, make a workflow that posts webhook requests to your channel. Paste the workflow's URL here.",
+  json: "Paste the URL that should receive the alerts as JSON. If it needs headers, such as “Authorization: Bearer TOKEN”, put each on its own line below the URL.",
 };
 /** Hosts that leave no doubt about the kind. */
 const HOSTS = {
@@ -24,6 +26,7 @@ const HOSTS = {
   teams: /\.(webhook\.office|logic\.azure|api\.powerplatform)\.com$/,
 };
 const ROUTING_KEY = /^[a-z\d]{32}$/i;
+const NTFY_LOGIN = "If the topic needs an access token, click Change beside this target under Alerts. Below the URL, add the line “Authorization: Bearer YOUR-TOKEN”.";
 const ONLY_PUBLIC = "For safety, Daybook sends only to public https addresses.";
 
 /**
@@ -86,7 +89,8 @@ const control = (label) => /** @type {HTMLInputElement} */ (label.lastElementChi
  */
 export async function addTarget(taken) {
   const [secret, kind, test] = [secretField(), kindField(), testField()];
-  const name = field("name", "Name (a–z, 0–9 and hyphens)", "", { required: true, maxlength: 64, pattern: "[a-z0-9\\-]+", autocomplete: "off", autocapitalize: "off" });
+  const name = field("name", "Name of the target", "", { required: true, maxlength: 64, autocomplete: "off", autocapitalize: "off" });
+  const read = () => ({ name: slugOf(control(name).value, freeName(control(kind).value, taken)), kind: control(kind).value });
   const edited = new Set();
   for (const label of [kind, name]) label.oninput = () => edited.add(label);
   control(kind).required = true;
@@ -94,9 +98,9 @@ export async function addTarget(taken) {
     if (!edited.has(kind)) control(kind).value = guessKind(control(secret).value);
     if (!edited.has(name)) control(name).value = freeName(control(kind).value, taken);
     return secretHint(control(kind).value);
-  }, (given) => send("/v1/targets", { body: { name: given.get("name"), kind: given.get("kind"), secret: given.get("secret") } }));
+  }, (given) => send("/v1/targets", { body: { ...read(), secret: given.get("secret") } }));
   if (!isDone) return null;
-  const target = { name: control(name).value, kind: control(kind).value };
+  const target = read();
   say(`${target.name} was added`);
   pastedHosts.set(target.name, hostOf(control(secret).value));
   if (control(test).checked) await showTest(target);
@@ -146,7 +150,8 @@ async function showTest(target) {
   const advice = allowAdvice(target.name);
   const report = (/** @type {string} */ verdict, /** @type {string} */ text, /** @type {boolean} */ isGood) => result.replaceChildren(
     make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)),
-    ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)]);
+    ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)],
+    ...!isGood && target.kind === "ntfy" && /\b40[13]\b/.test(text) ? [make("p", null, NTFY_LOGIN)] : []);
   ask(`${targetPath(target)}/test`, { body: { kind: target.kind } }).then(
     ({ ok, text }) => report(ok ? "The test message was delivered." : "The test failed.", text, ok),
     (error) => report("It is not known whether the test message arrived.", errorText(error), false));
@@ -191,5 +196,5 @@ export function targetSection(available, reload) {
       button("Change", () => replaceSecret(target), target), !target.used_by.length && button("Delete", () => deleteTarget(target), target)])]);
   return [sectionHead("Targets", button("Add a target", () => addTarget(available.targets))),
     make("div", { id: "targets" }, table(["Name", "Service", "Used by", "Last message", "Actions"], rows,
-      `There are no targets yet. A target sends alerts to Slack, Teams, PagerDuty, your phone (ntfy) or a webhook.${available.can_change ? "" : " An administrator of the whole server can add one."}`))];
+      `There are no targets yet. ${TARGET_MEANING}${available.can_change ? "" : " Somebody with full access can add one."}`))];
 }

@@ -25,8 +25,8 @@ const PRESETS = [
   { value: "read", title: "Read and search", hint: "For reports and dashboards that only read events.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
   { value: "collect", title: "Collect logs", hint: "For importing FileMaker Server's logs or old runs.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
-  { value: "admin", title: "Administer", hint: "Full access to everything. Keep it safe.", permissions: ["*"] },
-  { value: "custom", title: "Custom", hint: "Choose the permissions one by one.", permissions: [] },
+  { value: "admin", title: "Administer", hint: "For a program that may do everything in Daybook.", permissions: ["*"] },
+  { value: "custom", title: "Custom", hint: "Choose from a list what the program may do.", permissions: [] },
 ];
 
 /** @type {[string, string][]} */
@@ -74,12 +74,13 @@ function readToken(given) {
 /** @param {FormData} given */
 function describe(given) {
   const { application, reach, permissions, expires_at: end } = readToken(given);
+  const readable = `the events of ${reach === "all" ? "all applications" : "the chosen application"}`;
   /** @type {Record<string, string>} */
   const abilities = {
-    post: `can record and correct the events of the application ${application}, but cannot read them`,
-    read: `can read and search ${reachText(reach, application)}`,
-    both: `can record events for ${application}, and read and search ${reachText(reach, application)}`,
-    collect: `can record events for ${application}, also without alerts, and look them up one by one`,
+    post: "can record and correct events, but cannot read them",
+    read: `can read and search ${readable}`,
+    both: `can record events, and read and search ${readable}`,
+    collect: "can record events, also without causing alerts, and read an event if they know its ID",
     admin: "can do everything: read and erase all events, and change users, tokens and settings",
     custom: `${permissionsText(permissions)}. This covers ${reachText(reach, application)}`,
   };
@@ -136,8 +137,8 @@ async function expiryNote({ id, expires_at: end }) {
 async function showSecret(made) {
   const posts = made.kind === "app" && made.permissions.includes(POST);
   const reads = made.permissions.includes("events/replay");
-  const [purpose, command] = reads ? ["This command prints the newest event that it may read:", curl("/v1/events?newest=1", made.token)]
-    : posts ? ["This command records a test event, which is kept like any other:", postCommand(made.token)] : ["This command shows what it may do:", curl("/v1/self", made.token)];
+  const [purpose, command] = reads ? ["To try the token, run this command, which shows the newest event:", curl("/v1/events?newest=1", made.token)]
+    : posts ? ["To try the token, run this command, which records a test event:", postCommand(made.token)] : ["To try the token, run this command, which lists what it may do:", curl("/v1/self", made.token)];
   const { dialog, closed } = openDialog("The token", [
     make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
     make("p", null, "Daybook's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint(),

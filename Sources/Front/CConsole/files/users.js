@@ -43,13 +43,14 @@ function describeCustom(name, user) {
 }
 
 /** @param {Row | null} user @param {FormData} given @param {Row} members those that would be saved @param {People} people */
-function describe(user, given, members, { roles, applications, provider }) {
+function describe(user, given, members, { roles, provider }) {
   const name = members.first_name || members.email || user?.email || "This person";
   const [level, application] = [given.get("level"), given.get("application")];
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  return [title ? user && `${name} will be ${title} of the application ${applicationName(application, applications)}${user.mapped_roles?.length ? "" : " only"}.`
+  const losesOthers = before && before.level !== NONE.value && before.application !== application && !user.mapped_roles?.length;
+  return [title ? losesOthers && `${name} will have no access to other applications.`
     : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
@@ -183,7 +184,7 @@ function create(members) {
 async function showLogin({ email, password, cluster_administrator: hasFullAccess }, provider) {
   const isRefused = provider && !provider.allowsPasswords && !hasFullAccess;
   const { dialog, closed } = openDialog(`${email} was added`, [
-    make("p", null, "Send these login details to the person yourself, because Daybook sends no invitation. The password is not shown again."),
+    make("p", null, "Daybook sends no invitation, so send these login details to the person yourself. Copy the password now, because it is not shown again."),
     copyBlock(`Daybook: ${consoleAddress()}\nE-mail address: ${email}\nPassword: ${password}`, "Login", "new-login"),
     isRefused ? make("p", { class: "warn" }, `Passwords are off. They log in with ${provider.label}, and need this password only once, to link their user.`)
       : make("p", { class: "soft" }, "They can change the password by clicking their name after they log in."),
