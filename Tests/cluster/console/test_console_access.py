@@ -11,9 +11,9 @@ pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"}
 
 # By label: what the dialog's sentence says, and the events that such a token reads.
 REACHES = {
-    "this application": ("all events of planoorder, and no others", ["order"]),
+    "this application": ("the events of the chosen application", ["order"]),
     "all applications": (
-        "the events of all applications, not only those of planoorder",
+        "the events of all applications",
         ["order", "payroll"],
     ),
 }

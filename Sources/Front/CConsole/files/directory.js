@@ -81,11 +81,9 @@ export function applicationsNote({ options }) {
 
 /**
  * Whose events permissions apply to, for a sentence.
- * @param {unknown} reach @param {unknown} application
+ * @param {unknown} reach
  */
-export function reachText(reach, application) {
-  return reach === "all" ? `the events of all applications, not only those of ${application}` : `all events of ${application}, and no others`;
-}
+export function reachText(reach) { return `the events of ${reach === "all" ? "all applications" : "the chosen application"}`; }
 
 /**
  * What some permissions allow, for a sentence.

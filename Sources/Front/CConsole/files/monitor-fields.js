@@ -13,7 +13,7 @@ import { currentZone } from "./time.js";
 const GROUPINGS = { host: "Every host that has run it", script: "The hosts that run it regularly" };
 const SCHEDULES = {
   daily: "Every day", workdays: "Monday to Friday", weekly: "Once a week", interval: "Every few minutes, hours or days",
-  observed: "As Daybook learns from earlier runs", cron: "By a cron expression", none: "At no fixed time",
+  observed: "As learned from earlier runs", cron: "By a cron expression", none: "At no fixed time",
 };
 /** By their seconds. */
 const UNITS = { 1: "seconds", 60: "minutes", 3600: "hours", 86400: "days" };

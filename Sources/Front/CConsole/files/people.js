@@ -107,7 +107,7 @@ async function editRole(role, applications) {
     !role && field("slug", "Short name, in small letters without spaces", "", { required: true, pattern: "[a-z0-9_\\-]+" }),
     field("name", "Name", role?.name), choices("permissions", "Permissions", [...new Set([...role?.permissions ?? [], ...grantable])], role?.permissions),
     select("reach", "Events of", Object.entries(REACHES), role?.reach),
-  ], (given) => `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. This covers ${reachText(given.get("reach"), application(given))}.`,
+  ], (given) => `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. This covers ${reachText(given.get("reach"))}.`,
   async (given) => {
     const saved = await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
       name: given.get("name") || undefined, permissions: given.getAll("permissions"), reach: given.get("reach") });

@@ -73,16 +73,15 @@ function readToken(given) {
 
 /** @param {FormData} given */
 function describe(given) {
-  const { application, reach, permissions, expires_at: end } = readToken(given);
-  const readable = `the events of ${reach === "all" ? "all applications" : "the chosen application"}`;
+  const { reach, permissions, expires_at: end } = readToken(given);
   /** @type {Record<string, string>} */
   const abilities = {
     post: "can record and correct events, but cannot read them",
-    read: `can read and search ${readable}`,
-    both: `can record events, and read and search ${readable}`,
+    read: `can read and search ${reachText(reach)}`,
+    both: `can record events, and read and search ${reachText(reach)}`,
     collect: "can record events, also without causing alerts, and read an event if they know its ID",
     admin: "can do everything: read and erase all events, and change users, tokens and settings",
-    custom: `${permissionsText(permissions)}. This covers ${reachText(reach, application)}`,
+    custom: `${permissionsText(permissions)}. This covers ${reachText(reach)}`,
   };
   const until = end ? whole(end) : given.get("lifetime") ? "the end of the day that you choose" : "somebody revokes it";
   return `Whoever has the token ${abilities[String(given.get("preset"))]}. The token works until ${until}.`;
