@@ -11,7 +11,7 @@ pytestmark = pytest.mark.cluster(environment={"DAYBOOK_CHECKPOINT_EVERY_S": "1"}
 
 # By label: what the dialog's sentence says, and the events that such a token reads.
 REACHES = {
-    "this application": ("the events of the chosen application", ["order"]),
+    "this application": ("the events of one application only", ["order"]),
     "all applications": (
         "the events of all applications",
         ["order", "payroll"],

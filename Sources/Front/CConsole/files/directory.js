@@ -83,7 +83,7 @@ export function applicationsNote({ options }) {
  * Whose events permissions apply to, for a sentence.
  * @param {unknown} reach
  */
-export function reachText(reach) { return `the events of ${reach === "all" ? "all applications" : "the chosen application"}`; }
+export function reachText(reach) { return `the events of ${reach === "all" ? "all applications" : "one application only"}`; }
 
 /**
  * What some permissions allow, for a sentence.
