@@ -125,7 +125,6 @@ def test_a_syntax_error_is_shown_at_its_position_with_the_suggestion(scene):
     expect(page.locator("#syntax pre")).to_have_text("😀 <i> hots:fm1")
     expect(page.locator("#syntax mark")).to_have_text("hots:fm1")
     expect(page.locator("#syntax code")).to_have_text("host:fm1")
-    expect(page.locator("#syntax")).to_contain_text("Daybook has no search field called “hots”.")
     box = page.get_by_label("Search events")
     expect(box).to_be_focused()
     assert box.evaluate("box => box.value.slice(box.selectionStart)") == "hots:fm1", (

@@ -53,9 +53,7 @@ export async function keptOldText(policy, signal) {
 /** @param {string} policy @param {AbortSignal} signal */
 export async function previewWarnings(policy, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), ask(`/v1/compactions/warnings?${new URLSearchParams({ policy })}`, { signal })]);
-  // The choice "Delete old events" has said already that such events can come back.
-  const warnings = found.warnings.filter((/** @type {string} */ text) => !text.endsWith("it is recorded as new"));
-  const sentences = [...warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
+  const sentences = [...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }
 

@@ -13,7 +13,7 @@ import { duration, intervalText } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
-  { value: "expire", title: "Delete old events", hint: "This frees the most disk space. If you import the deleted events again, they come back." },
+  { value: "expire", title: "Delete old events", hint: "This frees the most disk space." },
   { value: "newer-than", title: "Empty old events", hint: "Old events lose their content for good, even if you import them again." },
   { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];

@@ -103,10 +103,7 @@ export function syntaxError({ query, position, detail, suggestion }) {
   input.focus();
   if (position && input.value === query) input.setSelectionRange(before.length, before.length);
   const reason = suggestion ? detail.replace(`; try ${suggestion}`, "") : detail;
-  const field = /unknown field "(.*)" \(quote/.exec(reason)?.[1];
-  const lead = field ? [make("b", null, `Daybook has no search field called “${field}”.`), " To search for text with a colon, put it in double quotes."]
-    : [make("b", null, "Daybook cannot read this search"), position ? ` ${reason}.` : `: ${reason}.`];
-  return make("div", { id: "syntax", role: "alert" }, make("p", null, lead),
+  return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, "Daybook cannot read this search"), position ? ` ${reason}.` : `: ${reason}.`),
     position && make("pre", null, before, make("mark", null, wrong || " "), query.slice(before.length + wrong.length)),
     suggestion && make("p", null, "Try ", make("code", null, suggestion)));
 }

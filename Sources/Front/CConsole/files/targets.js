@@ -151,7 +151,7 @@ async function showTest(target) {
   const report = (/** @type {string} */ verdict, /** @type {string} */ text, /** @type {boolean} */ isGood) => result.replaceChildren(
     make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)),
     ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)],
-    ...!isGood && target.kind === "ntfy" && /\b40[13]\b/.test(text) ? [make("p", null, NTFY_LOGIN)] : []);
+    ...!isGood && target.kind === "ntfy" && !isForbidden(text) ? [make("p", null, NTFY_LOGIN)] : []);
   ask(`${targetPath(target)}/test`, { body: { kind: target.kind } }).then(
     ({ ok, text }) => report(ok ? "The test message was delivered." : "The test failed.", text, ok),
     (error) => report("It is not known whether the test message arrived.", errorText(error), false));
