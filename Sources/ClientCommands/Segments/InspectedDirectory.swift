@@ -28,6 +28,12 @@ package struct InspectedDirectory {
             .local, "\(path) is not a data directory: it has neither `identity` nor a manifest")
     }
 
+    /// A single backup, or dated ones.
+    package static func holdsBackup(_ path: String) -> Bool {
+        guard let found = try? InspectedDirectory(path) else { return false }
+        return SmallFile.exists("\(found.disk.path)/\(BackupMarker.name)")
+    }
+
     /// Also if the log has lost `identity`, or a manifest.
     package static func holdsLog(_ directory: String) -> Bool {
         let own: [String] = [FileName.identity, FileName.vote, FileName.persist]

@@ -42,7 +42,8 @@ struct NotesObject {
     private static let wordBytes: Int = 32
 
     private var bytes: [UInt8] = []
-    private var names: Set<String> = []
+    /// The offset of the closing quote of each name.
+    private var names: [String: Int] = [:]
     /// Whether a status says that the run goes on.
     private(set) var isUnfinished: Bool = false
     /// What the columns of `outcome=` say against a finished, good run.
@@ -88,6 +89,10 @@ struct NotesObject {
         else { return }
         outcome = found
         guard found == .failed else { return }
+        // The outcome's rules read only this name, so another column gives it up.
+        if let end = names.removeValue(forKey: "outcome") {
+            bytes.insert(contentsOf: " (text)".utf8, at: end)
+        }
         begin(Member("outcome"))
         JSONWriter.append(found.name, to: &bytes)
     }
@@ -101,8 +106,9 @@ struct NotesObject {
         bytes.append(bytes.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
         // The gateway refuses an object with a repeated name.
         var name: String = member.name
-        while !names.insert(name).inserted { name += " (2)" }
+        while names[name] != nil { name += " (2)" }
         JSONWriter.append(name, to: &bytes)
+        names[name] = bytes.count - 1
         bytes.append(UInt8(ascii: ":"))
     }
 

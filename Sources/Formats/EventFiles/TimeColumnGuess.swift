@@ -227,8 +227,10 @@ struct TimeColumnGuess {
         }
         guard gaps.count > 2 else { return false }
         let offset: Double = (gaps[0] / 1_800).rounded() * 1_800
-        // The other zone's time may lack seconds.
-        let tolerance: Double = offset == 0 ? 0 : 59
+        let lacksSeconds: Bool = rows.prefix(20).allSatisfy {
+            CellTime.seconds(text(second, $0))?.truncatingRemainder(dividingBy: 60) ?? 0 == 0
+        }
+        let tolerance: Double = lacksSeconds && offset != 0 ? 59 : 0
         return offset <= 14 * 3_600 && gaps.allSatisfy { abs($0 - offset) <= tolerance }
     }
 

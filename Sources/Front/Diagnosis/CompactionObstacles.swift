@@ -9,7 +9,7 @@ package struct CompactionObstacles {
     private static let wholePreviewProtocol: UInt64 = 6
 
     private static let priceOfExpiry: String =
-        "deleted events come back if you import or send them again"
+        "if you import or send a deleted event again, it is recorded as new"
     private static let priceOfDropping: String =
         "dropped events are gone for good, held ones too, and readers see them as expired. If a "
         + "backup has the damaged segment, copy it from there instead"

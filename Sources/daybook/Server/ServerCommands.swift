@@ -338,9 +338,9 @@ enum ServerCommands {
         let data =
             founded ?? (InspectedDirectory.holdsLog(directory) ? directory : directory + "/node")
         let isFounded = founded != nil || NodeDirectory.hasSegments(data)
-        if founded == nil, SmallFile.exists("\(data)/\(BackupMarker.name)") {
+        if founded == nil, InspectedDirectory.holdsBackup(directory) {
             throw NodeFailure(
-                "\(data) is a backup: make a data directory of it with `daybook restore`")
+                "\(directory) is a backup: make a data directory of it with `daybook restore`")
         } else if isFounded, let fault = GenesisFile.fault(at: genesisPath) {
             // A new genesis would not fit the events.
             throw NodeFailure(

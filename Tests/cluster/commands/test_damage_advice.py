@@ -148,6 +148,11 @@ def test_doctor_expects_no_genesis_beside_the_folder_of_a_cluster_node(stopped):
     daybook("doctor", stopped.data())
 
 
+def test_serve_does_not_start_empty_among_dated_backups(start_cluster, tmp_path):
+    start_cluster(serve=True).run("backup", tmp_path / "nightly", "--keep", "2")
+    assert "is a backup" in daybook("serve", "--data", tmp_path / "nightly", "--listen", "127.0.0.1:0", code=4).output
+
+
 def test_doctor_finds_a_lost_signing_key(stopped):
     (stopped.files() / "tlog-key").unlink()
     (finding,) = daybook("doctor", stopped.data(), "--json", code=1).json["findings"]

@@ -175,7 +175,7 @@ class TestFirstAttempts:
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
             expect(dialog).to_contain_text("they were imported or changed in the last 180 days")
-            expect(dialog).to_contain_text("Deleted events come back")
+            expect(dialog).to_contain_text("it is recorded as new")
             visit.look(page, "retention-imported")
             press(page, "Back")
             page.locator("[name=days]").fill("9000")

@@ -11,7 +11,7 @@ from support.retention_runs import await_run, confirm
 from support.stored_files import is_compressed
 
 OTHER = "planoorder"
-PRICE = "deleted events come back"
+PRICE = "it is recorded as new"
 
 
 pytestmark = pytest.mark.cluster(**expiring())

@@ -194,10 +194,10 @@ def test_a_status_fails_its_run_also_without_the_other_columns(append, status):
 @pytest.mark.parametrize(
     "log",
     [
-        "at,job,status,outcome\n2026-11-24 08:00,A,ok,all steps\n2026-11-24 09:00,A,FAILED,two steps\n",
+        "at,job,status,outcome\n2026-11-24 08:00,A,ok,all steps\n2026-11-24 09:00,A,cancelled,two steps\n",
         "".join(
             json.dumps({"at": "2026-11-24 08:00", "job": "A", "status": status, "outcome": "two steps"}) + "\n"
-            for status in ("ok", "FAILED")
+            for status in ("ok", "cancelled")
         ),
     ],
     ids=["table", "json"],

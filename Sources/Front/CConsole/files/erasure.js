@@ -40,7 +40,7 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
-const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder.";
+const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder, and delete older copies.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
@@ -87,6 +87,7 @@ async function preview(given, report, signal) {
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. Afterwards, Daybook ignores any new event that has the ID of an erased one.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "If old alert settings contain the text, it is erased there too.",
     query ? "Events that arrive after this preview are not erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
