@@ -130,7 +130,7 @@ class TestImportedMonth:
             expect(status).to_have_text("The file will have 2 events.")
             complete = download(page, "complete")
             expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
-            expect(others).to_contain_text("gone missing since they were added.")
+            expect(others).to_contain_text("went missing before that day.")
             assert ids_in(complete) == ["03-10", "03-11"]
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the key").click()
@@ -149,7 +149,7 @@ class TestImportedMonth:
             both_verdicts(plain, key)
 
             page.get_by_label("Format").select_option("complete")
-            expect(status).to_contain_text("The file will have 3 events")
+            expect(status).to_contain_text("The file will have at least 3 events")
             expect(others).to_contain_text("1 event from outside")
             accessible(page, "the export of an imported month")
             console.take(page, "export-imported")

@@ -144,8 +144,6 @@ class TestTargets:
         visit.look_twice(page, "target-form")
         dialog.get_by_label("Name of the target").fill("Phone!")
         press(dialog, "Add")
-        expect(page.locator("#test-result")).to_contain_text("If the topic needs an access token")
-        visit.look(page, "target-needs-token")
         close_test(page, "403")
         expect(row_with(page, "phone")).to_contain_text("Failed")
         assert "private-topic" not in page.content()

@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events were added to Daybook later, starting on ${day(start)}. The command can only check that they have not changed or gone missing since they were added.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `Daybook received these events only from ${day(start)} on. Your auditor cannot check whether any went missing before that day.`,
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 
@@ -74,10 +74,11 @@ async function promise(query, choice, signal) {
   const isExact = complete && !isPast && !(isTar(choice) && (query.text || !query.filters.every(isEdge)));
   if (!count) {
     const isEmpty = isExact || (complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
-    return isEmpty ? "There are no such events to export." : "Daybook cannot tell in advance how many events the file will have.";
+    const searched = query.text && !isTar(choice) ? " The search looks only at the newest version of each event." : "";
+    return isEmpty ? `There are no such events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
-  return `The file will have ${isExact ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
+  return `The file will have ${isExact && choice.format !== "complete" ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
 }
 
 /**

@@ -14,7 +14,7 @@ export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slac
 export const TARGET_MEANING = "A target is a place that receives alerts, such as a Slack channel, a Teams channel or your phone.";
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name. If the topic needs an access token, add a second line: “Authorization: Bearer YOUR-TOKEN”.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
   slack: "In Slack, create an Incoming Webhook for your channel. Paste its URL here.",
   teams: "In Teams, make a workflow that posts webhook requests to your channel. Paste the workflow's URL here.",
@@ -26,7 +26,6 @@ const HOSTS = {
   teams: /\.(webhook\.office|logic\.azure|api\.powerplatform)\.com$/,
 };
 const ROUTING_KEY = /^[a-z\d]{32}$/i;
-const NTFY_LOGIN = "If the topic needs an access token, click Change beside this target under Alerts. Below the URL, add the line “Authorization: Bearer YOUR-TOKEN”.";
 const ONLY_PUBLIC = "For safety, Daybook sends only to public https addresses.";
 
 /**
@@ -150,8 +149,7 @@ async function showTest(target) {
   const advice = allowAdvice(target.name);
   const report = (/** @type {string} */ verdict, /** @type {string} */ text, /** @type {boolean} */ isGood) => result.replaceChildren(
     make("p", null, make("b", { class: isGood ? null : "bad" }, verdict)),
-    ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)],
-    ...!isGood && target.kind === "ntfy" && !isForbidden(text) ? [make("p", null, NTFY_LOGIN)] : []);
+    ...isForbidden(text) ? [make("p", null, advice.text), copyBlock(advice.flag, "Option", "allow-option")] : [make("p", null, !isGood && text)]);
   ask(`${targetPath(target)}/test`, { body: { kind: target.kind } }).then(
     ({ ok, text }) => report(ok ? "The test message was delivered." : "The test failed.", text, ok),
     (error) => report("It is not known whether the test message arrived.", errorText(error), false));
