@@ -154,14 +154,8 @@ struct ColumnGuess {
         return completed
     }
 
-    /// The file's name without its extension, and without the date or number that rotation adds.
     private var logName: String? {
-        let stem = options.path?.split(separator: "/").last?.split(separator: ".").first ?? ""
-        let words = stem.split { !$0.isLetter && !$0.isNumber }.filter {
-            $0.first?.isLetter == true
-        }
-        let name = words.joined(separator: "_")
-        return Self.fits(name) ? name : nil
+        options.path.map(LogName.of(absolutePath:)).flatMap { Self.fits($0) ? $0 : nil }
     }
 
     // MARK: Writing
@@ -328,7 +322,7 @@ struct ColumnGuess {
         }
         if flags()?.contains("--derive-id") == true, flags()?.contains("--set") == true {
             doubts.append(
-                "Correct the names in --set before the first import, and keep them: with other names, the rows are recorded again."
+                "Check the names after --set below. If you change them after an import, the rows are recorded twice."
             )
         }
         return doubts
@@ -358,15 +352,12 @@ struct ColumnGuess {
                 take(name, jobs(among: free).best)
                 continue
             }
-            let ranked: [(rank: Int, column: Int)] = free.compactMap { column in
-                let rank =
-                    header == nil ? unnamedRank(of: column, as: name) : hints[column].rank(as: name)
-                let blanks = rows.count { ForeignTime.isBlank($0[column]) }
-                return rank.flatMap {
-                    isJobName(column) && 2 * blanks <= rows.count ? ($0, column) : nil
-                }
+            let column: Int? = free.first { column in
+                (header == nil ? mayName(column, name) : hints[column].names(name))
+                    && isJobName(column)
+                    && 2 * rows.count { ForeignTime.isBlank($0[column]) } <= rows.count
             }
-            take(name, ranked.min { $0 < $1 }?.column)
+            take(name, column)
         }
         return sources
     }
@@ -414,9 +405,9 @@ struct ColumnGuess {
     }
 
     /// A sentence is a message, and no host or file.
-    private func unnamedRank(of column: Int, as parameter: String) -> Int? {
+    private func mayName(_ column: Int, _ parameter: String) -> Bool {
         let isShort = rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
-        return (parameter == "script_name" || isShort) && !isIdentifier(column) ? 0 : nil
+        return (parameter == "script_name" || isShort) && !isIdentifier(column)
     }
 
     private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }

@@ -7,10 +7,6 @@ package struct ColumnHints {
         "host_name": ["host", "server", "serveur", "servidor", "machine", "computer", "node"],
         "file_name": ["file", "database", "datei", "fichier"],
     ]
-    private static let attributes: Set<String> = [
-        "id", "type", "status", "state", "count", "size", "version", "message", "result", "path",
-        "url",
-    ]
     private static let starts: [String] = [
         "start", "begin", "began", "anfang", "début", "debut", "inicio", "início", "inizio",
     ]
@@ -30,6 +26,7 @@ package struct ColumnHints {
     ]
     private static let otherLengths: [String] = [
         "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
+        "mean", "median", "p", "per", "since",
     ]
     private static let units: [(target: String, words: Set<String>)] = [
         ("duration_us", ["us", "micros", "microseconds"]),
@@ -49,7 +46,15 @@ package struct ColumnHints {
         "errorlevel", "resultcode", "lastresult", "lasttaskresult",
     ]
 
-    private static let errorWords: Set<String> = ["error", "errors", "failed", "failures"]
+    private static let errorWords: Set<String> = [
+        "error", "errors", "errores", "erro", "erros", "errore", "errori", "erreur", "erreurs",
+        "eroare", "erori", "hata", "błąd", "blad", "chyba", "hiba", "virhe", "fejl", "feil",
+        "ошибка", "错误", "错误信息", "エラー", "오류", "오류메시지",
+    ]
+    /// Alone, these are about the run. After another word they count items, as in `mails_failed`.
+    private static let failureWords: Set<String> = [
+        "failed", "failures", "interrupted", "aborted", "cancelled", "crashed", "killed",
+    ]
     /// With these, a number is no count of errors.
     private static let errorMeasures: Set<String> = [
         "rate", "ratio", "pct", "percent", "threshold", "max", "limit", "mean", "abs", "absolute",
@@ -81,14 +86,12 @@ package struct ColumnHints {
         hasWord(beginning: hints) || hints.contains { key.hasSuffix($0) }
     }
 
-    /// How well it suits `host_name` or `file_name`: less is better; nil for not at all.
-    func rank(as parameter: String) -> Int? {
-        let (hints, isNamed) = (Self.places[parameter] ?? [], key.hasSuffix("name"))
-        // `Profile` names no file.
-        guard hints.contains(where: key.hasPrefix) || isNamed && hasWord(beginning: hints),
-            words.count == 1 || !Self.attributes.contains(words.last ?? "")
-        else { return nil }
-        return isNamed || words.count == 1 ? 0 : 1
+    /// Whether it suits `host_name` or `file_name`. `Profile` and `file_hash` name no file.
+    func names(_ parameter: String) -> Bool {
+        let hints = Self.places[parameter] ?? []
+        return key.hasSuffix("name")
+            ? hasWord(beginning: hints)
+            : !words.isEmpty && words.allSatisfy { hints.contains(where: $0.hasPrefix) }
     }
 
     var isStart: Bool { has(Self.starts) }
@@ -100,9 +103,19 @@ package struct ColumnHints {
     /// Whether any value but zero and false is a failure.
     package var isError: Bool {
         Self.errorKeys.contains(key)
-            || !Self.errorWords.isDisjoint(with: words)
+            || !Self.errorWords.union(Self.failureWords).isDisjoint(with: words)
                 && words.count <= 3 && Self.errorMeasures.isDisjoint(with: words)
     }
+    /// Whether its numbers count the items that a run could not handle.
+    var countsItems: Bool {
+        words.count > 1 && !Self.failureWords.isDisjoint(with: words) && !isExitCodeOrError
+    }
+    /// Whether it is the status of the whole run, and not of a part.
+    var isStatus: Bool {
+        ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
+            && words.dropLast().allSatisfy(["final", "overall", "run", "job", "task"].contains)
+    }
+    var isUTC: Bool { words.contains("utc") || words.contains("gmt") }
     var isExitCodeOrError: Bool { Self.errorKeys.contains(key) }
     /// Whether false is a failure.
     package var isSuccess: Bool {

@@ -13,7 +13,7 @@ package struct EventFile {
     package struct Options: Sendable {
         /// What events may have.
         package var parameters: [EventParameter]
-        /// Of a regular file, whose name is suggested for the job if no column has one.
+        /// The absolute one of a regular file. It names the job if no column does.
         package var path: String?
         /// The encoding, where no byte order mark names it.
         package var encoding: String?

@@ -2,14 +2,16 @@ import JSON
 
 /// The first objects of a JSON text, to tell a log with other names from a file of events.
 struct JSONSample {
+    private enum Role: CaseIterable { case status, start, stop, duration }
+
     private static let objectLimit: Int = 200
     private static let nameLimit: Int = 256
 
     /// In the order in which they first occur.
     private var names: [String] = []
     private var objects: [[String: String]] = []
-    /// Members of members that are named like a duration, such as `stats.duration`.
-    private var nestedDurations: Set<String> = []
+    /// The paths of deeper members that describe a run, such as `stats.duration`.
+    private var nested: [Role: Set<String>] = [:]
 
     /// Whether the text begins as JSON does, and not as `[Start],[End]` or `{6F9619FF-…}`.
     static func isJSON(_ text: ArraySlice<UInt8>) -> Bool {
@@ -29,33 +31,55 @@ struct JSONSample {
             bytes[first] == UInt8(ascii: "{"),
             let end = try? document.parseFirst(bytes.span, in: first..<bytes.count)
         {
-            func text(_ value: Int) -> String? {
-                guard ![.null, .object, .array].contains(document.kind(value)) else { return nil }
-                return document.string(value, from: bytes.span)
-                    ?? String(decoding: bytes[document[value].range], as: UTF8.self)
-            }
-            var object: [String: String] = [:]
-            for (name, value) in document.namedValues(of: document.root, in: bytes) {
-                if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
-                object[name] = text(value)
-                for (inner, value) in document.namedValues(of: value, in: bytes)
-                where !(name + inner).contains(".") && Self.isDuration(inner) {
-                    nestedDurations.insert("\(name).\(inner)")
-                    object["\(name).\(inner)"] = text(value)
-                }
-            }
-            objects.append(object)
+            objects.append(cells(of: document, bytes))
             offset = end
         }
     }
 
-    /// Nested members are about anything, so only the plainest words count.
-    private static func isDuration(_ name: String) -> Bool {
-        ["duration", "elapsed"].contains(where: name.lowercased().contains)
-            && ColumnHints(name).durationTarget != nil
+    private mutating func cells(of document: JSONDocument, _ bytes: [UInt8]) -> [String: String] {
+        func text(_ value: Int) -> String {
+            document.string(value, from: bytes.span)
+                ?? String(decoding: bytes[document[value].range].prefix(1_000), as: UTF8.self)
+        }
+        var cells: [String: String] = [:]
+        func add(_ object: Int, under path: [String]) {
+            for (name, value) in document.namedValues(of: object, in: bytes) {
+                let (kind, column) = (document.kind(value), (path + [name]).joined(separator: "."))
+                if path.isEmpty, names.count < Self.nameLimit, !names.contains(name) {
+                    names.append(name)
+                }
+                if kind == .object {
+                    if path.count < 2, !name.contains(".") { add(value, under: path + [name]) }
+                } else if kind == .null || kind == .array && !ColumnHints(name).isError {
+                    continue
+                } else if path.isEmpty {
+                    cells[name] = text(value)
+                } else if let role = Self.role(of: name), !name.contains(".") {
+                    nested[role, default: []].insert(column)
+                    cells[column] = text(value)
+                }
+            }
+        }
+        add(document.root, under: [])
+        return cells
     }
 
-    var hasTimes: Bool { objects.contains { $0.values.contains { CellTime.time($0) != nil } } }
+    /// Nested members are about anything, so only the plainest words count.
+    private static func role(of name: String) -> Role? {
+        let hints = ColumnHints(name)
+        switch hints.key {
+        case "status": return .status
+        case "startedat", "starttime": return .start
+        case "finishedat", "endedat", "completedat", "endtime": return .stop
+        default:
+            let isPlain = ["duration", "elapsed"].contains(where: hints.key.contains)
+            return isPlain && hints.durationTarget != nil ? .duration : nil
+        }
+    }
+
+    var hasTimes: Bool {
+        objects.contains { object in names.contains { CellTime.time(object[$0] ?? "") != nil } }
+    }
 
     /// With flags that read it, if no object comes close to an event.
     func error(_ options: EventFile.Options) -> UnreadableFile? {
@@ -76,9 +100,13 @@ struct JSONSample {
 
     private var table: TableSample {
         var text = TextWindow()
-        // Several durations are those of a run's parts.
+        // Several members in one role describe a run's parts.
+        let taken = Set(names.compactMap(Self.role))
         let names: [String] =
-            names + (nestedDurations.count == 1 ? nestedDurations.subtracting(names) : [])
+            names
+            + Role.allCases.flatMap { role in
+                nested[role]?.count == 1 && !taken.contains(role) ? nested[role] ?? [] : []
+            }
         for row in [names] + objects.map({ object in names.map { object[$0] ?? "" } }) {
             let cells = row.map { "\"\($0.replacing("\"", with: "\"\""))\"" }
             text.bytes += (cells.joined(separator: ",") + "\n").utf8

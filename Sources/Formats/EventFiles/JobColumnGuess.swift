@@ -41,7 +41,7 @@ struct JobColumnGuess {
     init(rows: [[String]], hints: [ColumnHints], free: [Int], isText: (Int) -> Bool) {
         let headers = free.compactMap { column in Self.points(hints[column]).map { (column, $0) } }
         // Whatever it is called, a log begins with what has run, if its rows show several things.
-        let leading: Int? = free.first { hints[$0].rank(as: "host_name") == nil && isText($0) }
+        let leading: Int? = free.first { !hints[$0].names("host_name") && isText($0) }
         ranking = headers.filter { isText($0.0) }.map { column, header in
             let cells: [String] = rows.map { $0[column] }
             let isLeading: Bool = column == leading && !cells.contains("") && Set(cells).count > 1
@@ -84,7 +84,7 @@ struct JobColumnGuess {
                 || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
         }
         guard !isOther, !words.contains("id"), ending != "id", ending != "path",
-            hints.rank(as: "host_name") == nil, hints.rank(as: "file_name") == nil
+            !hints.names("host_name"), !hints.names("file_name")
         else { return nil }
         if isNamed, ending.isEmpty { return words.isEmpty ? plain : 6 }
         return max(ending == "type" ? 3 : 0, (words.compactMap(known).max() ?? 0) - 4)

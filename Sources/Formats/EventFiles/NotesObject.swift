@@ -14,12 +14,14 @@ struct NotesObject {
         fileprivate let isSuccess: Bool
         fileprivate let isStatus: Bool
         fileprivate let isOutcome: Bool
+        fileprivate let statesOutcome: Bool
 
         init(_ name: String, isOutcome: Bool = false) {
             (self.name, self.isOutcome) = (name, isOutcome)
             let key: String = ColumnKey(name).text
             isAboutErrors = key.contains("error")
             isStatus = OutcomeDecision.statusNames.contains(key)
+            statesOutcome = key == "outcome"
             isSuccess = key == "success" || key == "ok"
         }
     }
@@ -42,8 +44,7 @@ struct NotesObject {
     private static let wordBytes: Int = 32
 
     private var bytes: [UInt8] = []
-    /// The offset of the closing quote of each name.
-    private var names: [String: Int] = [:]
+    private var names: Set<String> = []
     /// Whether a status says that the run goes on.
     private(set) var isUnfinished: Bool = false
     /// What the columns of `outcome=` say against a finished, good run.
@@ -89,11 +90,10 @@ struct NotesObject {
         else { return }
         outcome = found
         guard found == .failed else { return }
-        // The outcome's rules read only this name, so another column gives it up.
-        if let end = names.removeValue(forKey: "outcome") {
-            bytes.insert(contentsOf: " (text)".utf8, at: end)
-        }
-        begin(Member("outcome"))
+        // The outcome's rules ignore underscores in a name, and the last such member decides.
+        var name: String = "outcome"
+        while names.contains(name) { name += "_" }
+        begin(name: name)
         JSONWriter.append(found.name, to: &bytes)
     }
 
@@ -103,12 +103,17 @@ struct NotesObject {
     var byteCount: Int { bytes.count }
 
     private mutating func begin(_ member: Member) {
-        bytes.append(bytes.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
+        let wouldOverrule: Bool = outcome == .failed && member.statesOutcome
+        var name: String = wouldOverrule ? member.name + " (2)" : member.name
         // The gateway refuses an object with a repeated name.
-        var name: String = member.name
-        while names[name] != nil { name += " (2)" }
+        while names.contains(name) { name += " (2)" }
+        begin(name: name)
+    }
+
+    private mutating func begin(name: String) {
+        bytes.append(bytes.isEmpty ? UInt8(ascii: "{") : UInt8(ascii: ","))
         JSONWriter.append(name, to: &bytes)
-        names[name] = bytes.count - 1
+        names.insert(name)
         bytes.append(UInt8(ascii: ":"))
     }
 

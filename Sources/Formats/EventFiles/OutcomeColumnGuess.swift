@@ -13,13 +13,40 @@ struct OutcomeColumnGuess {
     func uses(among free: [Int]) -> [(target: String, column: Int)] {
         let deciding = deciding
         let hasStatus = deciding.contains { column in
-            hints[column].key == "success" || rows.contains { StatusWords.isGood($0[column]) }
+            ["success", "ok"].contains(hints[column].key)
+                || rows.contains { StatusWords.isGood($0[column]) }
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
         let unnamed = others.filter(isStatus)
         let statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
-        return statuses.map { ("outcome", $0) }
-            + (unnamed.isEmpty ? otherSigns(others, free: free) : [])
+        let signs = unnamed.isEmpty ? otherSigns(others, free: free) : []
+        // The import names the values of a status that it does not know.
+        let unknown =
+            statuses.isEmpty && deciding.isEmpty
+            ? others.filter { column in
+                hints[column].isStatus && rows.contains { $0[column].contains(where: \.isLetter) }
+            } : []
+        return (statuses + unknown).map { ("outcome", $0) } + signs
+            + free.filter { isOverruled($0, by: statuses) }.map { ("notes.error_message", $0) }
+    }
+
+    /// Whether the outcome's rules would fail a run for it, although the log calls that run a success.
+    private func isOverruled(_ column: Int, by statuses: [Int]) -> Bool {
+        ["error", "errors"].contains(hints[column].key)
+            && rows.contains { row in
+                reportsError(row[column]) && statuses.contains { StatusWords.isSuccess(row[$0]) }
+            }
+            && !rows.contains { row in
+                reportsError(row[column])
+                    && !statuses.contains {
+                        StatusWords.isSuccess(row[$0])
+                            || StatusWords.outcome(ofJob: row[$0]) == .failed
+                    }
+            }
+    }
+
+    private func reportsError(_ cell: String) -> Bool {
+        OutcomeDecision.reportsFailure(status: cell, isError: true)
     }
 
     /// What is open about the outcomes. `shown` names a column.
@@ -31,13 +58,25 @@ struct OutcomeColumnGuess {
             )
         } else if deciding.isEmpty, uses(among: free).isEmpty {
             doubts.append(
-                "No column seems to say how a run ended, so none counts as failed. In --columns, outcome= takes a status, and notes.error= an exit code or error."
+                "No column seems to say how a run ended, so none counts as failed. If one does, add outcome=COLUMN to --columns, or notes.error=COLUMN for exit codes and errors."
+            )
+        }
+        let used = uses(among: free).map(\.column)
+        for column in deciding where hints[column].key == "errors" && !used.contains(column) {
+            guard rows.contains(where: { reportsError($0[column]) }) else { continue }
+            doubts.append(
+                "\(shown(column)) fails a run unless it is empty or zero. If it should not, add notes.problems=errors to --columns."
             )
         }
         for (target, column) in uses(among: free) {
             if target == "notes.error", !hints[column].isExitCodeOrError {
                 doubts.append(
                     "\(shown(column)) fails a run wherever it is not zero. If it only counts items, leave out notes.error."
+                )
+            }
+            if target == "notes.error_message" {
+                doubts.append(
+                    "\(shown(column)) also stands beside successes, so only the status decides. To fail those runs, leave out notes.error_message."
                 )
             }
             let stopped: String? = rows.map { $0[column] }.first {
@@ -60,7 +99,7 @@ struct OutcomeColumnGuess {
                 + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }
         }
         let error = (others + free.filter(explainsStatus)).first { column in
-            hints[column].isError
+            hints[column].isError && (!hints[column].countsItems || isTrueOrFalse(column))
                 && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
         }
         if let error, !hints.contains(where: { $0.key == "error" }) {
@@ -79,14 +118,15 @@ struct OutcomeColumnGuess {
         guard hints[column].isExitCodeOrError, !hints[column].decidesOutcome,
             let status = deciding.first(where: hasJobStatus)
         else { return false }
-        let statuses = rows.filter {
-            OutcomeDecision.reportsFailure(status: $0[column], isError: true)
-        }
-        .map { $0[status].lowercased() }
+        let statuses = rows.filter { reportsError($0[column]) }.map { $0[status].lowercased() }
         return statuses.contains { !StatusWords.isStatus($0) }
             && !statuses.contains {
                 StatusWords.isGood($0) || $0.contains("skip") || $0.contains("warn")
             }
+    }
+
+    private func isTrueOrFalse(_ column: Int) -> Bool {
+        isFlag(column) && !rows.contains { Int($0[column]) != nil }
     }
 
     func isFlag(_ column: Int) -> Bool {

@@ -37,6 +37,11 @@ package enum StatusWords {
     /// `Success`, or `OK: 12 rows`.
     package static func isGood(_ text: String) -> Bool { good.contains(firstWord(text)) }
 
+    /// Whether it says more than that a run has ended, as `Completed` does.
+    static func isSuccess(_ text: String) -> Bool {
+        isGood(text) && ["ok", "suc", "pass"].contains(where: firstWord(text).hasPrefix)
+    }
+
     package static func isUnfinished(_ text: String) -> Bool {
         unfinished.contains(firstWord(text))
     }

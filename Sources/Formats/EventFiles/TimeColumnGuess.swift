@@ -1,3 +1,5 @@
+import Records
+
 // Invariant: `hints` has two entries more than `columns`, unless the rows end before.
 
 /// Guesses which columns of a table have the start, the stop and the duration of a run.
@@ -35,8 +37,11 @@ struct TimeColumnGuess {
                 }
         }
         let clocked = starts.filter(hasClock)
-        guard let start = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
+        guard let best = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
         else { return nil }
+        // Of two clocks for one moment, the one with a known zone cannot be misread.
+        let zoned = clocked.first { hasZone($0) && isSameMoment(best, $0) }
+        let start = rank(best) == 0 || hasZone(best) ? best : zoned ?? best
         var stop = stop(
             after: start,
             among: hasClock(start) ? times.filter { hasClock($0) || $0[0] == statedStop } : times,
@@ -71,10 +76,11 @@ struct TimeColumnGuess {
         let stop = sources["stop_time"]
         let others = all.filter { $0 != start && $0 != stop }.prefix(3).map { shown($0[0]) }
         let choice = others.isEmpty ? "" : " Other times: \(others.joined(separator: ", "))."
-        let name = shown(start[0])
-        if stop == start {
+        let name = start.map(shown).joined(separator: " with ")
+        let length = sources.first { RunDuration.isTarget($0.key) }.map { shown($0.value[0]) }
+        if stop == start, let length {
             return [
-                "\(name) is taken as the end of a run. If it is the start, leave out stop_time.\(choice)"
+                "\(name) is taken as the end of a run that took \(length). If it is the start, leave out stop_time.\(choice)"
             ]
         }
         if let stop {
@@ -82,13 +88,12 @@ struct TimeColumnGuess {
                 "A run is taken to last from \(name) to \(shown(stop[stop.count - 1])).\(choice)"
             ]
         }
-        return sources.keys.contains(where: RunDuration.isTarget)
-            ? [
-                "\(name) is taken as the start of a run. If it is the end, name it as stop_time too.\(choice)"
-            ]
-            : [
-                "\(name) is taken as the start, and no column as the end or duration.\(choice)"
-            ]
+        guard let length else {
+            return ["\(name) is taken as the start, and no column as the end or duration.\(choice)"]
+        }
+        return [
+            "\(name) is taken as the start of a run that took \(length). If it is the end, name it as stop_time too.\(choice)"
+        ]
     }
 
     /// Two times whose difference stands in a third column. The first 20 rows and 8 times count.
@@ -200,7 +205,7 @@ struct TimeColumnGuess {
                 hints[$0[0]].isModification
                     || !hints[start[0]].isStart && !hints[$0[0]].isBookkeeping
             }
-            candidates.removeAll { isSameMoment(start, $0) }
+            candidates.removeAll { isSameMoment(start, $0) || hasZone($0) != hasZone(start) }
             if !hasHeader { candidates += undated.filter { $0[1] == start[1] + 1 } }
         }
         return candidates.first { source in
@@ -218,6 +223,11 @@ struct TimeColumnGuess {
         }
     }
 
+    private func hasZone(_ source: [Int]) -> Bool {
+        hints[source[0]].isUTC
+            || rows.contains { CellTime.time(text(source, $0))?.namesZone == true }
+    }
+
     /// Whether one time only repeats the other, perhaps on the clock of another zone.
     private func isSameMoment(_ first: [Int], _ second: [Int]) -> Bool {
         let gaps: [Double] = rows.prefix(20).compactMap { row in
@@ -227,11 +237,13 @@ struct TimeColumnGuess {
         }
         guard gaps.count > 2 else { return false }
         let offset: Double = (gaps[0] / 1_800).rounded() * 1_800
-        let lacksSeconds: Bool = rows.prefix(20).allSatisfy {
-            CellTime.seconds(text(second, $0))?.truncatingRemainder(dividingBy: 60) ?? 0 == 0
+        let lacksSeconds: Bool = [first, second].contains { time in
+            rows.prefix(20).allSatisfy {
+                CellTime.seconds(text(time, $0))?.truncatingRemainder(dividingBy: 60) ?? 0 == 0
+            }
         }
-        let tolerance: Double = lacksSeconds && offset != 0 ? 59 : 0
-        return offset <= 14 * 3_600 && gaps.allSatisfy { abs($0 - offset) <= tolerance }
+        let tolerance: Double = lacksSeconds && offset != 0 ? 60 : offset != 0 ? 1 : 0
+        return abs(offset) <= 14 * 3_600 && gaps.allSatisfy { abs($0 - offset) <= tolerance }
     }
 
     private func duration(of start: [Int], besides times: [Int]) -> (target: String, column: Int)? {

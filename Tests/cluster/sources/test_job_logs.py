@@ -42,6 +42,14 @@ WITH_STOPS = {
     '{"stage":"Import","date":"2026-11-24","time":"09:00:00","duration":null,"rc":3}\n',
     "nested.json": '{"job":"Backup","at":"2026-11-24 08:01:30","stats":{"tempo":5,"duration_ms":90000},"rc":0}\n'
     '{"job":"Import","at":"2026-11-24 09:00:00","stats":{"duration_ms":5},"rc":3}\n',
+    "deep.json": "".join(
+        json.dumps({"job": job, "saved": stop, "run": {"status": status, "clock": {"started_at": at, "ended_at": stop}}})
+        + "\n"
+        for job, status, at, stop in (
+            ("Backup", "completed", "2026-11-24T08:00:00Z", "2026-11-24T08:01:30Z"),
+            ("Import", "stopped", "2026-11-24T09:00:00Z", "2026-11-24T09:01:00Z"),
+        )
+    ),
     "wrapped.json": json.dumps(
         {
             "total": 2,
@@ -69,7 +77,7 @@ HEADER = "unique_id,script_name,host_name,file_name,start_time"
 @pytest.fixture
 def append(server, tmp_path):
     def append(text, *flags, code=0):
-        path = tmp_path / "log"
+        path = tmp_path / "backup"
         path.write_bytes(text if isinstance(text, bytes) else text.encode())
         return server.run("append", path, "--application", "planox2", *flags, code=code)
 
@@ -77,7 +85,7 @@ def append(server, tmp_path):
 
 
 def suggested(append, text):
-    return shlex.split(append(text, "--dry-run", code=1).stderr.partition("add it: ")[2])
+    return shlex.split(append(text, "--dry-run", code=1).stderr.partition("add these flags: ")[2])
 
 
 @pytest.mark.parametrize("name", WITH_STOPS)
@@ -132,16 +140,16 @@ def test_a_nested_member_is_read_but_not_left_out(append):
     [
         ("entity,event", "{kind},upsert", "script_name=entity"),
         ("stage,tool_name", "{kind},{kind}", "script_name=tool_name"),
-        ("domain,archive", "WORKGROUP,backup-{number}.7z", "script_name=log"),
+        ("domain,archive", "WORKGROUP,backup-{number}.7z", "script_name=backup"),
         ("pipeline_stage,step", "train,{kind}", "script_name=step"),
         ("notebook_name,rows", "{kind},1", "script_name=notebook_name"),
         ("command,name", "cp -r -p /a /b /{kind},{kind}", "script_name=name"),
         ("dataset_changed,action_type", "{kind}.csv,{kind}", "script_name=action_type"),
-        ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=log"),
+        ("job_owner,username,environment", "{kind},{kind},{kind}", "script_name=backup"),
         ("mode,rows", "{kind},1", "script_name=mode"),
-        ("current_stage,script_preview", "{kind},{kind}", "script_name=log"),
-        ("prompt,worker", "{kind},{kind}", "script_name=log"),
-        ("log_dir,rows", "logs/{kind},1", "script_name=log "),
+        ("current_stage,script_preview", "{kind},{kind}", "script_name=backup"),
+        ("prompt,worker", "{kind},{kind}", "script_name=backup"),
+        ("log_dir,rows", "logs/{kind},1", "script_name=backup "),
         ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
 )
@@ -156,6 +164,49 @@ def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server,
     said = server.run("append", path, "--application", "planox2", "--dry-run", code=1).stderr
     assert "all rows get script_name=nightly_backup." in said
     assert "--set script_name=nightly_backup " in said
+
+
+@pytest.mark.parametrize(
+    ("path", "name"),
+    [("Price-Feed/data/logs/run_log.csv", "Price-Feed/run_log"), ("shop/2026/runs.csv", "shop/runs")],
+)
+def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, path, name):
+    path = tmp_path / path
+    path.parent.mkdir(parents=True)
+    path.write_text("timestamp,rows\n2026-11-24 08:00,5\n")
+    assert f"--set script_name={name} " in server.run("append", path, "--dry-run", code=1).stderr
+
+
+@pytest.mark.parametrize(
+    ("header", "row", "columns"),
+    [
+        ("at,p95_latency", "2026-11-24 08:0{n},0.5", "start_time=at"),
+        ("at,file_hash", "2026-11-24 08:0{n},ab{n}", "start_time=at"),
+        ("at,mails_failed", "2026-11-24 08:0{n},{n}", "start_time=at"),
+        ("at,ok,clock_ok", "2026-11-24 08:0{n},1,0", "start_time=at"),
+        ("at,run_id", "2026-11-24T08:0{n}Z,2026-11-24 11:00", "start_time=at"),
+        ("local,at_utc", "2026-11-24 11:0{n},2026-11-24 08:0{n}", "start_time=at_utc"),
+        ("local,at", "2026-11-24 13:3{n},2026-11-24T08:0{n}:17Z", "start_time=at"),
+        ("at,interrupted", "2026-11-24 08:0{n},true", "start_time=at,notes.error=interrupted"),
+        ("at,eroare", "2026-11-24 08:0{n},disc plin", "start_time=at,notes.error=eroare"),
+        ("at,final_status", "2026-11-24 08:0{n},Tamam", "start_time=at,outcome=final_status"),
+    ],
+)
+def test_a_column_gets_a_use_only_if_it_is_about_the_run(append, header, row, columns):
+    assert suggested(append, "\n".join([header, *(row.format(n=n) for n in range(4)), ""]))[1] == columns
+
+
+@pytest.mark.parametrize(("status", "outcomes"), [("ok", "1 ok, 1 failed"), ("completed", "0 ok, 2 failed")])
+def test_only_a_success_overrules_an_error(append, status, outcomes):
+    log = f"at,job,status,error\n2026-11-24 08:00,A,{status},one feed was slow\n2026-11-24 09:00,A,failed,403\n"
+    assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize("name", ["Outcome", "out_come", "outcome"])
+def test_no_other_member_overrules_a_failed_status(append, name):
+    log = json.dumps({"at": "2026-11-24 08:00", "job": "A", "status": "cancelled", name: "ok", "outcome (2)": 1})
+    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,outcome=status"]
+    assert "0 ok, 1 failed" in append(log, *flags, "--dry-run").stdout
 
 
 def test_a_time_on_another_clock_is_no_stop(append):
@@ -248,17 +299,19 @@ def test_a_run_in_progress_has_no_stop(append):
             "at,job_id,rows\n2026-11-24 08:00,7a1,5\n2026-11-24 09:00,9c3,6\n",
             "No column seems to name the job",
         ),
-        ("at,region\n2026-11-24 08:00,east\n", "all rows get script_name=log. Others: region"),
+        ("at,region\n2026-11-24 08:00,east\n", "all rows get script_name=backup. Others: region"),
         ("at,package\n2026-11-24 08:00,zip\n", "package (“zip”) is taken as the job's name."),
         ("at,job,status\n2026-11-24 08:00,A,partial\n", "Runs with “partial” count as failed"),
         ("at,job,task\n2026-11-24 08:00,A,B\n", "job (“A”) is taken as the job's name. Others: task"),
         ("2026-11-24 08:00,Backup,GREEN\n", "column 3 (“GREEN”) is taken as the host"),
         ("at,job,took\n2026-11-24 08:00,A,5s\n", "If it is the start, leave out stop_time"),
         ("at,job,took\n2026-11-24,A,5s\n", "If it is the end, name it as stop_time too"),
-        ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=log."),
+        ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=backup."),
         ("at,job\n2026-11-24 08:00,A\n", "The times name no zone"),
-        ("at,job\n2026-11-24 08:00,A\n", "Correct the names in --set before the first import"),
-        ("at,job,sms_failed\n2026-11-24 08:00,A,2\n", "sms_failed (“2”) fails a run"),
+        ("at,job\n2026-11-24 08:00,A\n", "Check the names after --set"),
+        ("at,job,failed\n2026-11-24 08:00,A,2\n", "failed (“2”) fails a run"),
+        ('{"at":"2026-11-24 08:00","job":"A","errors":["late"]}\n', "errors (“[\"late\"]”) fails a run"),
+        ("day,time,job,took\n2026-11-24,08:00,A,5s\n", "with time (“08:00”) is taken as the end of a run that took took"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
         ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
     ],

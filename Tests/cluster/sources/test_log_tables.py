@@ -175,8 +175,8 @@ def test_suggested_flags_work_in_a_shell(box):
     for width in range(1, 31):
         for has_header in (False, True):
             text = random_table(chance, width, has_header)
-            advice = box.run("append", write(box, "table.csv", text)).expect(1, "add it: --columns ").output
-            flags = advice.split("add it: ")[1].strip()
+            advice = box.run("append", write(box, "table.csv", text)).expect(1, "add these flags: --columns ").output
+            flags = advice.split("add these flags: ")[1].strip()
             result = shell(box, f"daybook append table.csv --dry-run {flags}")
             assert result.code == 0 and "3 events read" in result.output, f"{flags} for {text}: {result}"
 

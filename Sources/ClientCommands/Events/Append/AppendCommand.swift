@@ -11,10 +11,13 @@ package enum AppendCommand {
                 Try --dry-run first: it shows how the file is read. Importing a file again is safe,
                 because events that are already recorded are skipped.
 
-                Each event needs unique_id, script_name, host_name, file_name and start_time. If your
-                columns have other names, map them: --columns script_name=Script,file_name=File.
-                There, start_time=Date+Time joins two columns, duration=COLUMN gives the stop time,
-                notes.NAME=COLUMN makes a note, and =COLUMN leaves a column out.
+                Each event needs the fields unique_id, script_name, host_name, file_name and start_time.
+                If your columns have other names, Daybook suggests a list for --columns. It may have:
+                  script_name=Job       the column Job names the script
+                  start_time=Date+Time  the start is in two columns
+                  duration=Took         the column Took says how long a run took
+                  outcome=State         the column State says whether a run failed
+                  =Password             the column Password is left out
                 """,
             flags: Flag.connection + [
                 Flag.wait,
@@ -22,7 +25,7 @@ package enum AppendCommand {
                     "dry-run", "validate the file and show its first events, without recording any"),
                 .toggle(
                     "no-alerts",
-                    "raise no alerts for these events; the token needs events/suppress_alerts"),
+                    "raise no alerts for these events, if your token is allowed to"),
                 .value(
                     "checkpoint", "FILE",
                     "note in FILE how far the import got, and continue from there"),

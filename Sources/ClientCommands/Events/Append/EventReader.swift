@@ -33,7 +33,7 @@ struct EventReader: ~Copyable {
     ) throws(SystemError) {
         let input = try InputFile(path)
         var options: EventFile.Options = options
-        options.path = path == "-" || input.size == nil ? nil : path
+        options.path = path == "-" || input.size == nil ? nil : try? Paths.resolved(path)
         self.options = options
         self.input = input
         name = path == "-" ? "standard input" : path

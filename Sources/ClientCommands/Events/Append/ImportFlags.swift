@@ -16,7 +16,7 @@ package enum ImportFlags {
             variable: "DAYBOOK_APPEND_DATE_ORDER"),
         .value(
             "columns", "NAMES",
-            "what the columns mean: PARAMETER=COLUMN,…, or all parameters in order"),
+            "which column holds which field: FIELD=COLUMN,…; or a field for each column, in order"),
         .repeated(
             "set", "PARAMETER=VALUE", "value for events that have none, such as host_name=fms1",
             variable: "DAYBOOK_APPEND_SET"),
@@ -92,7 +92,8 @@ extension CommandFailure {
     /// Prints the doubts about a suggestion. `name`: of the file.
     package static func unreadable(_ error: UnreadableFile, _ name: String) -> CommandFailure {
         let flags: String = error.suggestion.map { ShellWord.quoted($0) }.joined(separator: " ")
-        let advice: String = flags.isEmpty ? "" : ". Check this guess, and add it: \(flags)"
+        let advice: String =
+            flags.isEmpty ? "" : ". If this guess is right, add these flags: \(flags)"
         for doubt in error.doubts { Warnings.print("note: \(doubt)") }
         return CommandFailure(.refused, Printable.text("\(name) \(error)\(advice)"))
     }

@@ -113,6 +113,8 @@ struct RowTally {
         }
         for (name, text) in all {
             let kind = kind(of: name)
+            // `rows_ok` is a count.
+            if kind == .success, Int(text) ?? 0 > 1 { continue }
             if kind == .status || kind == .success {
                 let isTrue =
                     kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
@@ -241,8 +243,7 @@ struct RowTally {
         }
         if !statuses.isEmpty {
             Warnings.print(
-                "warning: errors and the stop_time decide where a status reports no failure. That counts "
-                    + statuses.joined(separator: "; ")
+                "warning: check these outcomes. Daybook counts " + statuses.joined(separator: "; ")
                     + statusAdvice)
         }
         for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {

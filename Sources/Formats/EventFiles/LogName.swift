@@ -1,0 +1,32 @@
+/// Names the job of a log that has no column for it.
+enum LogName {
+    /// Words that the logs and folders of unrelated jobs have in common.
+    private static let commonWords: Set<String> = [
+        "log", "logs", "run", "runs", "runlog", "history", "job", "jobs", "task", "tasks",
+        "pipeline", "execution", "etl", "ingestion", "ingest", "sync", "update", "refresh",
+        "scrape", "scraper", "cron", "scheduler", "workflow", "build", "daily", "audit", "status",
+        "state", "data", "out", "output", "outputs", "results", "reports", "docs", "public", "var",
+        "tmp", "temp", "opt", "srv", "lib", "root", "home", "desktop", "documents", "downloads",
+    ]
+
+    /// The file's name without its extension, and without the date or number that rotation adds.
+    /// A name such as `run_log` comes after that of its project's folder, to keep projects apart.
+    static func of(absolutePath path: String) -> String {
+        var parts = path.split(separator: "/")
+        let file = words(of: parts.popLast()?.split(separator: ".").first ?? "")
+        let name = file.joined(separator: "_")
+        // A home directory is named after a person.
+        if parts.first == "home" { parts = Array(parts.dropFirst(2)) }
+        guard areCommon(file), let project = parts.last(where: { !areCommon(words(of: $0)) })
+        else { return name }
+        return name.isEmpty ? String(project) : "\(project)/\(name)"
+    }
+
+    private static func words(of name: Substring) -> [Substring] {
+        name.split { !$0.isLetter && !$0.isNumber }.filter { $0.first?.isLetter == true }
+    }
+
+    private static func areCommon(_ words: [Substring]) -> Bool {
+        words.allSatisfy { commonWords.contains($0.lowercased()) }
+    }
+}
