@@ -66,7 +66,7 @@ struct ScriptTables {
     private var period: String {
         guard let first = response.elements("days", root).first else { return "" }
         return "Runs are counted from \(response.text("date", first)), "
-            + "\(response.text("time_zone", root))."
+            + "\(response.text("time_zone", root)). For earlier runs, use --days."
     }
 
     /// One script.

@@ -322,7 +322,7 @@ struct ColumnGuess {
         }
         if flags()?.contains("--derive-id") == true, flags()?.contains("--set") == true {
             doubts.append(
-                "Check the names after --set below. If you change them after an import, the rows are recorded twice."
+                "Check the names of job, host and file below. If you change them after an import, the rows may be recorded twice."
             )
         }
         return doubts

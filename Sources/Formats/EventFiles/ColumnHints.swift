@@ -49,7 +49,7 @@ package struct ColumnHints {
     private static let errorWords: Set<String> = [
         "error", "errors", "errores", "erro", "erros", "errore", "errori", "erreur", "erreurs",
         "eroare", "erori", "hata", "błąd", "blad", "chyba", "hiba", "virhe", "fejl", "feil",
-        "ошибка", "错误", "错误信息", "エラー", "오류", "오류메시지",
+        "ошибка",
     ]
     /// Alone, these are about the run. After another word they count items, as in `mails_failed`.
     private static let failureWords: Set<String> = [
@@ -102,9 +102,15 @@ package struct ColumnHints {
     var isTime: Bool { isStart || isStop || isBookkeeping || has(Self.times) }
     /// Whether any value but zero and false is a failure.
     package var isError: Bool {
-        Self.errorKeys.contains(key)
+        Self.errorKeys.contains(key) || isWordForFailure
             || !Self.errorWords.union(Self.failureWords).isDisjoint(with: words)
                 && words.count <= 3 && Self.errorMeasures.isDisjoint(with: words)
+    }
+    /// Whether it is one word that would fail a run as a note, in any language that those rules know.
+    private var isWordForFailure: Bool {
+        let notes = Array("[\"\(words.joined())\"]".utf8)
+        return words.count == 1
+            && OutcomeDecision(notes: notes.span, hasStopTime: true).outcome == .failed
     }
     /// Whether its numbers count the items that a run could not handle.
     var countsItems: Bool {

@@ -2,22 +2,23 @@
 enum LogName {
     /// Words that the logs and folders of unrelated jobs have in common.
     private static let commonWords: Set<String> = [
-        "log", "logs", "run", "runs", "runlog", "history", "job", "jobs", "task", "tasks",
-        "pipeline", "execution", "etl", "ingestion", "ingest", "sync", "update", "refresh",
-        "scrape", "scraper", "cron", "scheduler", "workflow", "build", "daily", "audit", "status",
-        "state", "data", "out", "output", "outputs", "results", "reports", "docs", "public", "var",
-        "tmp", "temp", "opt", "srv", "lib", "root", "home", "desktop", "documents", "downloads",
+        "log", "logs", "run", "runs", "runlog", "history", "job", "jobs", "joblog", "tasks",
+        "builds",
+        "pipeline", "etl", "scheduler", "status", "state", "data", "out", "output", "outputs",
+        "results", "reports", "docs", "public", "var", "tmp", "temp", "opt", "srv", "lib", "root",
+        "desktop", "documents", "downloads",
     ]
 
     /// The file's name without its extension, and without the date or number that rotation adds.
-    /// A name such as `run_log` comes after that of its project's folder, to keep projects apart.
+    /// A name such as `fetch_log` comes after that of its project's folder, to keep projects apart.
     static func of(absolutePath path: String) -> String {
         var parts = path.split(separator: "/")
         let file = words(of: parts.popLast()?.split(separator: ".").first ?? "")
         let name = file.joined(separator: "_")
         // A home directory is named after a person.
         if parts.first == "home" { parts = Array(parts.dropFirst(2)) }
-        guard areCommon(file), let project = parts.last(where: { !areCommon(words(of: $0)) })
+        guard file.isEmpty || file.contains(where: isCommon),
+            let project = parts.last(where: { !words(of: $0).allSatisfy(isCommon) })
         else { return name }
         return name.isEmpty ? String(project) : "\(project)/\(name)"
     }
@@ -26,7 +27,7 @@ enum LogName {
         name.split { !$0.isLetter && !$0.isNumber }.filter { $0.first?.isLetter == true }
     }
 
-    private static func areCommon(_ words: [Substring]) -> Bool {
-        words.allSatisfy { commonWords.contains($0.lowercased()) }
+    private static func isCommon(_ word: Substring) -> Bool {
+        commonWords.contains(word.lowercased())
     }
 }

@@ -79,7 +79,10 @@ struct OutcomeColumnGuess {
                     "\(shown(column)) also stands beside successes, so only the status decides. To fail those runs, leave out notes.error_message."
                 )
             }
-            let stopped: String? = rows.map { $0[column] }.first {
+            // Beside an error, the status is not what fails a run.
+            let errors = deciding.filter { hints[$0].isError }
+            let plain = rows.filter { row in !errors.contains { reportsError(row[$0]) } }
+            let stopped: String? = plain.map { $0[column] }.first {
                 target == "outcome" && StatusWords.outcome(ofJob: $0) == .failed
                     && !OutcomeDecision.reportsFailure(status: $0)
             }

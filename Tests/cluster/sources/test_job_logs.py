@@ -168,7 +168,7 @@ def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server,
 
 @pytest.mark.parametrize(
     ("path", "name"),
-    [("Price-Feed/data/logs/run_log.csv", "Price-Feed/run_log"), ("shop/2026/runs.csv", "shop/runs")],
+    [("Price-Feed/data/logs/fetch_log.csv", "Price-Feed/fetch_log"), ("shop/2026/runs.csv", "shop/runs")],
 )
 def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, path, name):
     path = tmp_path / path
@@ -189,6 +189,7 @@ def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, p
         ("local,at", "2026-11-24 13:3{n},2026-11-24T08:0{n}:17Z", "start_time=at"),
         ("at,interrupted", "2026-11-24 08:0{n},true", "start_time=at,notes.error=interrupted"),
         ("at,eroare", "2026-11-24 08:0{n},disc plin", "start_time=at,notes.error=eroare"),
+        ("at,mislukt", "2026-11-24 08:0{n},time-out", "start_time=at,notes.error=mislukt"),
         ("at,final_status", "2026-11-24 08:0{n},Tamam", "start_time=at,outcome=final_status"),
     ],
 )
@@ -200,6 +201,11 @@ def test_a_column_gets_a_use_only_if_it_is_about_the_run(append, header, row, co
 def test_only_a_success_overrules_an_error(append, status, outcomes):
     log = f"at,job,status,error\n2026-11-24 08:00,A,{status},one feed was slow\n2026-11-24 09:00,A,failed,403\n"
     assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_no_advice_promises_to_pass_a_run_that_its_error_fails(append):
+    log = "at,job,status,error\n2026-11-24 08:00,A,partial,403\n"
+    assert "leave out outcome=" not in append(log, "--dry-run", code=1).stderr
 
 
 @pytest.mark.parametrize("name", ["Outcome", "out_come", "outcome"])
@@ -308,7 +314,7 @@ def test_a_run_in_progress_has_no_stop(append):
         ("at,job,took\n2026-11-24,A,5s\n", "If it is the end, name it as stop_time too"),
         ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,\n", "empty in 1 of the first 2 rows. Such rows get script_name=backup."),
         ("at,job\n2026-11-24 08:00,A\n", "The times name no zone"),
-        ("at,job\n2026-11-24 08:00,A\n", "Check the names after --set"),
+        ("at,job\n2026-11-24 08:00,A\n", "Check the names of job, host and file"),
         ("at,job,failed\n2026-11-24 08:00,A,2\n", "failed (“2”) fails a run"),
         ('{"at":"2026-11-24 08:00","job":"A","errors":["late"]}\n', "errors (“[\"late\"]”) fails a run"),
         ("day,time,job,took\n2026-11-24,08:00,A,5s\n", "with time (“08:00”) is taken as the end of a run that took took"),

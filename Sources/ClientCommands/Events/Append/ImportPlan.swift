@@ -188,10 +188,9 @@ struct ImportPlan {
         }
         if name.isEmpty, settings[name]??.application == "" {
             warnings.printOnce(
-                "the token belongs to no application, so neither do events that name none: "
-                    + "applications' tokens will not see them, and times without an offset are "
-                    + "read as UTC. Use --application SLUG; it does not move events that are "
-                    + "already recorded with the same content")
+                "the token belongs to no application, so these events can be read only with access "
+                    + "to all applications, and their local times are read as UTC. To change that, add "
+                    + "--application NAME before the first import")
         }
         let recorded: [DateOrder] = recordedOrders
         if recorded.isEmpty {

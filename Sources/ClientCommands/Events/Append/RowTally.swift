@@ -226,8 +226,10 @@ struct RowTally {
         }
         Warnings.print(
             "\(hasOtherFlags ? "warning" : "note"): \(Counted.text(replacedCount, "row was", "rows were")) "
-                + "imported before with other \(hasOtherFlags ? "flags" : "content"), and got a new revision. "
-                + "That moves an event to \(application ?? "the application of this import") if it had another application."
+                + "imported before with other \(hasOtherFlags ? "flags" : "content"), and got a new revision."
+                + (application.map {
+                    " That moves an event to \($0) if it had another application."
+                } ?? "")
                 + (hasOtherFlags ? advice ?? "" : ""))
     }
 
