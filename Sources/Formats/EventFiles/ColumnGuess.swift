@@ -65,7 +65,12 @@ struct ColumnGuess {
         separator = best.separator
         let rows: [[String]] = best.dated.map { best.all[$0].cells }
         self.rows = rows
-        let above: TableSample.Row? = best.dated[0] > 0 ? best.all[best.dated[0] - 1] : nil
+        // Rows with a cell more or less may stand between the header and the first regular one.
+        let head = best.all[..<best.dated[0]]
+        let sameWidth: TableSample.Row? = head.last {
+            $0.cells.count == best.width && best.width > 2
+        }
+        let above: TableSample.Row? = sameWidth ?? head.last
         // A row with a mistake in its date is no header, and must not be skipped.
         let isData: Bool =
             above?.cells.count == best.width
@@ -252,7 +257,12 @@ struct ColumnGuess {
     }
 
     private func jobs(among free: [Int]) -> JobColumnGuess {
-        JobColumnGuess(rows: rows, hints: hints, free: free, isText: isJobName)
+        let start: [Int] = times.sources()?["start_time"] ?? []
+        let moments = rows.map { row in
+            CellTime.seconds(start.map { row[$0] }.joined(separator: " "))
+        }
+        return JobColumnGuess(
+            rows: rows, moments: moments, hints: hints, free: free, isText: isJobName)
     }
 
     /// What the rows leave open about the flags, as sentences.
@@ -286,7 +296,9 @@ struct ColumnGuess {
                     "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
                 )
             } else if name != stated("script_name") {
-                doubts.append("\(shown(name)) is taken as the job's name.\(choice)")
+                doubts.append(
+                    "\(shown(name)) is taken as the job's name.\(choice) If all rows are one job, use --set script_name=NAME instead."
+                )
             }
             let blanks: Int = rows.count { $0[name].isEmpty }
             if blanks > 0, options.constant("script_name") == nil {
@@ -320,7 +332,12 @@ struct ColumnGuess {
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
             )
         }
-        if flags()?.contains("--derive-id") == true, flags()?.contains("--set") == true {
+        let flags: [String] = flags() ?? []
+        if flags.dropLast().last == "--from-line", let line = flags.last {
+            doubts.append(
+                "The lines above line \(line) are not imported. Check that they have no runs.")
+        }
+        if flags.contains("--derive-id"), flags.contains("--set") {
             doubts.append(
                 "Check the names of job, host and file below. If you change them after an import, the rows may be recorded twice."
             )

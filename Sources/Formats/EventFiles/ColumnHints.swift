@@ -22,11 +22,11 @@ package struct ColumnHints {
     ]
     private static let lengths: [String] = [
         "dura", "durée", "dauer", "elapsed", "laufzeit", "runtime", "walltime", "took", "timetaken",
-        "exectime", "executiontime", "processingtime", "totaltime", "tempo", "tiempo", "latency",
+        "exectime", "executiontime", "processingtime", "totaltime", "tiempo",
     ]
     private static let otherLengths: [String] = [
         "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
-        "mean", "median", "p", "per", "since",
+        "mean", "median", "per", "since",
     ]
     private static let units: [(target: String, words: Set<String>)] = [
         ("duration_us", ["us", "micros", "microseconds"]),
@@ -148,6 +148,7 @@ package struct ColumnHints {
         let isLength =
             Self.lengths.contains { key.contains($0) }
             || unit != nil && (words.contains("time") || words.dropLast() == ["total"])
+            || words.contains("tempo") || words.first == "latency"
             || ["seconds", "secs"].contains(key)
         guard isLength, !words.contains(where: Self.otherLengths.contains), !key.contains("limit"),
             !key.contains("cpu")

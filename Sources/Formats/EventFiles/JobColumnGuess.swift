@@ -38,19 +38,36 @@ struct JobColumnGuess {
     private let ranking: [(column: Int, points: Int)]
 
     /// `free`: the columns without another use. `isText`: whether the cells of one could be names.
-    init(rows: [[String]], hints: [ColumnHints], free: [Int], isText: (Int) -> Bool) {
+    /// `moments`: the time of each row, in seconds.
+    init(
+        rows: [[String]], moments: [Double?], hints: [ColumnHints], free: [Int],
+        isText: (Int) -> Bool
+    ) {
         let headers = free.compactMap { column in Self.points(hints[column]).map { (column, $0) } }
-        // Whatever it is called, a log begins with what has run, if its rows show several things.
+        // Whatever it is called, a log begins with what has run, if several things run together.
         let leading: Int? = free.first { !hints[$0].names("host_name") && isText($0) }
         ranking = headers.filter { isText($0.0) }.map { column, header in
             let cells: [String] = rows.map { $0[column] }
-            let isLeading: Bool = column == leading && !cells.contains("") && Set(cells).count > 1
+            let isLeading: Bool =
+                column == leading && !cells.contains("") && Self.runTogether(cells, at: moments)
             return (column, max(header, isLeading ? Self.enough : 0) + Self.points(cells))
         }.sorted { ($1.points, $0.column) < ($0.points, $1.column) }
     }
 
     var columns: [Int] { ranking.map(\.column) }
     var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
+
+    /// Whether many rows are soon followed by one with another value, as the parts of one batch are.
+    private static func runTogether(_ cells: [String], at moments: [Double?]) -> Bool {
+        let runs = zip(moments, cells).compactMap { time, cell in
+            time.map { (time: $0, cell: cell) }
+        }
+        .sorted { $0.time < $1.time }
+        let close = zip(runs, runs.dropFirst()).count {
+            $0.cell != $1.cell && $1.time - $0.time <= 1_800
+        }
+        return 3 * close > max(runs.count - 1, 0)
+    }
 
     /// Whether each cell has its own value, with a number in it.
     static func areNumbered(_ cells: [String]) -> Bool {
@@ -62,21 +79,26 @@ struct JobColumnGuess {
         guard !hints.isError, !hints.isMessage, !hints.decidesOutcome else { return nil }
         // `username` and `jobid` are two words.
         var words: [String] = hints.words.flatMap { word in
-            ["name", "id"].first { word.hasSuffix($0) && word.count > $0.count + 2 }
-                .map { [String(word.dropLast($0.count)), $0] } ?? [word]
+            ["name", "id", "path", "file", "type"].first {
+                word.hasSuffix($0) && word.count > $0.count + 2
+            }
+            .map { [String(word.dropLast($0.count)), $0] } ?? [word]
         }
         let isNamed = words.contains(where: nameWords.contains)
         words.removeAll(where: nameWords.contains)
         let ending: String = words.last.flatMap { endings[$0] == nil ? nil : $0 } ?? ""
         if !ending.isEmpty { words.removeLast() }
         func known(_ word: String) -> Int? {
-            // `files_processed` names no process.
-            word.hasSuffix("ed")
-                ? nil : subjects.first { $0.words.contains(where: word.hasPrefix) }?.points
+            // `files_processed` names no process, and `scripture` no script.
+            subjects.first { subject in
+                subject.words.contains { word.hasPrefix($0) && word.count <= $0.count + 2 }
+            }.flatMap { word.hasSuffix("ed") ? nil : $0.points }
         }
         let last: String = words.last ?? ""
         if let points = known(last) {
-            guard points >= plain || progressWords.isDisjoint(with: words) else { return nil }
+            guard points >= plain || progressWords.isDisjoint(with: words) && words.count < 4 else {
+                return nil
+            }
             return ending.isEmpty && isNamed ? max(points, 6) : points - (endings[ending] ?? 0)
         }
         let isOther = words.contains {

@@ -96,7 +96,12 @@ struct OutcomeColumnGuess {
 
     /// Flags of success, an error or a message among `others`, or an error beside a status among `free`.
     private func otherSigns(_ others: [Int], free: [Int]) -> [(target: String, column: Int)] {
-        let flags = others.filter { hints[$0].isSuccess && isFlag($0) }
+        let flags = others.filter {
+            // `mails_ok` with numbers counts items.
+            hints[$0].isSuccess
+                && (hints[$0].words.count == 1 || hints[$0].key == "issuccess"
+                    ? isFlag($0) : isTrueOrFalse($0))
+        }
         if let first = flags.first {
             return [("notes.success", first)]
                 + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }

@@ -27,7 +27,7 @@ WITH_STOPS = {
     '2026-11-24 09:00,NULL,Import,"failed\n[SQL: select 1]"\n',
     "range.csv": "Timestamp,Ticker,Start_Date,End_Date,elapsed_sec,is_success\n"
     "2026-11-24 03:01:30 ET,Backup,2019-09-25,2020-10-21,90,true\n"
-    "2026-11-24 04:00:00 ET,Import,2019-09-25,2020-10-21,1,false\n",
+    "2026-11-24 03:10:00 ET,Import,2019-09-25,2020-10-21,1,false\n",
     "bare.csv": "2026-11-24T08:00Z,Backup,ok,2026-11-24T08:01:30Z\n2026-11-24T09:00Z,Import,failed,2026-11-24T09:01Z\n",
     "cancelled.csv": "dag_id,task_id,job_type,start_date,end_date,state\n"
     "etl,Backup,Local,2026-11-24 08:00,2026-11-24 08:01:30,success\n"
@@ -183,13 +183,14 @@ def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, p
         ("at,p95_latency", "2026-11-24 08:0{n},0.5", "start_time=at"),
         ("at,file_hash", "2026-11-24 08:0{n},ab{n}", "start_time=at"),
         ("at,mails_failed", "2026-11-24 08:0{n},{n}", "start_time=at"),
+        ("at,mails_ok,temporarily_missing", "2026-11-24 08:0{n},0,5", "start_time=at"),
         ("at,ok,clock_ok", "2026-11-24 08:0{n},1,0", "start_time=at"),
         ("at,run_id", "2026-11-24T08:0{n}Z,2026-11-24 11:00", "start_time=at"),
         ("local,at_utc", "2026-11-24 11:0{n},2026-11-24 08:0{n}", "start_time=at_utc"),
         ("local,at", "2026-11-24 13:3{n},2026-11-24T08:0{n}:17Z", "start_time=at"),
         ("at,interrupted", "2026-11-24 08:0{n},true", "start_time=at,notes.error=interrupted"),
         ("at,eroare", "2026-11-24 08:0{n},disc plin", "start_time=at,notes.error=eroare"),
-        ("at,mislukt", "2026-11-24 08:0{n},time-out", "start_time=at,notes.error=mislukt"),
+        ("at,mislukt", "2026-11-24 08:0{n},693:HTTPError", "start_time=at,notes.error=mislukt"),
         ("at,final_status", "2026-11-24 08:0{n},Tamam", "start_time=at,outcome=final_status"),
     ],
 )
@@ -201,6 +202,11 @@ def test_a_column_gets_a_use_only_if_it_is_about_the_run(append, header, row, co
 def test_only_a_success_overrules_an_error(append, status, outcomes):
     log = f"at,job,status,error\n2026-11-24 08:00,A,{status},one feed was slow\n2026-11-24 09:00,A,failed,403\n"
     assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_a_short_first_row_does_not_hide_the_header(append):
+    log = "at,job,status,mails\n2026-11-24 07:00,A,crashed\n" + "".join(f"2026-11-24 08:0{n},A,ok,1\n" for n in range(3))
+    assert "3 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
 def test_no_advice_promises_to_pass_a_run_that_its_error_fails(append):
@@ -298,13 +304,16 @@ def test_a_run_in_progress_has_no_stop(append):
     ("log", "text"),
     [
         (
-            "at,region,plan\n2026-11-24 08:00,east,full\n2026-11-24 09:00,west,full\n",
+            "at,region,plan\n2026-11-24 08:00,east,full\n2026-11-24 08:01,west,full\n",
             "region (“east”) is taken as the job's name. Others: plan",
         ),
         (
             "at,job_id,rows\n2026-11-24 08:00,7a1,5\n2026-11-24 09:00,9c3,6\n",
             "No column seems to name the job",
         ),
+        ("at,mode\n2026-11-24 08:00,test\n2026-11-25 08:00,mail\n", "No column seems to name the job"),
+        ("at,scripture\n2026-11-24 08:00,Psalm 23\n", "No column seems to name the job"),
+        ("at;job2026-11-24 07:00;A\n2026-11-24 08:00;A\n", "The lines above line 2 are not imported"),
         ("at,region\n2026-11-24 08:00,east\n", "all rows get script_name=backup. Others: region"),
         ("at,package\n2026-11-24 08:00,zip\n", "package (“zip”) is taken as the job's name."),
         ("at,job,status\n2026-11-24 08:00,A,partial\n", "Runs with “partial” count as failed"),
