@@ -40,7 +40,7 @@ struct AccessWords {
     /// Such as `viewer of planox2`.
     func text(_ user: Listing.Row) -> String {
         let (response, row): (JSONAnswer, Int) = (user.response, user.object)
-        if response.isTrue("suspended", row) { return "suspended" }
+        if response.isTrue("suspended", row) { return "no access" }
         let records: [String] = response.texts("records", row)
         if records.isEmpty { return "none yet" }
         if response.isTrue("cluster_administrator", row) { return "full access" }

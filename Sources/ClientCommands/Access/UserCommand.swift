@@ -221,7 +221,8 @@ package enum UserCommand {
         guard let level = arguments.value("access") else { return }
         if level == "none" {
             Warnings.print(
-                "The user is suspended. `daybook user update` with --access undoes this.")
+                "The user can no longer log in. To give access again, repeat this command with "
+                    + "another --access.")
         } else if let slug = arguments.value("application"), lacksTheEvents(slug, arguments) {
             Warnings.print(
                 "warning: the user will see no events yet: \(slug) has none. The stored events "

@@ -60,7 +60,7 @@ struct PermissionsTests {
     @Test func `whoever has no record, or was revoked, may do nothing`() throws {
         let reading = "&application=planox2&route=audit_events_fmp/read"
         #expect(
-            try may("who=suspended@example.com" + reading).hasPrefix("This user is suspended."))
+            try may("who=suspended@example.com" + reading).hasPrefix("This user has no access."))
         #expect(try may("who=newcomer@example.com" + reading).contains("Register"))
         #expect(
             try may("who=newcomer@example.com&application=planox2&route=users/client_register")

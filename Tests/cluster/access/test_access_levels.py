@@ -55,7 +55,7 @@ class TestLevels:
 
     def test_only_the_right_password_shows_a_suspension(self, server):
         server.run("user", "update", "ada@example.com", "--access", "none", "--revoke-tokens")
-        assert "suspended" in log_in(server, "ada@example.com")["message"]
+        assert "has no access" in log_in(server, "ada@example.com")["message"]
         assert log_in(server, "ada@example.com", password="wrong")["status"] == "invalid-password"
         server.run("user", "update", "ada@example.com", "--access", "editor", "--application", "shop")
         assert log_in(server, "ada@example.com")["data"]["roles"] == ["employee"]

@@ -77,7 +77,7 @@ class TestUsers:
         assert log_in(box, "bob@example.com")["data"]["application"] == "planox2"
 
     def test_a_terminal_names_the_access(self, box):
-        listed = run_on_terminal(box, "users", "ls").expect(0, "suspended").output
+        listed = run_on_terminal(box, "users", "ls").expect(0, "no access").output
         for shown in (listed, run_on_terminal(box, "user", "show", "bob@example.com").output):
             assert "viewer of planox2" in shown and "liaison" not in shown
         box.run("user", "list").expect(0, "planox2/liaison")

@@ -52,7 +52,7 @@ class TestTerminal:
         (box.root / "password").write_text("correct horse battery staple\n")
         flags = ("--access", "viewer", "--password-file", box.root / "password")
         run_on_terminal(box, "user", "create", "bob@example.com", *flags).expect(0, "will see no events")
-        run_on_terminal(box, "user", "update", "bob@example.com", "--access", "none").expect(0, "is suspended")
+        run_on_terminal(box, "user", "update", "bob@example.com", "--access", "none").expect(0, "can no longer log in")
         (box.root / "own.ndjson").write_text(json.dumps(event("own")) + "\n")
         box.run("append", box.root / "own.ndjson", "--application", "planox2").expect(0)
         done = run_on_terminal(box, "user", "create", "eve@example.com", *flags).expect(0)

@@ -121,7 +121,7 @@ class TestChanges:
         until(lambda: recorded(server, "sessions/refuse"), 120, "the record of the refusal")
         page.goto(visit.address("#/changes"))
         expect(row_with(page, "Refused logins")).to_contain_text(
-            re.compile("ana@example.com.*1 attempt: wrong password")
+            re.compile("ana@example.com.*1 attempt because the password was wrong")
         )
         for words in ("Added a node", "Removed a node"):
             expect(row_with(page, words)).to_contain_text("address: 127.0.0.1:")

@@ -2,6 +2,7 @@
 
 import pytest
 from playwright.sync_api import expect
+from support.console_browser import download, look_for
 from support.console_visit import PASSWORD, press, row_with
 from support.wire import event
 
@@ -125,7 +126,7 @@ class TestFirstAttempts:
             expect(row_with(page, "Imported").first).to_be_visible()
             visit.server.call("POST", "/api/v1/users/update", {"id": user, "access": "none"})
             page.reload()
-            expect(page.locator("main")).to_contain_text("suspended")
+            expect(page.locator("main")).to_contain_text("has no access")
             page.get_by_label("E-mail address").fill("sam@example.com")
             expect(page.locator("#health")).to_be_hidden()
             visit.server.call("POST", "/api/v1/users/update", {"id": user, "access": "planox2/viewer"})
@@ -182,3 +183,44 @@ class TestFirstAttempts:
             press(page, "Preview")
             expect(dialog).to_contain_text("more than 9,000 days ago")
             expect(dialog).not_to_contain_text("Some older events stay")
+
+    def test_a_search_for_a_person_finds_what_somebody_else_changed_later(self, visit):
+        changes = (("order-1", "maria"), ("order-1", "tom"), ("order-2", "lea"), ("order-3", "lea"))
+        for name, user in (*changes, ("order-3", "tom")):
+            visit.server.append([event(name, application="planox2", notes=[{"user": user}])])
+        with visit.page(visit.server.admin_token, "#/events") as page:
+            earlier = page.locator("#earlier-matches")
+            look_for(page, "lea")
+            expect(earlier).to_contain_text("1 more event matched your search before it was changed")
+            expect(earlier.get_by_role("link")).to_contain_text("order-3")
+            visit.look_twice(page, "earlier-matches")
+            look_for(page, "user:maria")
+            expect(page.get_by_label("Search events")).to_have_value("notes.user:maria")
+            expect(earlier.get_by_role("link")).to_contain_text("order-1")
+            expect(page.locator("main")).not_to_contain_text("Nothing matches")
+            earlier.get_by_role("link").click()
+            expect(page.locator("#history")).to_contain_text("maria")
+
+    def test_pasted_text_with_a_colon_can_still_be_found(self, visit):
+        visit.server.append([event("pasted", application="planox2", notes=["reason:timeout"])])
+        with visit.page(visit.server.admin_token, "#/events?query=reason:timeout") as page:
+            page.get_by_role("link", name="Look for the text").click()
+            expect(page.locator('tr[data-id="pasted"]')).to_be_visible()
+
+    def test_changes_describe_an_archive_of_an_import_by_its_moment(self, visit, march):
+        visit.server.append(march)
+        period = "f=since:2020-03-01T00:00:00Z&f=until:2020-04-01T00:00:00Z"
+        with visit.page(visit.server.admin_token, f"#/export?{period}") as page:
+            download(page, "complete")
+            page.goto(visit.address("#/changes"))
+            expect(row_with(page, "Exported events")).to_contain_text("of all events that Daybook received")
+
+    def test_a_target_says_how_its_name_is_saved_and_what_is_wrong_with_its_url(self, visit):
+        with visit.page(visit.server.admin_token, "#/monitors") as page:
+            press(page, "Add a target")
+            page.get_by_label("URL, or").fill("https://ntfy.example.com/")
+            page.get_by_label("Name of the target").fill("Pat's phone")
+            expect(page.get_by_role("dialog")).to_contain_text("save the name as “pat-s-phone”")
+            page.get_by_label("Send a test message").uncheck()
+            press(page, "Add")
+            expect(page.get_by_role("alert")).to_contain_text("Check what you pasted: ntfy needs")

@@ -196,6 +196,18 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
         assert quoting_records(visit) == 1, "the record that no preview showed"
 
 
+def test_an_erasure_that_is_refused_an_event_says_that_it_left_old_alert_settings(visit):
+    post(visit, "olga-1", "olga-2", notes=["to olga@example.com"])
+    with visit.page(visit.server.admin_token, "#/retention") as page:
+        preview(page, query="olga@example.com")
+        expect(page.get_by_role("dialog")).to_contain_text("it is erased there too")
+        visit.server.call("POST", "/v1/holds", {"unique_id": "olga-2", "reason": "audit"})
+        confirm(page, 2)
+        expect(page.locator("#result")).to_contain_text("1 of 2 events erased")
+        expect(page.get_by_role("dialog")).to_contain_text("contain the text, it was not erased there")
+    visit.server.call("DELETE", "/v1/holds/olga-2")
+
+
 def test_the_preview_of_a_query_shows_the_words_that_matched_also_longer_ones(visit):
     post(visit, "anna-1", "anna-2", notes=["customer Anna Berger."])
     post(visit, "hanna", notes=[{"customer": "Hanna Bergers"}])

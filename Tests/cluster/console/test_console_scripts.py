@@ -313,7 +313,7 @@ def create_monitor(site, page):
     hour = max(run.start for run in site.runs if run.script == SLOWED).hour
     expect(dialog.get_by_label("Expected runs")).to_have_value("daily")
     expect(dialog.get_by_label("Start time")).to_have_value(f"{hour:02}:00")
-    expect(dialog.locator("#preview-due")).to_contain_text("The next run is due")
+    expect(dialog.locator("#preview-due")).to_contain_text("Next scheduled start")
     expect(dialog.locator("#preview-count")).to_contain_text("would have raised")
     expect(dialog).to_contain_text("Nobody receives")
     dialog.get_by_label("Target pager", exact=True).select_option("json")

@@ -344,7 +344,7 @@ class TestOverview:
         row = get(server, search="Spread")["scripts"][0]
         assert (row["schedule"]["host_name"], row["schedule_count"]) == ("old", 3)
         message = row["details"][0]["message"]
-        assert message.startswith("3 runs on old have not been recorded. The first was due 2 h")
+        assert message.startswith("3 expected runs on old are missing. The earliest should have started 2 hours")
         command(server, "scripts", "dismiss", "Spread")
         assert " on first, and 2 more" in command(server, "scripts")
 

@@ -178,11 +178,17 @@ async function request(path, options, token) {
 const OLD_WORDINGS = [["upgrade finish", "upgrade-unfinished"], ["older release", "older-release"]];
 
 /**
+ * What stands before the cause, for parameters whose names no form shows.
+ * @type {Record<string, string>}
+ */
+const FAULT_LEADS = { slug: "name", secret: "check what you pasted" };
+
+/**
  * A refused parameter as a sentence. Forms have no field for an `id`.
  * @param {Row} fault
  */
 export function faultText({ attr, detail }) {
-  const text = attr === "id" ? String(detail) : `${attr === "slug" ? "name" : String(attr).replaceAll("_", " ")}: ${detail}`;
+  const text = attr === "id" ? String(detail) : `${FAULT_LEADS[attr] ?? String(attr).replaceAll("_", " ")}: ${detail}`;
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
 }
 

@@ -24,7 +24,7 @@ const ACTIONS = {
   "scripts/retire": "Stopped watching a job", "scripts/unretire": "Resumed watching a job", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
-  "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token or session", "cluster/upgrade": "Finished an upgrade",
+  "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token", "cluster/upgrade": "Finished an upgrade",
   "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",
   "sessions/create_sso": "Logged in at the provider", "sessions/refuse_sso": "Refused a login at the provider",
   "sso/set": "Set the sign-in provider", "sso/delete": "Removed the sign-in provider",
@@ -34,16 +34,23 @@ const ACTIONS = {
 const THINGS = { users: "a user", tokens: "a token", roles: "a role", applications: "an application", monitors: "a monitor", sinks: "a sink", targets: "a target", subscriptions: "a subscription" };
 /** @type {Record<string, string>} */
 const VERBS = { create: "Created", update: "Changed", delete: "Deleted", revoke: "Revoked", mute: "Muted", unmute: "Unmuted", test: "Tested", pause: "Paused", resume: "Resumed" };
-/** @type {Record<string, string>} */
+/**
+ * Clauses that follow "because".
+ * @type {Record<string, string>}
+ */
 const REFUSALS = {
-  "unknown-user": "no such user", "no-password": "the user has no password", "wrong-password": "wrong password", "no-role": "the user has no role there",
-  "wrong-secret": "wrong secret", suspended: "their access was taken away", throttled: "too many failed attempts", unknown: "no such token or session",
-  "email-registered": "another user has the address", "rejected-answer": "the provider's response was rejected", "provider-unavailable": "the provider could not be asked",
-  "passwords-off": "the password was right, but passwords are off",
-  "last-administrator": "the last administrator with a password cannot be linked",
-  "user-limit": "there are as many users as there may be",
-  "wrong-route": "a ping key outside a ping, or a token in a ping", others: "further ones, too many to list",
+  "unknown-user": "no user has that e-mail address", "no-password": "the user has no password", "wrong-password": "the password was wrong",
+  "no-role": "the user has no access to this application", "wrong-secret": "the token was wrong", suspended: "the user was set to No access",
+  throttled: "there were too many failed attempts", unknown: "the token was not valid", expired: "the token had expired", revoked: "the token was revoked",
+  "email-registered": "another user has that e-mail address", "rejected-answer": "the sign-in provider's response was not valid",
+  "provider-unavailable": "the sign-in provider could not be reached", "passwords-off": "passwords are turned off",
+  "last-administrator": "the last administrator with a password cannot switch to single sign-on",
+  "user-limit": "Daybook cannot hold more users", "wrong-route": "a ping key was used as a token, or a token as a ping key", others: "of various other faults",
 };
+/** Refusals of a browser's session, whose token its user never sees. */
+const ENDED_LOGINS = ["unknown", "expired"];
+/** @type {Record<string, string>} */
+const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", ndjson: "A JSON file" };
 
 /** Fields of a monitor that `ruleText` puts into words. */
 const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];
@@ -154,8 +161,9 @@ export function detailsText(record) {
   const said = ["changes", "gains", ...UNSHOWN, ...details.application === record.application ? ["application"] : [], ...details.changes ? ["changed", "rights", ...Object.keys(details.changes)] : []];
   const rest = (/** @type {Row} */ all) => Object.fromEntries(Object.entries(all).filter(([name]) => !said.includes(name)));
   if (action === "nodes/repair" || action === "nodes/alarm") return alterations(details, action === "nodes/repair");
-  if (action.endsWith("/refuse")) return refusals(details);
-  if (action === "sessions/refuse_sso") return `Because ${REFUSALS[details.reason] ?? details.reason}.`;
+  if (action.endsWith("/refuse")) return refusals(details, action === "sessions/refuse");
+  if (action === "events/export" && EXPORT_FORMATS[details.format] && !details.resource) return exportText(rest(details));
+  if (action === "sessions/refuse_sso") return `Daybook refused the login because ${REFUSALS[details.reason] ?? details.reason}.`;
   if (action === "audit_events_fmp/remove") return removal(details);
   if (action === "monitors/mute" && details.until) return `Until ${whole(details.until)}.`;
   if (action.startsWith("monitors/") && details.per) {
@@ -169,10 +177,25 @@ export function detailsText(record) {
   return facts(rest(details), action === "cluster/settings" || action.endsWith("/update"));
 }
 
-/** @param {Row} details of refused logins or credentials, which are counted together */
-function refusals({ reason, newcomer, count, first_at: first, last_at: last }) {
-  const refused = reason === "suspended" ? `Daybook turned this user away ${plural(count, "time")}` : plural(count, "attempt");
-  return `${refused}: ${newcomer ? `the provider gives ${newcomer} no role` : REFUSALS[reason] ?? reason}. ${whole(first) === whole(last) ? `On ${whole(first)}` : `From ${whole(first)} to ${whole(last)}`}.`;
+/** @param {string} first @param {string} last */
+const spanText = (first, last) => (whole(first) === whole(last) ? `on ${whole(first)}` : `between ${whole(first)} and ${whole(last)}`);
+
+/** @param {Row} details of refused logins or credentials, which are counted together @param {boolean} isOfUser otherwise of a token */
+function refusals({ reason, newcomer, count, first_at: first, last_at: last }, isOfUser) {
+  const hasEnded = isOfUser && ENDED_LOGINS.includes(reason);
+  const cause = newcomer ? `the sign-in provider gives ${newcomer} no role` : hasEnded ? "the user was no longer logged in" : REFUSALS[reason] ?? reason;
+  return `Daybook refused ${plural(count, hasEnded || !isOfUser ? "request" : "attempt")} because ${cause}. This happened ${spanText(first, last)}.`;
+}
+
+/**
+ * An archive of imported events has a period of recording that may be shorter than a second.
+ * @param {Row} details
+ */
+function exportText({ format, complete, columns, revisions, ...conditions }) {
+  const { recorded_since: since, recorded_until: until, ...others } = conditions;
+  const hasPeriod = TIME.test(since) && TIME.test(until);
+  const period = hasPeriod ? ` of ${complete ? "all " : ""}events that Daybook received ${spanText(since, until)}` : "";
+  return [`${EXPORT_FORMATS[format]}${period}`, facts({ ...hasPeriod ? others : { ...conditions, complete }, "extra columns": columns, versions: revisions })].filter(Boolean).join(" · ");
 }
 
 /**

@@ -40,6 +40,7 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
+const OLD_ALERTS_STAY = "If old alert settings contain the text, it was not erased there.";
 const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder, and delete older copies.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
@@ -142,6 +143,7 @@ function confirmation(plan, texts) {
       }
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
+      else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records or from old alert settings."];
       // The dialog may be gone by now.
       say(`${plural(result.erased, "event")} erased${result.failure || result.refused.length ? `, of ${count}` : ""}`);
       return (next, signal) => follow(plan, result, next, signal);
@@ -196,7 +198,7 @@ async function eraseRecords(plan, reason, result) {
     const hasKeptEvents = plan.held.length + result.refused.length > 0;
     const hasMore = now.records.some((row) => !shown.has(row.sequence)) || now.notifications > quotes.notifications;
     if (hasKeptEvents || hasMore || now.unchecked) {
-      result.warnings = [...keptRecords({ ...plan, quotes: now }, hasKeptEvents), ...remainingTexts(now)];
+      result.warnings = [...keptRecords({ ...plan, quotes: now }, hasKeptEvents), ...remainingTexts(now), OLD_ALERTS_STAY];
       if (hasMore && !hasKeptEvents) result.warnings.unshift(`The text stays in ${erasableText(now)}, because that is more than the preview showed. Preview the erasure again.`);
       return;
     }
@@ -204,9 +206,9 @@ async function eraseRecords(plan, reason, result) {
     const held = done.canErase ? done.records.length - done.erased : 0;
     result.records = recordsText(done.erased, done.notifications);
     result.logIndex = Math.max(result.logIndex, done.logIndex);
-    result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done)];
+    result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done), ...done.unchecked ? [OLD_ALERTS_STAY] : []];
   } catch (error) {
-    result.warnings = [`The text may stay in Daybook's activity records. ${errorText(error)} Preview the erasure again.`];
+    result.warnings = [`The text may stay in Daybook's activity records and in old alert settings. ${errorText(error)} Preview the erasure again.`];
   }
 }
 

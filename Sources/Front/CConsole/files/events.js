@@ -23,6 +23,8 @@ const READY_MADE = [
   ["Unfinished after 1 hour", { text: "started:<-1h", filters: ["running"] }], ["Took over 10 minutes", { text: "", filters: ["longer_than:600"] }],
 ];
 
+const NOTES_PREFIX = "notes.";
+
 let lastAddress = "#/events";
 
 /** A link to the search that was shown last, as it was left. */
@@ -41,6 +43,11 @@ export async function showEvents(parameters, signal) {
     return await showHits(query, query, "", signal);
   } catch (error) {
     if (!(error instanceof Refusal) || signal.aborted) throw error;
+    const corrected = error.queryError && withNotesField(query, error.queryError);
+    if (corrected) {
+      history.replaceState(history.state, "", address(corrected));
+      return showEvents(new URLSearchParams(location.hash.replace(/^[^?]*/, "")), signal);
+    }
     if (error.queryError) {
       find("main").replaceChildren(...head(query, false));
       return find("main").append(syntaxError(error.queryError));
@@ -50,6 +57,17 @@ export async function showEvents(parameters, signal) {
     return showHits(query, simple, `It can search only for plain text.${phrase && ` “${phrase}” was searched for as one text.`}${
       dropped.length ? ` The list below ignores “${dropped.join(" ")}”.` : ""}`, signal);
   }
+}
+
+/**
+ * The search with `notes.user:tom` for `user:tom`, if that is what the server suggests.
+ * @param {Query} query @param {import("./api.js").QueryError} error @returns {Query | undefined}
+ */
+function withNotesField(query, { query: text, position, suggestion = "" }) {
+  if (!position || text !== query.text.trim() || !suggestion.startsWith(NOTES_PREFIX)) return undefined;
+  // The server counts Unicode scalars, from 1.
+  const [before, rest] = [[...text].slice(0, position - 1).join(""), [...text].slice(position - 1).join("")];
+  return `${NOTES_PREFIX}${rest}`.startsWith(suggestion) && !rest.startsWith(NOTES_PREFIX) ? { ...query, text: `${before}${NOTES_PREFIX}${rest}` } : undefined;
 }
 
 /**

@@ -7,7 +7,7 @@ import { changeError, pause } from "./forms.js";
 import { furtherFields, isChatTarget, mailFields, queryField, readFields, scheduleFields, showNeededFields, targetFields } from "./monitor-fields.js";
 import { deliveryWarnings, failureWarnings, previewParts, ruleText } from "./monitor-text.js";
 import { newestOnly, replaceKeepingFocus } from "./refresh.js";
-import { slugOf } from "./script-links.js";
+import { renamingText, slugOf } from "./script-links.js";
 import { may, who } from "./session.js";
 import { quote, readTerms } from "./syntax.js";
 import { addTarget, freeName } from "./targets.js";
@@ -136,9 +136,9 @@ async function openForm(title, monitor, isNew, save) {
   };
   const update = () => {
     showNeededFields(form);
-    const { rule, delivery, zone } = read();
+    const { name, rule, delivery, zone } = read();
     form.querySelector("[name=time_zone]")?.setAttribute("placeholder", zone ?? "the application's");
-    sentence.textContent = ruleText({ ...rule, time_zone_in_effect: zone });
+    sentence.textContent = `${ruleText({ ...rule, time_zone_in_effect: zone })} ${renamingText(String(new FormData(form).get("name") ?? ""), name)}`.trim();
     warnings.replaceChildren(...deliveryWarnings(delivery.targets, available), ...failureWarnings(delivery.targets, available));
     failure.textContent = "";
     updatePreview(rule);
@@ -190,7 +190,7 @@ function previewer(form, preview, monitor, isNew, signal) {
     if (!result || asked !== wanted) return;
     markField(form, result);
     preview.classList.remove("old");
-    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, result.message) : previewParts(result, Boolean(JSON.parse(asked).cron) && (isNew || asked !== first)));
+    replaceKeepingFocus(preview, result instanceof Error ? make("p", { class: isIncomplete ? "soft" : "bad" }, result.message) : previewParts(result, JSON.parse(asked), isNew || asked !== first));
   };
   preview.append(make("p", { class: "soft" }, "Reading the runs …"));
   return (/** @type {Row} */ rule) => {

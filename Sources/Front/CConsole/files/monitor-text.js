@@ -102,15 +102,15 @@ export function failureWarnings(targets, available) {
 }
 
 /**
- * The next due time, and how often a rule would have alerted.
- * @param {Row} preview @param {boolean} skipsLateRuns as a new cron expression does
+ * The next time of a cron expression, and how often a rule would have alerted. The preview's due times of an interval ignore the last run.
+ * @param {Row} preview @param {Row} rule @param {boolean} isChanged
  */
-export function previewParts(preview, skipsLateRuns) {
+export function previewParts(preview, { cron }, isChanged) {
   const total = Object.values(preview.incidents).reduce((sum, count) => sum + count, 0);
   const days = plural(preview.days, "day");
   return [
-    preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `The next run is due ${whole(preview.next_due[0])} (${currentZone()}).`),
-    skipsLateRuns && make("p", null, "If a run is already late now, you get no alert for it."),
+    Boolean(cron) && preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `Next scheduled start: ${whole(preview.next_due[0])} (${currentZone()})`),
+    Boolean(cron) && isChanged && make("p", null, "You get no alert for runs that were missed before you save this monitor."),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), preview.scripts > 1 ? `. It covers ${plural(preview.scripts, "script")}.` : "."),

@@ -63,6 +63,8 @@ async function readPage(lengths, signal) {
   const [list, available, open, closed] = await Promise.all([
     ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
   await addReasons(open.incidents, signal);
+  // An alert may have opened or closed between the requests.
+  for (const monitor of open.hasMore ? [] : list.monitors) monitor.open_incidents = open.incidents.filter((incident) => incident.monitor === monitor.name).length;
   return { ...list, available, open, closed };
 }
 
@@ -111,7 +113,7 @@ function monitorRow(monitor, available, button) {
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
       coverageText(monitor),
       waitText(monitor),
-      monitor.next_due?.length > 0 && make("small", null, "The next run is due ", timeElement(monitor.next_due[0])),
+      monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0])),
       (monitor.quiet_times ?? []).map((/** @type {Row} */ quiet) => make("small", { class: quiet.active ? "quiet-time warn" : "quiet-time" }, quietText(quiet), " ",
         button("monitors/mute", "Remove", () => removeQuietTime(monitor, quiet), { name: `mute ${quiet.id} of ${monitor.name}` }))),
       monitor.hint && make("p", { class: "warn" }, `Hint: ${monitor.hint}`),

@@ -5,7 +5,7 @@ import { listAll, readApplications } from "./directory.js";
 import { make } from "./dom.js";
 import { actionForm, copyBlock, field, notes, radios, select, withCode } from "./forms.js";
 import { borgmaticSettings, cronLine, powerShellScript } from "./ping-lines.js";
-import { slugOf } from "./script-links.js";
+import { renamingText, slugOf } from "./script-links.js";
 import { may } from "./session.js";
 import { isExpired } from "./tokens.js";
 
@@ -32,7 +32,9 @@ export async function pingParts(signal) {
   const draw = () => {
     const given = new FormData(choice);
     const tool = TOOLS.find(({ value }) => value === given.get("tool")) ?? TOOLS[0];
-    lines.replaceChildren(copyBlock(tool.text(`${base}/ping/${key}/${slugOf(String(given.get("job")), "job")}`), `Text for ${tool.title}`, "ping-text"), make("p", null, withCode(tool.steps)));
+    const typed = String(given.get("job"));
+    const job = slugOf(typed, "job");
+    lines.replaceChildren(copyBlock(tool.text(`${base}/ping/${key}/${job}`), `Text for ${tool.title}`, "ping-text"), make("p", null, withCode(`${tool.steps} ${renamingText(typed, job)}`.trim())));
   };
   const form = may("tokens/create") ? await keyForm(signal, (host, secret) => {
     key = secret;

@@ -1,8 +1,9 @@
 // The rows of a search, page by page, with the line above them that counts them.
 
-import { baseURL, search } from "./api.js";
+import { baseURL, search, session } from "./api.js";
 import { askForColumns } from "./columns.js";
 import { copy, make, plural } from "./dom.js";
+import { earlierMatches, searchesEarlierVersions } from "./earlier-matches.js";
 import { readOneNode } from "./outage.js";
 import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodWords } from "./period.js";
@@ -28,6 +29,7 @@ export class Results {
   /** How the query was read, or why it may not select what was meant. */
   remark = make("div", { id: "query-remark", role: "status" });
   #more = make("div", { class: "actions" });
+  #earlier = make("div");
   #total = make("span", { id: "total" });
   #visit = currentVisit();
   /** @type {{ count: number, isExact: boolean } | null} */
@@ -49,7 +51,7 @@ export class Results {
   constructor(query, signal) {
     this.#query = query;
     this.#signal = signal;
-    this.element = make("section", null, this.status, make("div", { class: "scroller" }, eventTable(this.body, query)), this.#more);
+    this.element = make("section", null, this.status, this.#earlier, make("div", { class: "scroller" }, eventTable(this.body, query)), this.#more);
   }
 
   /** Loads the first rows; after Back, as many as were shown before. */
@@ -113,7 +115,21 @@ export class Results {
     }
     this.#visit.rows = this.body.children.length;
     this.#drawStatus(query);
+    if (!this.#page.next) await this.#finish(query);
     return { rows, isAll: !this.#page.next };
+  }
+
+  /**
+   * Adds what only earlier versions match. "Nothing matches" waits for that, and rows do not.
+   * @param {Query} query
+   */
+  async #finish(query) {
+    const ids = new Set([...this.body.querySelectorAll("tr")].map((row) => row.dataset.id));
+    const searching = query === this.#query && searchesEarlierVersions(query)
+      && earlierMatches(query, ids, this.#signal).then((part) => this.#earlier.replaceChildren(part ?? ""));
+    if (ids.size) return;
+    await searching;
+    if (!this.#earlier.querySelector("a")) this.#drawEmpty();
   }
 
   /** @param {Row[]} rows */
@@ -137,7 +153,6 @@ export class Results {
       make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
     else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age.`) : "");
-    if (!shown && !next) this.#drawEmpty();
   }
 
   /** Rows that show their start times are not sorted by them. */
@@ -166,12 +181,15 @@ export class Results {
 function noMatch(query) {
   const [edges, others] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
   const link = (/** @type {string} */ text, /** @type {Query} */ wider) => make("a", { class: "button", href: address(wider) }, text);
+  // The page reads "error:timeout" as a member of the notes, but it may be pasted text.
+  const member = /^notes\.(\w+:\S+)$/.exec(query.text)?.[1];
   // A word matches only a whole ID, so "48213" does not find the event "order-48213".
   const isPlain = /^[\p{L}\p{N}][\p{L}\p{N}\s_.-]*$/u.test(query.text);
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
-    (query.text || others.length > 0) && make("p", null, "The search looks only at the newest version of each event."),
+    (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, "The search looks only at the newest version of each event."),
     edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
-    make("p", { class: "actions" }, isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
+    make("p", { class: "actions" }, member && link(`Look for the text “${member}”`, { ...query, text: quote(member) }),
+      isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
     make("p", null, make("a", { href: "#/events" }, "Show all events")));
 }

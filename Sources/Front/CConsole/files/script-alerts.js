@@ -115,7 +115,7 @@ function gapText({ schedule }, monitors, hasOwn) {
 function expectations({ script, as_of: now }, monitors) {
   const due = (/** @type {string | undefined} */ time) => (time ? [Date.parse(time) < Date.parse(now) ? "Daybook is still waiting for the run that was due " : "The next run is due ", timeElement(time), ". "] : null);
   const stated = monitors.filter(statedText);
-  if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), make("small", null, due(monitor.next_due?.[0]))));
+  if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0]))));
   const { schedule, schedule_count: count } = script;
   if (!schedule) return make("span", null, "At no fixed time, as far as Daybook can tell from its runs.");
   return make("div", null, scheduleText(schedule), " on ", nameOf(schedule.host_name), make("small", null, schedule.expectation !== "stated" && "Daybook learned this schedule from earlier runs. ",

@@ -37,3 +37,9 @@ export function scriptAddress(script) {
 export function slugOf(name, fallback) {
   return name.normalize("NFKD").toLowerCase().replace(/\p{M}/gu, "").replace(/[^a-z0-9]+/g, "-").slice(0, 64).replace(/^-|-$/g, "") || fallback;
 }
+
+/**
+ * Says what `slugOf` has made of a typed name; "" if that is the same.
+ * @param {string} typed @param {string} slug
+ */
+export function renamingText(typed, slug) { return typed.trim() && typed.trim() !== slug ? `Daybook will save the name as “${slug}”.` : ""; }

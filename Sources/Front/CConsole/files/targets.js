@@ -5,7 +5,7 @@ import { make, say } from "./dom.js";
 import { checkbox, copyBlock, errorText, field, formDialog, openDialog, sectionHead, select } from "./forms.js";
 import { agreed, table } from "./lists.js";
 import { timeElement } from "./problems.js";
-import { slugOf } from "./script-links.js";
+import { renamingText, slugOf } from "./script-links.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -96,7 +96,7 @@ export async function addTarget(taken) {
   const isDone = await formDialog("Add a target", "Add", [secret, make("div", { class: "side-by-side" }, kind, name), test], () => {
     if (!edited.has(kind)) control(kind).value = guessKind(control(secret).value);
     if (!edited.has(name)) control(name).value = freeName(control(kind).value, taken);
-    return secretHint(control(kind).value);
+    return `${renamingText(control(name).value, read().name)} ${secretHint(control(kind).value)}`.trim();
   }, (given) => send("/v1/targets", { body: { ...read(), secret: given.get("secret") } }));
   if (!isDone) return null;
   const target = read();

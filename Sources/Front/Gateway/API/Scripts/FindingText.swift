@@ -1,3 +1,4 @@
+import Bytes
 import Monitoring
 import Records
 import Times
@@ -38,8 +39,8 @@ enum FindingText {
             let late: String = age(of: cause.dueAt ?? finding.since, now: now)
             let host: String = finding.isShared ? "" : host
             return cause.count > 1
-                ? "\(cause.count) runs\(host) have not been recorded. The first was due \(late) ago."
-                : "A run\(host) has not been recorded. It was due \(late) ago."
+                ? "\(cause.count) expected runs\(host) are missing. The earliest should have started \(late) ago."
+                : "An expected run\(host) is missing. It should have started \(late) ago."
         case .hung:
             let open: String =
                 "A run\(host) started \(age(of: finding.since, now: now)) ago and has not reported its end."
@@ -50,9 +51,14 @@ enum FindingText {
         }
     }
 
+    /// Rounded down to the largest unit that fits twice, such as "90 minutes" or "2 days".
     private static func age(of time: Timestamp, now: Timestamp) -> String {
-        let microseconds = UInt64(
-            clamping: Int128(now.microseconds) - Int128(time.microseconds))
-        return DurationText.text(microseconds: microseconds)
+        let seconds = Int(
+            clamping: max(0, Int128(now.microseconds) - Int128(time.microseconds)) / 1_000_000)
+        let units: [(name: String, seconds: Int)] = [
+            ("day", 86_400), ("hour", 3_600), ("minute", 60),
+        ]
+        let unit = units.first { seconds >= 2 * $0.seconds } ?? (name: "second", seconds: 1)
+        return Counted.text(seconds / unit.seconds, unit.name)
     }
 }

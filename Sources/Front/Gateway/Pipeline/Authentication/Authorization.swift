@@ -121,7 +121,7 @@ extension Refusal {
         .notReady, "No leader was heard for more than 10 seconds.")
     /// An administrator decides when the user is let in.
     static let keptOut: Refusal = .init(
-        .permissionDenied, "This user is suspended. An administrator can give access again.")
+        .permissionDenied, "This user has no access. Ask an administrator for it.")
 
     static let wrongRoute: Refusal = .init(
         .invalidToken, "This is a ping key, which works only in the URL /ping/KEY/SLUG.")

@@ -1,0 +1,55 @@
+// The events that a search misses because only an earlier version matches, such as an order that somebody else changed last.
+
+import { list } from "./api.js";
+import { make, plural } from "./dom.js";
+import { errorText } from "./forms.js";
+import { replayParameters } from "./query.js";
+import { eventAddress } from "./rows.js";
+import { may } from "./session.js";
+import { readTerms } from "./syntax.js";
+import { moment } from "./time.js";
+
+/** @typedef {import("./query.js").Query} Query @typedef {import("./api.js").Row} Row */
+
+/** The newest matching revisions that are read. Beyond them, the count is a lower bound. */
+const READ_LIMIT = 1000;
+/** A longer list is folded. */
+const UNFOLDED_EVENTS = 10;
+
+/**
+ * Whether the search is for a text. One for a state, or for the absence of something, would match the start of every run.
+ * @param {Query} query
+ */
+export function searchesEarlierVersions({ text, filters }) {
+  const terms = readTerms(text).filter(({ parts }) => parts.some(Boolean));
+  return may("events/replay") && may("audit_events_fmp/history") && !filters.some((filter) => /^(running$|(not_)?outcome:)/.test(filter))
+    && terms.some(({ field }) => ["", "notes"].includes(field)) && !terms.some(({ field, isNegated }) => isNegated || field === "outcome");
+}
+
+/** @param {Row} row */
+function matchLine(row) {
+  return make("li", null, make("a", { href: eventAddress(row.unique_id) }, `${row.script_name}: ${row.unique_id}`), " ",
+    make("span", { class: "soft" }, `version ${row.revision}, recorded ${moment(row.recorded_at)}`));
+}
+
+/**
+ * Reads the same events as the search once more, so call it only when that has reached its end.
+ * @param {Query} query @param {Set<string | undefined>} found the ids of all its rows @param {AbortSignal} signal
+ * @returns {Promise<HTMLElement | null>} null if there are none
+ */
+export async function earlierMatches(query, found, signal) {
+  /** @type {Row[]} */
+  let rows;
+  try {
+    rows = await list(`/v1/events?${replayParameters(query)}&newest=${READ_LIMIT}`, signal);
+  } catch (error) {
+    return signal.aborted ? null : make("p", { class: "warn" }, `Earlier versions of events could not be searched. ${errorText(error)}`);
+  }
+  const isNewerThanSearch = (/** @type {Row} */ row) => Date.parse(row.recorded_at) > Date.parse(query.time ?? "");
+  const events = new Map(rows.filter((row) => row.unique_id && !row.erased && !found.has(row.unique_id) && !isNewerThanSearch(row)).map((row) => [row.unique_id, row]));
+  if (!events.size) return null;
+  const count = `${rows.length >= READ_LIMIT ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
+  return make("details", { id: "earlier-matches", open: events.size <= UNFOLDED_EVENTS },
+    make("summary", null, `${count} matched your search before ${events.size === 1 ? "it was" : "they were"} changed`),
+    make("ul", null, [...events.values()].sort((one, other) => other.sequence - one.sequence).map(matchLine)));
+}
