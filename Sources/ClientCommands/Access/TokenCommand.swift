@@ -8,14 +8,22 @@ package enum TokenCommand {
         Command(
             words: ["token", "create"], summary: "create a token and show its secret once",
             flags: Flag.connection + [
-                .value("application", "SLUG", "application that owns the token"),
+                .value(
+                    "application", "SLUG",
+                    "application that owns the token, such as planox2 (required unless --kind admin)"
+                ),
                 .value("name", "NAME", "display name"),
-                .repeated("permission", "P", "RESOURCE/ACTION, RESOURCE/* or *; may be repeated"),
+                .repeated(
+                    "permission", "P",
+                    "allow only this, such as audit_events_fmp/create to record events; * is a wildcard; may be repeated"
+                ),
                 .value("kind", "KIND", "app (default), admin or ping"),
-                .toggle("ping", "make a key for /ping/KEY/SLUG; --name is the host that uses it"),
+                .toggle(
+                    "ping",
+                    "make a key with which cron jobs report by calling a URL; --name is their host"),
                 .reach(
-                    "events it can access: own (its application's) or all (default: as the role "
-                        + "`application`)"),
+                    "events it can access: own (its application's) or all (default: own, unless "
+                        + "you changed the role `application`)"),
                 .value(
                     "expires", "WHEN", "a time, or how long it lasts, such as 90d (default: never)"),
                 .value(

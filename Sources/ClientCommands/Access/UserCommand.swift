@@ -37,7 +37,7 @@ package enum UserCommand {
             summary: "change a user's access, password or name",
             details: """
                 Only what you name changes. --access replaces the access that the user had, in all
-                applications; --access none suspends the user. Tokens that the user made are then
+                applications; --access none takes all access away. Tokens that the user made are then
                 listed, and go on working without --revoke-tokens.
                 A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
@@ -70,7 +70,7 @@ package enum UserCommand {
     ]
 
     private static let userFlags: [Flag] = [
-        .value("access", "LEVEL", "viewer, editor or administrator; none suspends the user")
+        .value("access", "LEVEL", "viewer, editor or administrator; none takes all access away")
             .withoutVariable,
         .value("application", "SLUG", "the application that --access is for, such as planox2"),
         .value("password-file", "FILE", "a file whose first line is the password"),
@@ -78,13 +78,13 @@ package enum UserCommand {
         .value("phone", "NUMBER", "telephone number"), .value("company", "NAME", "company"),
         .repeated(
             "record", "KIND",
-            "in place of --access, for every application: liaison (reads), client (records), "
+            "instead of --access, give a built-in role in every application: liaison (reads), client (records), "
                 + "employee (does both and corrects), or none; may be repeated"),
         .repeated("role", "APP/ROLE", "additional role, or none to remove all; may be repeated"),
         .toggle("remember-me", "the user's sessions do not expire"),
         .toggle(
             "cluster-administrator",
-            "grant all permissions in all applications; =false revokes this"), .json,
+            "give full access; --cluster-administrator=false takes it away"), .json,
     ]
 
     /// Bytes of a file with a password.

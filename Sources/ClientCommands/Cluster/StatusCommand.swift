@@ -10,16 +10,17 @@ package enum StatusCommand {
         Command(
             words: ["status"], summary: "check that the server is working and accepts events",
             details: """
-                Exits with 3 if it accepts no events. Output to a file or pipe always has all details.
-                --space reads all events several times, changes nothing, and needs an
+                Exits with 3 if the server accepts no events. Output to a file or pipe has all details.
+                --space can be slow, changes nothing, and needs an
                 administrator's token.
                 """,
             flags: Flag.connection + [
-                .toggle("verbose", "show all details, such as terms and commit indexes")
+                .toggle("verbose", "show technical details")
                     .withoutVariable,
                 .toggle("space", "also show how much disk space deleting old data would free"),
                 .value(
-                    "days", "DAYS", "the days that --space keeps (default: the schedule's, or 90)"),
+                    "days", "DAYS",
+                    "with --space: estimate for keeping this many days (default: as set, or 90)"),
                 .json,
             ],
             examples: [

@@ -15,7 +15,7 @@ package enum CollectCommand {
                 """,
             flags: Flag.connection + [
                 .toggle("follow", "keep reading as the logs grow, until SIGTERM or Ctrl-C"),
-                .toggle("dry-run", "show the runs without recording any; needs no gateway"),
+                .toggle("dry-run", "show the runs without recording any; needs no server"),
                 .value(
                     "state", "FILE", "save the position in FILE, and resume from it",
                     variable: "DAYBOOK_COLLECT_STATE"),
@@ -26,7 +26,8 @@ package enum CollectCommand {
                     "date-order", "ORDER",
                     "mdy, dmy or ymd, for due times (default: detected from the log)"),
                 .value(
-                    "ignore-errors", "CODES", "last errors that do not fail a run, or none",
+                    "ignore-errors", "CODES",
+                    "FileMaker error codes that do not count as a failure, or none",
                     standard: CollectOptions.standardIgnoredCodes.map { "\($0)" }
                         .joined(separator: ",")),
                 .value(

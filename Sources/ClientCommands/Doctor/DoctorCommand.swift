@@ -44,7 +44,7 @@ extension DoctorCommand {
                 DIR, it checks both. It changes nothing.
 
                 Exits with 0 if all is well, 1 if you need to act, 3 if no events are accepted.
-                --can-stop watches a cluster for 4 s. It exits with 0 if the node can be stopped,
+                --can-stop is for several servers (nodes). It exits with 0 if the node can be stopped,
                 1 if it cannot, 2 if there is no such node, 3 if the check did not finish.
                 """,
             flags: Flag.connection + [

@@ -187,7 +187,7 @@ struct GatewayVisit {
             !newest.isEmpty
         else { return [] }
         return [
-            "The cluster has events, and no backup was ever made: run `daybook backup DIR`."
+            "Daybook has events, but no backup was ever made: run `daybook backup DIR`."
         ]
     }
 

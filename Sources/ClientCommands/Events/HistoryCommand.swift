@@ -9,13 +9,14 @@ package enum HistoryCommand {
             words: ["history"], operands: "UNIQUE_ID", operandCount: 1,
             summary: "show who changed an event, when, and what they changed",
             details: """
-                Each post under the same unique_id is a new revision of the event, and all are listed.
+                Lists every version (revision) of the event.
                 `daybook search` finds the UNIQUE_ID.
                 """,
             flags: [
                 .json,
                 .toggle(
-                    "stale", "answer even if most of a cluster is down; may miss recent changes"),
+                    "stale",
+                    "with several servers: answer even if most are down; may miss recent changes"),
             ] + Flag.connection,
             examples: [
                 "daybook history nightly-import-17", "daybook history --json nightly-import-17",

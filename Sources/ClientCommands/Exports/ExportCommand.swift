@@ -8,17 +8,17 @@ package enum ExportCommand {
             words: ["export"],
             summary: "save events to a file, such as a month's runs for a spreadsheet",
             details: """
-                By default each revision of an event is a row, so a run can have one for its start and
-                one for its stop. --revisions newest gives one row for each event, as search does, and
-                --revisions history adds the earlier revisions of those events.
+                Each version (revision) of an event is a row, so a run can have two rows: its start
+                and its end. For one row for each event, add --revisions newest. --revisions history
+                selects the same events as newest, and adds all their earlier versions.
 
-                The last line sums the file up, and says INCOMPLETE if revisions that may match were
-                removed. Rows beyond a spreadsheet's limit continue in a second file. Daybook records
+                The file's last line counts the rows, and says INCOMPLETE if some may have been
+                deleted. Rows beyond a spreadsheet's limit continue in a second file. Daybook records
                 each export.
 
                 A .tar file proves to `daybook verify` that its events are unchanged. With --complete
-                it also proves that none is missing; --wait then defaults to 300. --complete goes by
-                when events reached Daybook: imported history counts on the day of its import.
+                it also proves that none is missing; --wait then defaults to 300. With --complete,
+                imported events count under the day on which you imported them.
                 """,
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
@@ -28,16 +28,18 @@ package enum ExportCommand {
                     "format", "FORM",
                     "csv, ndjson, json or tar (default: FILE's extension, else csv)"),
                 .toggle(
-                    "complete", "a tar of all that was recorded in a period, with proof of that"),
+                    "complete",
+                    "make a signed .tar file that proves that no event of the period is missing"),
                 .value("recorded-since", "TIME", "reached Daybook at or after TIME"),
                 .value("recorded-until", "TIME", "reached Daybook before TIME"),
-                .value("from", "SEQ", "begin at this sequence number"),
-                .value("until", "SEQ", "end before this sequence number"),
+                .value(
+                    "from", "SEQ", "begin at the event with this number (its column `sequence`)"),
+                .value("until", "SEQ", "end before the event with this number"),
                 .filter, .text, .textAttribute,
-                .toggle("include-removed", "add rows for removed revisions that may match"),
+                .toggle("include-removed", "also list deleted versions, without their content"),
                 .value(
                     "resource", "NAME",
-                    "audit_events_fmp (default: events), administration (changes to Daybook) or all"
+                    "administration exports changes to Daybook instead of events; all exports both (default: audit_events_fmp)"
                 ),
                 Flag.wait,
             ] + Flag.connection,

@@ -12,8 +12,8 @@ package enum RunCommand {
                 The job keeps its input, output, signals and exit code, and starts even if Daybook is
                 down. Its record then waits in a local folder, the spool, until the next run or --flush.
 
-                The end of the job's output is recorded too, unless it goes to a terminal. To record it
-                there, add `2>&1 | cat` to the command line.
+                The end of the job's output is recorded too, unless it goes to a terminal. To record the
+                output on a terminal too, add `2>&1 | cat` to the command line.
                 """,
             flags: flags + Flag.connection,
             examples: [
@@ -53,7 +53,9 @@ package enum RunCommand {
                 + "\(RunOptions.standardFlushSeconds))", variable: "DAYBOOK_RUN_WAIT"),
         .toggle("flush", "send the runs that wait in the spool, and run no job"),
         .toggle(
-            "adopt", "with --flush: also send refused runs, and those for another address or token"),
+            "adopt",
+            "with --flush: also send runs that Daybook refused, or that were saved for another address or token"
+        ),
         .toggle("json", "with --flush: print JSON"),
     ]
 

@@ -17,7 +17,7 @@ package enum MonitorCommand {
                 Say which runs to watch (--all-scripts or --query) and whom to tell (--notify).
                 For Slack or Teams, run `daybook target create` first. To hear of missed runs,
                 say when they are due, with one of --cron, --every and --observed-schedule.
-                `daybook monitor preview` shows what it would have reported, and creates nothing.
+                `daybook monitor preview` shows which alerts a monitor would have sent in the past.
 
                 A DURATION is written as 90s, 15m, 1h30m or 7d.
                 """,

@@ -25,7 +25,9 @@ enum MonitorFlags {
             "application", .text, .value("application", "SLUG", "only this application's runs")),
         Setting(
             "per", .text,
-            .value("per", "all|script|host", "treat the runs as one job, or each script or host")),
+            .value(
+                "per", "all|script|host",
+                "alert once for all runs, or separately for each script or host")),
         Setting(
             "cron", .text,
             .value("cron", "EXPRESSION", "when runs are due, such as '30 2 * * 1-5'")),
@@ -42,11 +44,11 @@ enum MonitorFlags {
             "grace_seconds", .duration, .value("grace", "DURATION", "how late a run may start")),
         Setting(
             "misses", .count,
-            .value("misses", "N", "missed runs in a row that open an incident (default: 1)")),
+            .value("misses", "N", "missed runs in a row before an alert (default: 1)")),
         Setting(
             "failures", .count,
             .value(
-                "failures", "N", "failures in a row that open an incident; 0 for never (default: 1)"
+                "failures", "N", "failures in a row before an alert; 0 for never (default: 1)"
             )),
         Setting(
             "failed_query", .query,
@@ -65,7 +67,7 @@ enum MonitorFlags {
             )),
         Setting(
             "from", .text,
-            .value("from", "ADDRESS", "sender of mail (default: that of the alert rules)")),
+            .value("from", "ADDRESS", "the address that mail is sent from")),
         Setting(
             "reminder_seconds", .duration,
             .value("remind", "DURATION", "repeat the message this often while an incident is open")),
@@ -74,7 +76,7 @@ enum MonitorFlags {
     ]
 
     static let all: [Flag] =
-        [.toggle("all-scripts", "short for --per script --observed-schedule --hung --failures 1")]
+        [.toggle("all-scripts", "watch every script for failed, missed and hanging runs")]
         + settings.map(\.flag)
 
     static let clear: Flag = .repeated(

@@ -19,8 +19,8 @@ struct MonitorWarnings {
         printTargets()
         if arguments.value("per") == nil, monitor.text("per", monitor.document.root) == "all" {
             Warnings.print(
-                "warning: all runs count as one job, so a good run of any script or host ends an "
-                    + "incident: `--per script` tells them apart")
+                "warning: if the query matches several scripts, a good run of one hides another's "
+                    + "problem: `--per script` tells them apart")
         }
         guard let preview = ask(IdempotentRequest.post("/v1/monitor-previews", definition)) else {
             return

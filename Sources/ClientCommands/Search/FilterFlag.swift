@@ -4,7 +4,7 @@ extension Flag {
     /// `--filter`, the same for searches and replays.
     package static let filter = Flag.repeated(
         "filter", "FILTER",
-        "only events that meet this condition, such as running or host_name:fms01; repeatable")
+        "a simpler form of --query, such as running or host_name:fms01; repeatable")
 
     /// `--query`, the same wherever events are selected.
     static let query: Flag = Flag.value(

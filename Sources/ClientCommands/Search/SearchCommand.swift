@@ -14,7 +14,7 @@ package enum SearchCommand {
             summary: "find events, such as the runs that failed since yesterday",
             details: """
                 Shows each matching event as it is now, the latest first. TERM is one exact text to
-                find in names and notes, in any letter case. For several conditions, use --query.
+                find in names and notes, in any letter case. For separate words, use --query.
                 `daybook history UNIQUE_ID` shows how an event was changed.
                 """,
             flags: Flag.selection + [
@@ -23,7 +23,9 @@ package enum SearchCommand {
                 .value(
                     "sort", "NAME", "sequence (default: as recorded), start_time or recorded_at"),
                 .value("order", "ORDER", "desc (default, newest first) or asc"),
-                .value("after", "CURSOR", "continue a search where it ended; it prints the CURSOR"),
+                .value(
+                    "after", "CURSOR",
+                    "show the next page; CURSOR is printed at the end of the previous one"),
                 .repeated(
                     "attribute", "NAME",
                     "look for TERM only in unique_id, script_name, host_name, file_name, notes or "

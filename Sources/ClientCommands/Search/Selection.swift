@@ -14,8 +14,8 @@ extension Flag {
         ).withoutVariable,
         .value(
             "before", "TIME",
-            "only events that started before TIME. Dates are UTC, unless your token's application "
-                + "has a time zone"
+            "only events that started before TIME. Dates are in the application's time zone, "
+                + "or else in UTC"
         ).withoutVariable,
     ]
 

@@ -300,7 +300,8 @@ extension ClusterExamination {
         return [
             Finding(
                 .targetUnreadable,
-                problem: "Daybook\(gateway.map { " at \($0.url)" } ?? "") may not send to "
+                problem:
+                    "Daybook\(gateway.map { " at \($0.url)" } ?? "") is not allowed to send to "
                     + Self.list(names.prefix(10), of: names.count, "target"),
                 meaning: "For safety, Daybook sends only to public https addresses. To allow this "
                     + "one, add --sink-allow and its host name to the command that starts Daybook.",
@@ -392,11 +393,10 @@ extension ClusterExamination {
             findings.append(
                 Finding(
                     .notificationsUnread,
-                    problem:
-                        "An email or chat message could not be sent, or a setting looks wrong "
-                        + "(\(Counted.text(unread, "unread notification"))).",
+                    problem: "Daybook has \(Counted.text(unread, "unread notification")).",
                     meaning:
-                        "Each notification says what went wrong. This stays until they are marked as read.",
+                        "A notification says what went wrong, such as an alert that could not be sent. "
+                        + "Mark them as read to clear this warning.",
                     command: daybook("notification list --unread")))
         }
     }

@@ -11,7 +11,7 @@ enum DemoCommand {
             details: """
                 Starts a server, and prints a link that opens its console. One sample script fails,
                 one has stopped running, one hangs and one has become slower. Ctrl-C ends the demo
-                and deletes its data, also any that you added. It ignores a real server's settings.
+                and deletes its data, also any that you added.
                 """,
             flags: [
                 .value("port", "PORT", "port on 127.0.0.1, or 0 for a free one (default: 7400)")

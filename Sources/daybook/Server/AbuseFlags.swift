@@ -23,7 +23,7 @@ enum AbuseFlags {
             "allow CORS from this origin, such as https://orders.example.com; may be repeated"),
         .toggle(
             "tlog-public",
-            "serve /tlog/ without a token; reveals when each event was recorded"),
+            "let anybody read the signatures under /tlog/; reveals when each event was recorded"),
         .value(
             "access-log", "FILE|-",
             "log each request as a line of JSON (- for standard output); reopened on SIGHUP"),

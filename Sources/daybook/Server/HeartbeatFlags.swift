@@ -8,7 +8,7 @@ enum HeartbeatFlags {
     static let all: [Flag] = [
         .value(
             "heartbeat", "NAME",
-            "post to this json target, or file of --sink-secrets, while the cluster and its monitors work"
+            "regularly tell this json target (or file of --sink-secrets) that Daybook is working"
         ),
         .value("heartbeat-every-s", "N", "interval of the heartbeat", standard: "60"),
     ]

@@ -8,7 +8,7 @@ enum OutboundFlags {
     static let all: [Flag] = [
         .value(
             "outbound-proxy", "URL",
-            "reach sinks, witnesses and mail that use TLS through the proxy http://HOST:PORT"),
+            "make encrypted connections to other systems through the proxy http://HOST:PORT"),
         .credential("outbound-proxy-login-file", "proxy user and password, one per line"),
         .repeated(
             "outbound-proxy-bypass", "HOST|.DOMAIN|ADDRESS[/BITS]",

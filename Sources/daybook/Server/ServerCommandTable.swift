@@ -109,40 +109,44 @@ enum ServerCommandTable {
     private static let listen = Flag.value(
         "listen", "ADDRESS", "address to listen on", standard: ServerCommands.defaultListenAddress)
     private static let requestDeadline = Flag.value(
-        "request-deadline-ms", "N", "how long a request waits for the cluster", standard: "5000")
+        "request-deadline-ms", "N", "how long a request may wait before it fails", standard: "5000")
     private static let clientRegistration = Flag.value(
-        "client-registration-url", "URL", "registration page for users who have no record yet")
+        "client-registration-url", "URL",
+        "page to which a login sends users who still have to register")
     private static let consoleURL = Flag.value(
         "console-url", "URL", "public URL of the web console, for links in alerts")
     private static let consoleApplication = Flag.value(
         "console-application", "SLUG",
         "application that console users log in to (default: ask them)")
     private static let electionTimeout = Flag.value(
-        "election-timeout-ms", "N", "time without a leader's heartbeat before an election starts",
+        "election-timeout-ms", "N",
+        "with several servers: how long the leading one may be silent before another takes over",
         standard: "500")
 
     private static let compactEvery = Flag.value(
         "compact-every", "TIME",
-        "interval of scheduled compactions, such as 24h or 7d (default: never)")
+        "how often old data is cleaned up, such as 24h or 7d (default: never)")
     private static let compactPolicy = Flag.value(
         "compact-policy", "POLICY", "latest, newer-than:DAYS or expire:DAYS", standard: "latest")
     private static let segmentBytes = Flag.value(
-        "segment-bytes", "N", "segment size; lower it for tests and small disks",
+        "segment-bytes", "N", "size of each data file; lower it for small disks",
         standard: "16777216")
     private static let scrubPeriod = Flag.value(
         "scrub-period-s", "N", "interval at which the whole archive is verified",
         standard: "604800")
     private static let uncompressedSegments: Flag = .value(
-        "uncompressed-segments", "N", "newest archived segments that stay uncompressed, or `all`",
+        "uncompressed-segments", "N",
+        "how many of the newest full data files stay uncompressed, or `all`",
         standard: "2")
     private static let columns: Flag = .value(
-        "columns", "on|off", "write column files, and answer queries from them", standard: "on")
+        "columns", "on|off", "keep extra files that make searches faster", standard: "on")
     private static let fetchRate = Flag.value(
-        "fetch-mib-per-s", "N", "rate at which a lagging node fetches segments",
+        "fetch-mib-per-s", "N",
+        "with several servers: how fast one that is behind copies data from the others",
         standard: "64")
 
     private static let checkpointPeriod = Flag.value(
-        "checkpoint-every-s", "N", "minimum interval between signed checkpoints", standard: "60"
+        "checkpoint-every-s", "N", "sign new events at most this often", standard: "60"
     )
 
     /// Runs a server after warning of its doubtful settings.

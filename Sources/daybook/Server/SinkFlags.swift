@@ -8,13 +8,18 @@ enum SinkFlags {
     static let all: [Flag] = [
         .value(
             "sink-secrets", "DIR",
-            "deliver to each sink that has a file with its host and secret in DIR"),
+            "folder with a file for each system that events are forwarded to, with its host and secret"
+        ),
         .credential(
-            "target-key", "key of stored targets (default: GENESIS.target-key or DATA.target-key)"),
+            "target-key",
+            "key that encrypts the URLs of alert targets (default: a file ending in .target-key, beside the data directory or genesis file)"
+        ),
         .repeated(
             "sink-allow", "HOST|ADDRESS[/BITS]",
             "allow delivery to this host even if it is private or has no TLS; may be repeated"),
-        .value("sink-ca", "FILE", "CA certificate for sinks (default: the system's CAs)"),
+        .value(
+            "sink-ca", "FILE",
+            "CA certificate for forwarding and alerts (default: the system's CAs)"),
         .value("sink-certificate", "FILE", "a client certificate for receivers that ask for one"),
         .credential("sink-key", "the private key of that certificate"),
         .repeated(

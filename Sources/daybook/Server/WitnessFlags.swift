@@ -9,7 +9,8 @@ enum WitnessFlags {
     static let all: [Flag] = [
         .repeated(
             "witness", "KEY@URL",
-            "have this witness cosign checkpoints (C2SP tlog-witness); may be repeated")
+            "have this outside service confirm Daybook's signatures (C2SP tlog-witness); may be repeated"
+        )
     ]
 
     static func witnesses(_ arguments: Arguments) throws -> [Witness] {

@@ -302,7 +302,7 @@ class TestDelivery:
         until(lambda: notifications(cluster, recipient=place.clients[-1]), 60, "gateway a has the last one")
         status = cluster.run("status").output
         assert "3 messages are owed" in status
-        assert "could not be sent, or a setting looks wrong" in status
+        assert "unread notification" in status
         rows = cluster.run("notification", "list", "--unread", "--json").rows
         assert len(rows) == cluster.status()["mail"]["unread_notifications"]
         assert f"reason: {rows[0]['reason']}" in cluster.run("notification", "read", rows[0]["id"]).output

@@ -301,7 +301,7 @@ def test_an_address_that_needs_sink_allow_is_a_finding(start_cluster, receivers)
     server = start_cluster(serve=True)
     receivers.store(server, "near")
     told = " ".join(server.run("doctor", code=1).stdout.split())
-    assert "may not send to 1 target: near" in told and "--sink-allow" in told
+    assert "is not allowed to send to 1 target: near" in told and "--sink-allow" in told
 
 
 def test_the_printed_steps_replace_the_lost_key_of_a_cluster(start_cluster, receivers):

@@ -151,7 +151,7 @@ class TestEvents:
             expect(page.locator(".history tbody tr")).to_have_count(2)
             console.take(page, "event")
             page.get_by_role("button", name="Check the signature").click()
-            expect(page.locator("#proof")).to_contain_text("The signature is valid")
+            expect(page.locator("#proof")).to_contain_text("signature for this event is valid")
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the proof").click()
             assert saved.value.path().read_text().startswith("c2sp.org/tlog-proof@v1"), "the saved proof"
@@ -336,7 +336,9 @@ def test_the_cluster_page_shows_the_space_and_previews_policies_only_on_request(
         section.get_by_label("Keeping").fill("30")
         section.get_by_role("button", name="Show what a clean-up would free").click()
         policies = section.locator("table").nth(1).locator("td:first-child")
-        expect(policies).to_have_text(["Keep only newest versions", "Empty old events", "Delete old events"])
+        expect(policies).to_have_text(
+            ["Keep only newest versions", "Delete only the content of old events", "Delete old events"]
+        )
         accessible(page, "the section on space", "#space")
         console.take(page, "cluster-space")
     with console.page(console.cluster.token) as page:

@@ -37,7 +37,7 @@ def unfold(page):
 
 
 def compare_downloads(page, url):
-    page.get_by_text("XML for a clipboard tool").click()
+    page.get_by_text("XML for a tool").click()
     for button, (name, form) in DOWNLOADS.items():
         with page.expect_download() as download:
             page.get_by_role("button", name=button).click()
@@ -164,7 +164,7 @@ def test_the_connect_page_is_accessible_fits_a_phone_and_has_no_token(scene):
         ) as page:
             page.goto(f"{scene.server.url}/console/#/connect")
             unfold(page)
-            page.get_by_text("XML for a clipboard tool").click()
+            page.get_by_text("XML for a tool").click()
             accessible(page, name)
             assert page.evaluate("document.documentElement.scrollWidth > innerWidth") is False
             assert scene.server.admin_token not in page.content(), "the token is not on the page"

@@ -98,7 +98,7 @@ def expect_figures(page, runs):
     median, p95 = (seconds[math.ceil(share * len(seconds)) - 1] for share in (0.5, 0.95))
     failed = sum(run.has_failed for run in runs)
     expect(page.locator("#summary > *")).to_have_text(
-        [f"{failed} failed", f"half finished within {duration_text(median)}", f"95% within {duration_text(p95)}"]
+        [f"{failed} failed", f"typical duration: {duration_text(median)}", f"95% took at most {duration_text(p95)}"]
     )
     expect(page.locator("#total")).to_have_text(f" of {len(runs):,}")
     expect(page.locator(".bars figcaption")).to_contain_text(f"{len(runs):,} events by start time")

@@ -149,7 +149,7 @@ class TestFirstAttempts:
         with visit.page(visit.server.admin_token, "#/monitors") as page:
             press(page, "Monitor all scripts")
             press(page.get_by_role("dialog"), "Add a target")
-            page.get_by_label("URL, or").fill(f"{visit.server.url}/topic")
+            page.get_by_label("URL or key").fill(f"{visit.server.url}/topic")
             page.get_by_label("Service").select_option("ntfy")
             press(page, "Add")
             expect(page.locator("#allow-option")).to_have_text("--sink-allow 127.0.0.1")
@@ -182,7 +182,7 @@ class TestFirstAttempts:
             page.locator("[name=days]").fill("9000")
             press(page, "Preview")
             expect(dialog).to_contain_text("more than 9,000 days ago")
-            expect(dialog).not_to_contain_text("Some older events stay")
+            expect(dialog).not_to_contain_text("Older events stay")
 
     def test_a_search_for_a_person_finds_what_somebody_else_changed_later(self, visit):
         changes = (("order-1", "maria"), ("order-1", "tom"), ("order-2", "lea"), ("order-3", "lea"))
@@ -218,7 +218,7 @@ class TestFirstAttempts:
     def test_a_target_says_how_its_name_is_saved_and_what_is_wrong_with_its_url(self, visit):
         with visit.page(visit.server.admin_token, "#/monitors") as page:
             press(page, "Add a target")
-            page.get_by_label("URL, or").fill("https://ntfy.example.com/")
+            page.get_by_label("URL or key").fill("https://ntfy.example.com/")
             page.get_by_label("Name of the target").fill("Pat's phone")
             expect(page.get_by_role("dialog")).to_contain_text("save the name as “pat-s-phone”")
             page.get_by_label("Send a test message").uncheck()

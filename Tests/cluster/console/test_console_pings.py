@@ -67,7 +67,7 @@ class TestPings:
     def test_a_key_is_made_for_a_host_and_filled_in(self, visit, page):
         expect(page.locator("#ping-text")).to_contain_text("/ping/PING-KEY/backup/")
         page.get_by_label(HOST).fill("db1")
-        press(page, "Make a ping key")
+        press(page, "Make a key for this host")
         key = page.locator("#ping-key").inner_text()
         for tool in ("borgmatic", "PowerShell", "cron"):
             assert f"{visit.server.url}/ping/{key}/nachtliche-sicherung" in shown(

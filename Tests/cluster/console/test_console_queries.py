@@ -134,7 +134,7 @@ def test_a_syntax_error_is_shown_at_its_position_with_the_suggestion(scene):
     scene.take("query-error")
     # In parentheses before the chips' terms, this text would be valid.
     scene.open("host_name:fm1", "host_name:fm2", query="a) OR (b")
-    expect(page.locator("#syntax")).to_contain_text("at character 2")
+    expect(page.locator("#syntax mark")).to_have_text(")")
 
 
 def test_two_hosts_mean_either_and_exclusions_are_exported(scene):
@@ -169,7 +169,7 @@ def test_a_link_from_before_the_language_still_has_a_literal_text(scene):
 def test_the_outcome_marks_rows_bars_and_sums_and_an_event_says_why(scene):
     page = scene.page
     scene.open("script_name:Billing")
-    expect(page.locator("#summary > *")).to_have_text(["2 failed", "half finished within 30 s", "95% within 1 min"])
+    expect(page.locator("#summary > *")).to_have_text(["2 failed", "typical duration: 30 s", "95% took at most 1 min"])
     expect(page.locator("tr.failed .notes")).to_have_text([re.compile("errorCode"), re.compile("^failedFehler")])
     expect(page.locator(".bars .failed")).to_have_count(2)
     accessible(page, "failed runs")

@@ -200,11 +200,11 @@ def test_an_erasure_that_is_refused_an_event_says_that_it_left_old_alert_setting
     post(visit, "olga-1", "olga-2", notes=["to olga@example.com"])
     with visit.page(visit.server.admin_token, "#/retention") as page:
         preview(page, query="olga@example.com")
-        expect(page.get_by_role("dialog")).to_contain_text("it is erased there too")
+        expect(page.get_by_role("dialog")).to_contain_text("also erases the text from its old copies")
         visit.server.call("POST", "/v1/holds", {"unique_id": "olga-2", "reason": "audit"})
         confirm(page, 2)
         expect(page.locator("#result")).to_contain_text("1 of 2 events erased")
-        expect(page.get_by_role("dialog")).to_contain_text("contain the text, it was not erased there")
+        expect(page.get_by_role("dialog")).to_contain_text("did not erase the text from its old copies")
     visit.server.call("DELETE", "/v1/holds/olga-2")
 
 
@@ -310,7 +310,7 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
         press(page, "Set how long")
         page.get_by_role("radio", name="Delete old events").check()
         page.get_by_label("Days to keep").fill("400")
-        page.get_by_text("Fewer days for some applications").click()
+        page.get_by_text("Delete the events of some applications sooner").click()
         page.get_by_label("planoorder").fill("30")
         visit.look(page, "setting")
         press(page, "Preview")

@@ -54,7 +54,7 @@ class TestMonitorOfAScript:
         mail = {"targets": ["all@example.com"], "from": "daybook@example.com"}
         server.call("POST", "/v1/monitors", {"name": "other", "observed_schedule": True, **mail})
         with visit.page(server.admin_token, f"{PAGE}other") as page:
-            expect(page.locator("#alerts")).to_contain_text("Monitor: other (not only for this script)")
+            expect(page.locator("#alerts")).to_contain_text("Monitor: other.")
             expect(page.locator("#alerts")).to_contain_text("Nobody is told if this script does not run")
             press(page, "Monitor this script")
             page.get_by_label("Expected runs").select_option(label="Once a week")

@@ -82,7 +82,7 @@ class TestFirstVisit:
             expect(page.locator("#arrival")).to_contain_text("belongs to no application")
             visit.look(page, "welcome-waiting")
             assert '"Recorded."' in run_command(page), "the command records no event"
-            expect(page.locator("#arrival")).to_contain_text("An event of planox2 has arrived")
+            expect(page.locator("#arrival")).to_contain_text("An event has arrived.")
             visit.look(page, "welcome-arrived")
         visit.add_user("ben@example.com")
         seen = visit.ask(visit.log_in("ben@example.com"), "/v1/events").lines
@@ -91,7 +91,7 @@ class TestFirstVisit:
     def test_a_login_can_name_its_application_and_says_if_it_is_wrong(self, visit):
         with visit.page("", "#/cluster") as page:
             expect(page.get_by_label("Application")).to_be_hidden()
-            press(page, "I use several applications")
+            press(page, "More login options")
             page.get_by_label("Application").fill("nope")
             log_in(page, "ben@example.com")
             expect(page.get_by_role("alert")).to_contain_text('There is no application "nope"')

@@ -8,7 +8,7 @@ from support.console_visit import Visit, press, row_with
 from support.harness import until
 from support.ntfy import ntfy_server
 
-SECRET = "URL, or PagerDuty's routing key"
+SECRET = "URL or key from the service"
 ACCEPTED = "The test message was delivered."
 ALLOW_LOOPBACK = ("--sink-allow", "127.0.0.1")
 # These are only typed, and never stored or called.
@@ -53,7 +53,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         page.get_by_role("link", name="Scripts", exact=True).click()
         page.get_by_role("link", name="Connect a server or job").click()
         page.get_by_label("The host that runs the job").fill("db1")
-        press(page, "Make a ping key")
+        press(page, "Make a key for this host")
         expect(page.locator("#ping-key")).to_be_visible()
         command = page.locator("#ping-text").inner_text().split(maxsplit=5)[5]
         subprocess.run(["sh", "-c", command.replace("/usr/local/bin/backup", "true")], check=True, timeout=60)

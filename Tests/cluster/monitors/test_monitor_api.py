@@ -242,7 +242,7 @@ class TestMonitors:
         kinds = ["failing", "hung", "overdue"]
         until(lambda: datetime.now(UTC) > limit and open_problems() == kinds, TIMEOUT, "the incidents open")
         assert problems(server, "Strict") == [["failing", "overdue", "hung"]]
-        contains(run(server, "scripts", "show", "Strict"), "The monitor strict has reported that a run")
+        contains(run(server, "scripts", "show", "Strict"), 'The monitor "strict" has reported that a run')
         contains(run(server, "scripts", "dismiss", "Strict"), *(f"dismissed: {kind}" for kind in kinds))
         until(lambda: not open_problems(), TIMEOUT, "the incidents close")
         contains(run(server, "scripts", "dismiss", "Strict", code=1), "has no problem")

@@ -49,8 +49,11 @@ const REFUSALS = {
 };
 /** Refusals of a browser's session, whose token its user never sees. */
 const ENDED_LOGINS = ["unknown", "expired"];
-/** @type {Record<string, string>} */
-const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", ndjson: "A JSON file" };
+/**
+ * `daybook export` asks for ndjson whatever it writes.
+ * @type {Record<string, string>}
+ */
+const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", ndjson: "A file" };
 
 /** Fields of a monitor that `ruleText` puts into words. */
 const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];

@@ -177,5 +177,5 @@ function taskItem({ finding = "", severity, problem, meaning, host, command }) {
   const page = PAGES.find(({ prefix, permission }) => finding.startsWith(prefix) && may(permission));
   return make("li", { "data-finding": finding }, make("i", { class: `dot ${severity === "critical" ? "bad" : "warn"}` }),
     make("span", null, make("b", null, problem), meaning && [" ", ...withCode(meaning)],
-      command && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."], page && [" ", make("a", { href: page.href }, "Show details")]));
+      command && !(page && finding.startsWith("notifications-")) && [host ? ` On ${host}, run ` : " Run ", make("code", null, command), "."], page && [" ", make("a", { href: page.href }, "Show details")]));
 }

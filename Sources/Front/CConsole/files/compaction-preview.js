@@ -46,7 +46,7 @@ export async function keptOldText(policy, signal) {
   const rows = may("events/replay") ? await list(`/v1/events?${kept}`, signal).catch(() => null) : null;
   if (!rows) return "The age of an imported event counts from the day of its import.";
   if (!rows.length) return "";
-  return `Some older events stay, because they were imported or changed in the last ${plural(days, "day")}.`;
+  return `Older events stay if they were imported or changed in the last ${plural(days, "day")}.`;
 }
 
 /** @param {string} policy @param {AbortSignal} signal */

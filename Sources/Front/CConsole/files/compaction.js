@@ -14,7 +14,7 @@ import { duration, intervalText } from "./time.js";
 
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "This frees the most disk space." },
-  { value: "newer-than", title: "Empty old events", hint: "Old events lose their content for good, even if you import them again." },
+  { value: "newer-than", title: "Delete only the content of old events", hint: "Daybook remembers their IDs, so importing them again does not bring them back." },
   { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
@@ -77,7 +77,7 @@ export function compactOnce(pageSignal) {
     if (!removed) return { parts: [lead, ...parts] };
     return { parts: [lead, ...parts], action: {
       label: `Remove ${plural(removed, "version")}`,
-      fields: [checkbox("agrees", "I understand that they cannot be brought back", false, { required: true })],
+      fields: [checkbox("agrees", "I understand that removed data cannot be brought back", false, { required: true })],
       run: async () => {
         const { run } = await ask("/v1/compactions", { body: { policy } });
         return (next, open) => followRun(run, next, open);
@@ -141,7 +141,7 @@ export async function changeSetting(pageSignal) {
   const stored = current.source === "setting" ? current : { policy: "", every_seconds: 86_400, periods: [] };
   const periods = new Map(stored.periods.map((/** @type {string} */ period) => period.split(":")));
   const slugs = [...new Set([...applications.options.map(([slug]) => slug), ...periods.keys()])];
-  const shorter = make("details", { open: periods.size > 0 }, make("summary", null, "Fewer days for some applications"),
+  const shorter = make("details", { open: periods.size > 0 }, make("summary", null, "Delete the events of some applications sooner"),
     make("div", { class: "side-by-side" }, slugs.map((slug) => field(`period:${slug}`, slug, periods.get(slug), { ...DAYS, placeholder: "as above" }))));
   const intervals = [...new Set([...INTERVALS, stored.every_seconds])].sort((a, b) => a - b);
   const [choice, days] = policyFields(stored.policy, shorter);

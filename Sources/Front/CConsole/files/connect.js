@@ -109,7 +109,7 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. The program puts a FileMaker table on the clipboard, ready for step 1. Your FileMaker file will then report to Daybook at ", code(address.apiURL), "."),
+    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. It copies a FileMaker table, which you paste in step 1. Your FileMaker file will then report to Daybook at ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
       make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ". If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
@@ -123,5 +123,5 @@ function pasteSteps(files, address) {
     make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
       make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To skip that window, begin each trigger's script with these steps:"),
       make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),
-    make("details", null, make("summary", null, "XML for a clipboard tool such as SharpFM"), make("div", { class: "actions" }, xml))];
+    make("details", null, make("summary", null, "Instead of the download: XML for a tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -76,7 +76,7 @@ function optionText(slug, rows) {
  */
 export function applicationsNote({ options }) {
   return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
-    && make("p", { class: "soft application-note" }, "If you have only one FileMaker solution, leave the application as it is.");
+    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. If you are unsure, keep the one that is selected.");
 }
 
 /**
@@ -90,9 +90,9 @@ export function reachText(reach) { return `the events of ${reach === "all" ? "al
  * @param {unknown[]} names
  */
 export function permissionsText(names) {
-  if (!names.length) return "may do nothing";
+  if (!names.length) return "can do nothing until you tick a permission";
   if (names.includes("*")) return "may do everything that an administrator of the application may";
-  return `may use ${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`;
+  return `has the ${names.length > 1 ? `${names.length} permissions` : "permission"} ticked above`;
 }
 
 /**

@@ -46,8 +46,8 @@ function failureStreak(runs) {
   while (first > 0 && isFailed(runs[first - 1])) first -= 1;
   const count = runs.length - first;
   if (!count) return [];
-  if (count === 1) return [" It ", make("b", null, "failed"), first ? ", unlike the previous run." : "."];
-  return [" It ", make("b", null, "failed"), `, as has every run since ${moment(runs[first].start_time_utc)} (${first ? "" : "at least "}${count} in a row).`];
+  if (count === 1) return first ? [" The previous run did not fail."] : [];
+  return [" ", make("b", null, `${first ? "" : "At least "}${count} runs in a row failed`), ` (since ${moment(runs[first].start_time_utc)}).`];
 }
 
 /** @param {Row} row @param {Row[]} earlier */

@@ -40,7 +40,7 @@ const BATCH_IDS = 500;
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
-const OLD_ALERTS_STAY = "If old alert settings contain the text, it was not erased there.";
+const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
 const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder, and delete older copies.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
@@ -48,8 +48,8 @@ export function erase(linked, signal) {
   const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
     notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
-      "To find the text inside event IDs too, add `OR id:*text*`.",
-      "Other spellings are not found, such as ada%40example.com for ada@example.com."], "soft"));
+      "To find a name inside event IDs too, search like this: `berg OR id:*berg*`",
+      "Other spellings of a name are not found, so search for each of them."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
     { value: "query", title: "By search", hint: "Erase all events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
   const choose = (/** @type {boolean} */ byQuery) => { showFields(ids, !byQuery); showFields(query, byQuery); };
@@ -85,11 +85,11 @@ async function preview(given, report, signal) {
     notes([...previewWarnings(plan, cluster, authority, cases.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
   ];
   // Earlier alert rules are erased too, and no dry run lists them.
-  if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["If earlier alert rules had the text, remove it from them with `daybook erase --query`."], "soft")] };
+  if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["Daybook also keeps old copies of your alert settings. To erase the text there, use the command `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. Afterwards, Daybook ignores any new event that has the ID of an erased one.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "If old alert settings contain the text, it is erased there too.",
-    query ? "Events that arrive after this preview are not erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Daybook also erases the text from its old copies of your alert settings.",
+    !query && "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 
@@ -143,7 +143,7 @@ function confirmation(plan, texts) {
       }
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
-      else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records or from old alert settings."];
+      else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records or from its old copies of your alert settings."];
       // The dialog may be gone by now.
       say(`${plural(result.erased, "event")} erased${result.failure || result.refused.length ? `, of ${count}` : ""}`);
       return (next, signal) => follow(plan, result, next, signal);
@@ -208,7 +208,7 @@ async function eraseRecords(plan, reason, result) {
     result.logIndex = Math.max(result.logIndex, done.logIndex);
     result.warnings = [...held ? [`The text stays in ${plural(held, "record")} about events under a legal hold.`] : [], ...remainingTexts(done), ...done.unchecked ? [OLD_ALERTS_STAY] : []];
   } catch (error) {
-    result.warnings = [`The text may stay in Daybook's activity records and in old alert settings. ${errorText(error)} Preview the erasure again.`];
+    result.warnings = [`The text may stay in Daybook's activity records and in its old copies of your alert settings. ${errorText(error)} Preview the erasure again.`];
   }
 }
 

@@ -144,7 +144,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "The signature is valid. To prove to an auditor what the event says, you also need a signed archive from Events > Export. "
+      const said = canCheck() ? "Daybook's signature for this event is valid. For an auditor, choose a signed archive under Events > Export. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {

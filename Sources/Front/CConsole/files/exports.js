@@ -75,10 +75,10 @@ async function promise(query, choice, signal) {
   if (!count) {
     const isEmpty = isExact || (complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
     const searched = query.text && !isTar(choice) ? " The search looks only at the newest version of each event." : "";
-    return isEmpty ? `There are no such events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
+    return isEmpty ? `There are no events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
-  return `The file will have ${isExact && choice.format !== "complete" ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
+  return `The file will have ${isExact && (choice.format !== "complete" || !query.filters.length) ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
 }
 
 /**
@@ -106,12 +106,12 @@ async function save(selection, name, choice, tell, signal) {
 /** @param {Query} query @param {Choice} choice of a tar */
 function checkingParts(query, choice) {
   return [commandBlock(`daybook verify ${fileName(query, choice)} --key "$(cat log.vkey)"${choice.format === "complete" ? " --strict" : ""}`, "Command", "verify-command"),
-    make("p", null, "Click both Export and “Save the key”, and give your auditor the two files.")];
+    make("p", null, "Click Export, and then “Save the key”. Give both files to your auditor.")];
 }
 
 /** @param {Choice} choice */
 function explain({ format }) {
-  return PROVES[format] ?? `${format === "csv" ? "Each row of the file says whether the run failed, and why. " : ""}Times in the file are in UTC.`;
+  return PROVES[format] ?? "Times in the file are in UTC.";
 }
 
 /**
@@ -128,7 +128,7 @@ function choiceLists(isNarrowed) {
   };
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
-      ["tar", "Signed archive: nothing was changed"], ["complete", "Signed archive: nothing changed or missing"]]),
+      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none is missing)"]]),
     choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
   ];
 }

@@ -54,7 +54,7 @@ export class Facets {
   /** @param {string} name @param {Row} row */
   #value(name, { value, count, failed, median_seconds: median, p95_seconds: p95 }) {
     const label = value || "(none)";
-    const durations = median === undefined ? null : `Half finished within ${duration(median)}, 95% within ${duration(p95)}`;
+    const durations = median === undefined ? null : `Typical duration: ${duration(median)}, 95% took at most ${duration(p95)}`;
     const choose = (/** @type {boolean} */ excludes) => (/** @type {MouseEvent} */ event) => {
       follow(address(adding(this.#query, `${excludes || event.altKey ? "not_" : ""}${name}:${value}`)), event);
     };

@@ -101,10 +101,10 @@ export async function validateToken(token) {
 
 /** A login is for one application. Only somebody with roles in several has to name it. */
 function applicationChoice() {
-  const label = field("application", "Application (short name, such as planox2)", "", { autocapitalize: "none", autocomplete: "off" });
+  const label = field("application", "Application (leave empty unless you were given one)", "", { autocapitalize: "none", autocomplete: "off" });
   label.hidden = true;
   const reveal = () => { line.hidden = true; label.hidden = false; label.querySelector("input")?.focus(); };
-  const line = make("p", null, make("button", { type: "button", class: "link", onclick: reveal }, "I use several applications"));
+  const line = make("p", null, make("button", { type: "button", class: "link", onclick: reveal }, "More login options"));
   return [line, label];
 }
 
@@ -138,7 +138,7 @@ const passwordHelp = () => make("div", { class: "help" },
 const tokenHelp = () => make("div", { class: "help" },
   make("p", null, "The administrator's token is in the file ", make("code", null, "admin-token"), " in Daybook's data folder on the server, usually:"),
   make("pre", null, "/var/lib/daybook/admin-token"),
-  make("p", null, "If Daybook runs on several servers, it is in the file that ", make("code", null, "daybook init cluster"), " wrote."));
+  make("p", null, "If you cannot find the file, ask the person who installed Daybook."));
 
 /** @param {Provider} provider */
 const providerHelp = ({ allowsPasswords, label }) => make("div", { class: "help" },

@@ -105,9 +105,9 @@ async function fail(error, signal) {
   const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? "Your access does not include this page." : refusal.message);
   find("main").replaceChildren(make("div", { class: "empty", id: "failure" }, make("h1", null, title), text,
     refusal.status === 403 && make("p", null, "An administrator can give you access under Settings > People."),
-    refusal.requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, refusal.requestID)),
+    refusal.status !== 403 && refusal.requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, refusal.requestID)),
     make("p", { class: "actions" }, make("button", { onclick: show }, "Try again"),
-      refusal.requestID && make("button", { onclick: () => copy(refusal.requestID, "Request ID") }, "Copy the request ID"))));
+      refusal.status !== 403 && refusal.requestID && make("button", { onclick: () => copy(refusal.requestID, "Request ID") }, "Copy the request ID"))));
   if (!isPassing) return;
   let left = Math.max(refusal.patience, 3);
   const tick = setInterval(() => {

@@ -10,7 +10,7 @@ import { currentZone } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 /** @type {Record<string, string>} */
-const GROUPINGS = { host: "Every host that has run it", script: "The hosts that run it regularly" };
+const GROUPINGS = { host: "Every host that ever ran it", script: "Only its usual hosts" };
 const SCHEDULES = {
   daily: "Every day", workdays: "Monday to Friday", weekly: "Once a week", interval: "Every few minutes, hours or days",
   observed: "As learned from earlier runs", cron: "By a cron expression", none: "At no fixed time",
@@ -54,7 +54,7 @@ function onlyFor(kinds, ...fields) { return make("div", { "data-schedules": kind
 
 /** @param {Row} monitor */
 export function queryField(monitor) {
-  return labelled("Runs to watch", input("query", monitor.query, { class: "mono", placeholder: "all runs" }), "A search as in Events, such as script:Import* host:fm1");
+  return labelled("Runs to watch", input("query", monitor.query, { class: "mono", placeholder: "all runs" }), "Type a search, as you would on the Events page.");
 }
 
 /**
@@ -68,7 +68,7 @@ export function scheduleFields(monitor, isNew) {
   return make("div", { class: "fields-pair" }, labelled("Expected runs", choice),
     onlyFor("weekly", labelled("Day of the week", select("weekday", Object.fromEntries(WEEKDAYS.entries()), kind === "weekly" ? daily?.days ?? "" : "1"))),
     onlyFor("daily workdays weekly", labelled("Start time", input("time", daily?.time, { type: "time", required: true }))),
-    onlyFor("cron", labelled("Cron expression", input("cron", monitor.cron, { class: "mono", required: true, placeholder: "30 2 * * 1-5" }), "Minute, hour, day, month, weekday.")),
+    onlyFor("cron", labelled("Cron expression", input("cron", monitor.cron, { class: "mono", required: true, placeholder: "30 2 * * 1-5" }), "For example, 30 2 * * * means every day at 02:30.")),
     onlyFor("daily workdays weekly cron", labelled("Time zone", input("time_zone", monitor.time_zone, { list: "monitor-zones" }), "",
       make("datalist", { id: "monitor-zones" }, [...new Set([currentZone(), "UTC"])].map((value) => make("option", { value }))))),
     onlyFor("interval", lengthField("interval_seconds", "A run at least every", monitor.interval_seconds, "")));
@@ -88,7 +88,7 @@ export function furtherFields(monitor, isNew) {
       lengthField("max_duration_seconds", "A run may take at most", monitor.max_duration_seconds, "no limit"),
       labelled("Failures in a row before an alert", input("failures", monitor.failures ?? 1, { type: "number", min: 0, required: true }), "Enter 0 to get no alerts about failed runs."),
       lengthField("reminder_seconds", "Repeat an open alert every", monitor.reminder_seconds, "never"),
-      labelled("Search that finds failed runs", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
+      labelled("Which runs count as failed", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
     checkbox("hung", "Alert when a run hangs", monitor.hung), checkbox("slower", "Alert when runs get much slower", monitor.slower),
     checkbox("include_notes", "Put the run's notes into the message", monitor.include_notes),
   ];
@@ -120,7 +120,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Daybook cannot send mail until you restart it with your mail server's details." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up yet. Type an address here to see how to set it up." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }))));
 }
 

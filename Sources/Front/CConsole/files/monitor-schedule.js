@@ -23,6 +23,8 @@ export function dailyCron({ time, days }) {
  */
 export function cronText(cron) {
   const daily = readDailyTime(cron);
+  const hourly = /^([0-5]?\d) \* \* \* \*$/.exec(cron)?.[1];
+  if (hourly) return `every hour at minute ${Number(hourly)}`;
   if (!daily) return `by the cron expression “${cron.replaceAll(" ", "\u00a0")}”`;
   return `${daily.days === WORKDAYS ? "Monday to Friday" : `every ${WEEKDAYS[Number(daily.days)] ?? "day"}`} at ${daily.time}`;
 }

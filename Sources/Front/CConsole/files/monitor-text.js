@@ -37,9 +37,9 @@ export function ruleText(monitor) {
   if (!parts.length) return "It sends no alerts.";
   return [
     `Sends an alert when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
-    stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns from earlier runs when each script should run.",
+    stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns each script's schedule from its earlier runs.",
     monitor.grace_seconds > 0 && `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`,
-    monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "All its runs count as one script.",
+    monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "A good run of any matching script closes the alert.",
   ].filter(Boolean).join(" ");
 }
 
@@ -51,13 +51,13 @@ export function coverageText({ watches }) {
   if (!watches?.summary || (watches.scheduled && !watches.unscheduled)) return false;
   const { scheduled, unscheduled } = watches;
   return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
-    ? `Daybook has not learned yet when ${plural(unscheduled, "job")} should run, so you get no alert if ${unscheduled === 1 ? "it does" : "they do"} not run.`
-    : "This monitor has no job to watch yet, so it cannot report a missed run.");
+    ? `This monitor reports missed runs only after a script has run regularly for a while. ${scheduled ? "Some of its scripts have not" : "None of its scripts has"} done so yet.`
+    : "This monitor has no script to watch yet, so it cannot report a missed run.");
 }
 
 /** @param {Row} monitor */
 export function waitText({ watches }) {
-  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Daybook has only just come online, so alerts about missed or hanging runs may be delayed until ", timeElement(watches.waits_until), ".");
+  return Boolean(watches?.waits_until) && make("small", { class: "warn" }, "Because Daybook has just started, this monitor may not report missed or hanging runs before ", timeElement(watches.waits_until), ".");
 }
 
 /**

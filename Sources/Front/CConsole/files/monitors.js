@@ -91,7 +91,7 @@ function primary(button) {
 
 function introduction() {
   return make("div", { class: "empty" }, make("p", null, "There are no monitors yet, so nobody is told when a script does not run."),
-    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower. The monitor also tells you when the script works again."));
+    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower."));
 }
 
 /** @param {Row[]} monitors @param {Row | null} available @param {ButtonMaker} button */

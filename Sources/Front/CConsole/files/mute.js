@@ -17,7 +17,7 @@ const inputOf = (label) => /** @type {HTMLInputElement} */ (label.querySelector(
 /** @param {Row} monitor @returns {Promise<boolean>} */
 export function mute(monitor) {
   const plain = { autocomplete: "off", spellcheck: "false" };
-  const from = field("from", "From (leave empty for now)", "", { type: "datetime-local" });
+  const from = field("from", "From (empty means right away)", "", { type: "datetime-local" });
   const after = (/** @type {number} */ hours) => {
     const start = inputOf(from).value ? Date.parse(fromField(inputOf(from).value)) : Date.now();
     return toField(new Date(start + hours * HOUR).toISOString()).slice(0, 16);

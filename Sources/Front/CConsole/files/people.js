@@ -58,7 +58,7 @@ export async function showPeople(signal) {
   const button = (permission, text, act, style) => may(permission) && make("button", { class: style, onclick: async () => { if (await act()) await showPeople(signal); } }, text);
   const none = (/** @type {boolean} */ sees, /** @type {string} */ what) => (sees ? `There are no ${what} yet.` : `You may not see the ${what}.`);
   const areRolesOpen = Boolean(document.querySelector(".people-roles[open]"));
-  show("People", `This page shows who can log in, and which programs have access.${expired ? ` ${plural(expired, "token")} ${expired === 1 ? "has" : "have"} expired.` : ""}`,
+  show("People", `Choose which people and programs may use Daybook.${expired ? ` ${plural(expired, "token")} ${expired === 1 ? "has" : "have"} expired.` : ""}`,
     sectionHead("Users", authority.administersCluster && make("a", { href: "#/sign-in" }, provider ? "Single sign-on" : "Set up single sign-on"),
       button("users/create", "Add a user", () => editUser(null, people), "main")),
     seesUsers && !may("users/create") && note("Only somebody with full access can add a user."),
@@ -75,7 +75,7 @@ export async function showPeople(signal) {
       token.application ? applicationCell(token, applications) : "all", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
       token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens, "tokens")),
     make("details", { class: "people-roles", open: areRolesOpen }, make("summary", null, make("h2", null, "Roles")),
-      note("Add a role of your own only if Viewer, Editor and Administrator are not enough."),
+      note("A role is a named set of permissions. You rarely need to change them."),
       make("div", { class: "actions" }, button("roles/create", "Add a role", () => editRole(null, applications))),
       table(["Role", "Application", "Permissions", ""], roles.map((role) => [
         make("span", null, role.slug, roleRemark(role)), applicationCell(role, applications),
@@ -107,7 +107,8 @@ async function editRole(role, applications) {
     !role && field("slug", "Short name, in small letters without spaces", "", { required: true, pattern: "[a-z0-9_\\-]+" }),
     field("name", "Name", role?.name), choices("permissions", "Permissions", [...new Set([...role?.permissions ?? [], ...grantable])], role?.permissions),
     select("reach", "Events of", Object.entries(REACHES), role?.reach),
-  ], (given) => `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. This covers ${reachText(given.get("reach"))}.`,
+  ], (given) => (given.has("permissions") ? `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. This covers ${reachText(given.get("reach"))}.`
+    : "Tick what people with this role may do."),
   async (given) => {
     const saved = await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
       name: given.get("name") || undefined, permissions: given.getAll("permissions"), reach: given.get("reach") });

@@ -43,7 +43,7 @@ export async function pingParts(signal) {
   }) : make("p", null, "Ask an administrator for a ping key, the secret part of the address that your job calls.");
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
     " (opens in a new tab). To get alerts about the job, open it there and click “Monitor this script”.");
-  const more = /** @type {HTMLElement} */ (notes(["The ping key works like a password, so keep it secret. All jobs on one machine can use the same key. To add a second job, enter its name above and copy the new text."]));
+  const more = /** @type {HTMLElement} */ (notes(["The key works like a password, so keep it secret. All jobs on one machine can use the same key. To add a second job, enter its name above and copy the new text."]));
   return ({ apiURL }) => {
     base = apiURL.replace(/\/api\/v1\/$/, "");
     draw();
@@ -60,7 +60,7 @@ async function keyForm(signal, onMade) {
   const form = actionForm([make("div", { class: "side-by-side" },
     field("host", "The host that runs the job", "", { required: true, pattern: ".*\\S.*", autocomplete: "off", autocapitalize: "off", spellcheck: "false" }),
     applications.options.length > 1 && select("application", "For the application", applications.options, applications.usual)), remark],
-  [make("button", { class: "main" }, "Make a ping key")], async (given) => {
+  [make("button", { class: "main" }, "Make a key for this host")], async (given) => {
     const wanted = read(given);
     const { token } = await call("tokens/create", wanted);
     keys.push(wanted);

@@ -39,14 +39,14 @@ async function draw(test, signal) {
   /** @param {string} text @param {() => Promise<boolean>} act @param {Row} [more] */
   const button = (text, act, more) => make("button", { ...more, onclick: async () => { if (await act()) await draw(test && { ...test, isOutdated: true }, signal); } }, text);
   if (!provider.configured) {
-    return show("Sign-in", LEAD, make("div", { class: "admin prose" },
+    return show("Single sign-on", LEAD, make("div", { class: "admin prose" },
       make("p", null, "At your sign-in provider, such as Microsoft or Google, register Daybook as a web application with the redirect address below. Then enter the client ID and client secret that you get."),
       !isSecureContext && make("p", { class: "warn" }, "Single sign-on needs HTTPS. Open this page by its https:// address first."),
       copyBlock(consoleAddress(), "Redirect address", "redirect-address"), make("div", { class: "actions" }, button("Set up a provider", () => editProvider(provider), { class: "main" }))));
   }
   const mapping = provider.mapping.map((/** @type {Row} */ rule) => [rule.value, roleText(`${rule.application}/${rule.role}`, roles, { rows: [] }),
     button("Remove", () => removeMapping(rule), { "aria-label": `Remove the mapping of ${rule.value} to ${rule.application}/${rule.role}` })]);
-  return show("Sign-in", LEAD, make("div", { id: "provider", class: "admin prose" },
+  return show("Single sign-on", LEAD, make("div", { id: "provider", class: "admin prose" },
     sectionHead("Provider", button("Change", () => editProvider(provider)), button("Remove", removeProvider, { "aria-label": "Remove the provider" })), settingsList(provider),
     testSection(test),
     sectionHead("Roles", button("Add a group", () => addMapping(provider, roles, test))),
@@ -93,17 +93,18 @@ function editProvider(provider) {
   const isNew = !provider.configured;
   const further = make("details", null, make("summary", null, "More settings"),
     field("redirect_uri", "Redirect address (the address of this console)", isNew ? consoleAddress() : provider.redirect_uri, { type: "url", required: true, ...VERBATIM }),
-    field("scopes", "Scopes, with spaces between them", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
+    field("scopes", "Scopes (change only if your provider asks for others)", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
     select("auth_method", "How the secret is sent (keep auto unless logins fail)", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
     make("div", { class: "side-by-side" }, field("session_hours", "Hours that a login lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
-      select("record", "Kind of new users (a label that gives no access)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
+      select("record", "Label for new users (does not affect their access)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
   // A browser cannot point at a field that is folded away.
   further.addEventListener("invalid", () => further.setAttribute("open", ""), true);
   return formDialog(isNew ? "Set up a provider" : "Change the provider", "Save", [
-    field("issuer", "Issuer, such as https://accounts.google.com", provider.issuer, { type: "url", required: true, ...VERBATIM }),
+    field("issuer", "Issuer (your provider's address, such as https://accounts.google.com)", provider.issuer, { type: "url", required: true, ...VERBATIM }),
     make("div", { class: "side-by-side" }, field("client_id", "Client ID", provider.client_id, { required: true, ...VERBATIM }),
       field("client_secret", isNew ? "Client secret" : "Client secret, if it is to change", "", { type: "password", autocomplete: "new-password", required: isNew })),
-    field("claim", "Field (claim) with a person's groups: usually “groups”, for Entra ID “roles”, for Google “hd”", provider.claim ?? "groups", { required: true, ...VERBATIM }),
+    field("claim", "Field that lists a person's groups", provider.claim ?? "groups", { required: true, ...VERBATIM }),
+    make("p", { class: "soft" }, "For Microsoft Entra ID, enter “roles”. For Google, enter “hd”. For most others, keep “groups”."),
     field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
   ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? "The secret is stored encrypted, and is never shown again."
     : "A new issuer needs a new client secret. People who use the present one can no longer log in."),

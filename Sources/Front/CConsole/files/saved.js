@@ -74,7 +74,7 @@ function askForName(query, onSaved) {
   };
   const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "save-search" }, make("form", { onsubmit: save },
     make("h1", { id: "save-search" }, "Save this search"), make("label", { for: "saved-name" }, "Name"), input,
-    make("p", { class: "soft hint" }, "It is saved in this browser only. A saved search with the same name is replaced.", period && ` “${period}” will count from the day you open it.`), error,
+    make("p", { class: "soft hint" }, "The search will be saved in this browser only. It replaces any saved search with the same name.", period && ` “${period}” will count from the day you open it.`), error,
     make("div", { class: "actions" }, make("button", { class: "main" }, "Save"), make("button", { type: "button", onclick: () => dialog.close() }, "Cancel")))));
   dialog.onclose = () => dialog.remove();
   document.body.append(dialog);

@@ -92,7 +92,7 @@ export function alertSection(report, alerts, reload) {
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
       recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
-      make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? ". " : " (not only for this script). ", ruleText(monitor)),
+      make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), ". ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
 }

@@ -20,7 +20,7 @@ class SearchBox {
   constructor(text) {
     this.input = /** @type {HTMLInputElement} */ (make("input", {
       id: "search", role: "combobox", "aria-label": "Search events", "aria-autocomplete": "list", "aria-controls": "completions", "aria-expanded": "false",
-      placeholder: "Search: order 48213, host:fm1, outcome:failed", value: text,
+      placeholder: "Search for a word, a name or outcome:failed", value: text,
       autocomplete: "off", autocapitalize: "off", spellcheck: "false", enterkeyhint: "search",
       oninput: () => this.#offer(false), onblur: () => this.#close(), onclick: () => this.#close(), onkeydown: (/** @type {KeyboardEvent} */ event) => this.#press(event),
     }));
@@ -102,10 +102,11 @@ export function syntaxError({ query, position, detail, suggestion }) {
   input.setAttribute("aria-describedby", "syntax");
   input.focus();
   if (position && input.value === query) input.setSelectionRange(before.length, before.length);
-  const reason = suggestion ? detail.replace(`; try ${suggestion}`, "") : detail;
-  return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, "Daybook cannot read this search"), position ? ` ${reason}.` : `: ${reason}.`),
+  const cause = detail.replace(`at character ${position}: `, "").replace(`; try ${suggestion}`, "");
+  const reason = make("p", null, `${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`);
+  return make("div", { id: "syntax", role: "alert" }, make("p", null, make("b", null, `Daybook cannot read ${position ? "the marked part of " : ""}this search.`)),
     position && make("pre", null, before, make("mark", null, wrong || " "), query.slice(before.length + wrong.length)),
-    suggestion && make("p", null, "Try ", make("code", null, suggestion)));
+    suggestion ? [make("p", null, "Did you mean ", make("code", null, suggestion), "?"), make("details", null, make("summary", null, "Why"), reason)] : reason);
 }
 
 /**

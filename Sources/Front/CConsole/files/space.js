@@ -9,7 +9,7 @@ import { may } from "./session.js";
 const PARTS = [["Events", "segment_bytes"], ["Index", "index_bytes"], ["Proofs", "tree_bytes"], ["Other", "other_bytes"],
   ["Reserved", "preallocated_bytes"], ["Total", "total_bytes"]];
 /** @type {Record<string, string>} */
-const POLICIES = { latest: "Keep only newest versions", "newer-than": "Empty old events", expire: "Delete old events" };
+const POLICIES = { latest: "Keep only newest versions", "newer-than": "Delete only the content of old events", expire: "Delete old events" };
 /** An index row and a leaf hash. */
 const BYTES_PER_EVENT = 94;
 
@@ -49,7 +49,7 @@ async function estimate(policy, derivedBytes, signal) {
     }
     from = page.next;
   }
-  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), freed < 0 ? `adds ${size(-freed)}` : size(freed),
+  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), size(Math.max(freed, 0)),
     expired ? `about ${size(Math.min(expired * BYTES_PER_EVENT, derivedBytes))}` : size(0)];
 }
 
@@ -79,7 +79,7 @@ export function spaceSection(signal) {
         results.replaceChildren(make("p", { class: "soft" }, "Counting…"));
         rows.push(await estimate(policy, space ? space.index_bytes + space.tree_bytes : Infinity, signal));
       }
-      results.replaceChildren(table(["Choice", "Versions removed", "Freed in events", "Freed in index and proofs"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
+      results.replaceChildren(table(["Choice", "Versions removed", "Space freed in event files", "Space freed in other files"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
     } catch (error) {
       results.replaceChildren(make("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }

@@ -15,9 +15,9 @@ export const TARGET_MEANING = "A target is a place that receives alerts, such as
 /** @type {Record<string, string>} */
 const HINTS = {
   ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name. If the topic needs an access token, add a second line: “Authorization: Bearer YOUR-TOKEN”.",
-  pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. Outside the US region, add its URL as a second line.",
+  pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. If your account is in the EU, paste the integration's URL on a second line.",
   slack: "In Slack, create an Incoming Webhook for your channel. Paste its URL here.",
-  teams: "In Teams, make a workflow that posts webhook requests to your channel. Paste the workflow's URL here.",
+  teams: "In Teams, create a workflow that starts with “When a Teams webhook request is received” and posts to your channel. Paste the workflow's URL here.",
   json: "Paste the URL that should receive the alerts as JSON. If it needs headers, such as “Authorization: Bearer TOKEN”, put each on its own line below the URL.",
 };
 /** Hosts that leave no doubt about the kind. */
@@ -71,13 +71,13 @@ function allowAdvice(name) {
  */
 export function targetName(kind, name) { return name === kind ? TARGET_KINDS[kind] ?? kind : `${TARGET_KINDS[kind] ?? kind}: ${name}`; }
 
-const secretField = () => make("label", null, "URL, or PagerDuty's routing key",
+const secretField = () => make("label", null, "URL or key from the service",
   make("textarea", { name: "secret", class: "mono", rows: 3, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
 const kindField = () => select("kind", "Service", [["", "Choose …"], ...Object.entries(TARGET_KINDS)]);
 const testField = () => checkbox("test", "Send a test message now", true);
 
 /** @param {string} kind */
-const secretHint = (kind) => `${HINTS[kind] ?? "Choose a service to see where to get its URL."} What you paste is stored encrypted, and is never shown again.`.trim();
+const secretHint = (kind) => HINTS[kind] ?? "Choose a service to see where to get its URL.";
 
 /** @param {HTMLElement} label */
 const control = (label) => /** @type {HTMLInputElement} */ (label.lastElementChild);
@@ -93,7 +93,7 @@ export async function addTarget(taken) {
   const edited = new Set();
   for (const label of [kind, name]) label.oninput = () => edited.add(label);
   control(kind).required = true;
-  const isDone = await formDialog("Add a target", "Add", [secret, make("div", { class: "side-by-side" }, kind, name), test], () => {
+  const isDone = await formDialog("Add a target", "Add", [make("div", { class: "side-by-side" }, kind, name), secret, test], () => {
     if (!edited.has(kind)) control(kind).value = guessKind(control(secret).value);
     if (!edited.has(name)) control(name).value = freeName(control(kind).value, taken);
     return `${renamingText(control(name).value, read().name)} ${secretHint(control(kind).value)}`.trim();

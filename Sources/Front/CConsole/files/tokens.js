@@ -42,7 +42,8 @@ export const isExpired = (token) => Boolean(token.expires_at) && Date.parse(toke
 export function tokenPurpose({ kind, permissions }) {
   if (kind === "ping") return "Ping key";
   const preset = PRESETS.find((other) => (other.value === "admin") === (kind === "admin") && String([...other.permissions].sort()) === String([...permissions].sort()));
-  return preset ? make("span", { title: permissions.join(", ") }, preset.title) : permissions.join(", ");
+  return preset ? make("span", { title: permissions.join(", ") }, preset.title)
+    : make("details", null, make("summary", null, "Custom"), permissions.join(", "));
 }
 
 /** @param {Row} token */
@@ -79,7 +80,7 @@ function describe(given) {
     post: "can record and correct events, but cannot read them",
     read: `can read and search ${reachText(reach)}`,
     both: `can record events, and read and search ${reachText(reach)}`,
-    collect: "can record events, also without causing alerts, and read an event if they know its ID",
+    collect: "can import events without raising alerts, and can look up an event by its ID",
     admin: "can do everything: read and erase all events, and change users, tokens and settings",
     custom: `${permissionsText(permissions)}. This covers ${reachText(reach)}`,
   };

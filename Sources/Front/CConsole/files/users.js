@@ -22,7 +22,7 @@ import { offerRevocation } from "./tokens.js";
  */
 
 export const RECORDS = ["client", "employee", "liaison"];
-export const RECORDS_NOTE = "Unless their roles were changed, a liaison reads and searches events, a client records them, and an employee does both and corrects them.";
+export const RECORDS_NOTE = "By default, a “liaison” can read events, a “client” can record events, and an “employee” can read, record and correct events.";
 /** 32 characters that are hard to confuse, so that each takes five random bits. */
 const PASSWORD_CHARACTERS = "abcdefghijkmnpqrstuvwxyz23456789";
 
@@ -36,7 +36,7 @@ function randomPassword() {
 
 /** @param {string} name @param {Row} user what the user will be */
 function describeCustom(name, user) {
-  if (!user.records?.length) return `${name} cannot log in until you tick client, employee or liaison.`;
+  if (!user.records?.length) return `${name} cannot log in until you tick a box under “Kind of user”.`;
   const everywhere = user.assigned_roles_only ? [] : user.records.map((/** @type {string} */ record) => `${record} in every application`);
   const held = [...new Set([...everywhere, ...user.roles, ...user.mapped_roles ?? []])];
   return held.length ? `${name} will be ${listText(held)}.` : `${name} will have no role, and cannot log in.`;
@@ -51,7 +51,7 @@ function describe(user, given, members, { roles, provider }) {
   const before = user && accessOf(user, roles);
   const losesOthers = before && before.level !== NONE.value && before.application !== application && !user.mapped_roles?.length;
   return [title ? losesOthers && `${name} will have no access to other applications.`
-    : level === EVERYTHING.value ? `${name} may do everything.` : describeCustom(name, { ...user, ...members }),
+    : level !== EVERYTHING.value && describeCustom(name, { ...user, ...members }),
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
   user && !user.has_password && !user.linked && !members.password && "They need a password to log in.",
@@ -85,9 +85,9 @@ function personFields(user) {
 /** @param {Row | null} user @param {string[]} names of the roles @param {boolean} changesAll */
 function customFields(user, names, changesAll) {
   return make("div", null, changesAll && [
-    choices("records", "Kind of user: one is needed to log in", RECORDS, user?.records),
-    make("p", { class: "soft" }, `Each kind gives the role of the same name in every application. ${RECORDS_NOTE}`),
-    checkbox("assigned_roles_only", "Assigned roles only: the kind of user gives no role", user?.assigned_roles_only)],
+    choices("records", "Kind of user (tick at least one)", RECORDS, user?.records),
+    make("p", { class: "soft" }, `${RECORDS_NOTE} These rights apply in every application.`),
+    checkbox("assigned_roles_only", "Assigned roles only (give only the roles ticked below)", user?.assigned_roles_only)],
   choices("roles", "Assigned roles", names, user?.roles));
 }
 

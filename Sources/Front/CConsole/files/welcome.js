@@ -50,7 +50,7 @@ export async function showWelcome(_, signal) {
   const current = steps.find((step) => !step.done && !notes[step.name]);
   const items = steps.map((step) => make("li", null, make("details", { open: step === current, name: "step", id: `step-${step.name}` },
     make("summary", null, make("h2", null, step.title), make("span", { class: step.done ? "good" : "soft" }, step.done || (notes[step.name] === "skipped" ? "Skipped" : ""))), ...step.parts)));
-  show("Welcome to Daybook", steps.length > 1 ? "Follow these steps to record your first script run. To come back later, click your name and then First steps."
+  show("Welcome to Daybook", steps.length > 1 ? "You can come back to these steps later, under Settings."
     : "Daybook records each run of a script or job as an event.", make("ol", { class: "steps admin" }, items));
   waiting.abort();
   waiting = new AbortController();
@@ -166,7 +166,7 @@ function awaitEvent(application, arrival, controller) {
 /** @param {Row} row @param {HTMLElement} arrival */
 function showEvent(row, arrival) {
   const facts = [["Script", row.script_name], ["Host", row.host_name], ["Started", whole(row.start_time_utc)], ["Recorded", whole(row.recorded_at)]];
-  arrival.replaceChildren(make("p", { class: "good" }, make("b", null, `An event of ${row.application} has arrived.`)),
+  arrival.replaceChildren(make("p", { class: "good" }, make("b", null, "An event has arrived.")),
     make("dl", null, facts.flatMap(([name, value]) => [make("dt", null, name), make("dd", null, value)])),
     make("div", { class: "actions" }, may("audit_events_fmp/index") && make("a", { class: "button", href: "#/scripts" }, "Show the scripts"),
       make("a", { class: "button", href: `#/event/${encodeURIComponent(row.unique_id)}` }, "Open the event"),

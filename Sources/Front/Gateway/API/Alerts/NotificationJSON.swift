@@ -87,11 +87,12 @@ extension Notification {
         case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
         case .dropped where recipient.isEmpty && reason.hasSuffix("incidents are open already"):
             "Too many incidents are open: further problems open none until there is room."
-        case .retrying where isOfChat: "An alert did not reach its webhook; it is tried again."
-        case .delivered where isOfChat: "An alert reached its webhook late."
-        case .givenUp where isOfChat: "An alert did not reach its webhook in 24 hours: given up."
+        case .retrying where isOfChat:
+            "An alert could not be sent. Daybook keeps trying for 24 hours."
+        case .delivered where isOfChat: "An alert was delivered late."
+        case .givenUp where isOfChat: "An alert could not be sent for 24 hours, so Daybook gave up."
         case .dropped where isOfChat:
-            "Too many alerts wait for webhooks: further ones are not sent."
+            "Too many alerts are waiting to be sent, so Daybook drops new ones."
         case .watchesDropped: "A rule was changed: it no longer waits for some running events."
         case .notWatched:
             "Too many runs wait for a stop_time: further ones are not watched, and raise no alert."
@@ -99,8 +100,8 @@ extension Notification {
             "Either the limit of \(MailLimits.olderWatches) watches (one for each run and rule) was "
                 + "reached and further runs are not watched, or the rule matched too many events "
                 + "and further alerts are held back."
-        case .retrying: "Mail could not be handed over; that is tried again."
-        case .delivered: "Mail was handed over late."
+        case .retrying: "A mail could not be sent. Daybook keeps trying for 24 hours."
+        case .delivered: "A mail was sent late."
         case .givenUp: "Mail was given up: it was refused for good, or unconfirmed for 24 hours."
         case .dropped: "Too much mail is owed: further mail is not sent."
         case .heldBack: "A rule matches too many events: further alerts are held back."

@@ -22,7 +22,7 @@ enum FindingText {
                 }
             let monitor: String = finding.incidents.first?.monitorName ?? ""
             return
-                "The monitor \(monitor) has reported that a run\(finding.isShared ? "" : host) \(what)"
+                "The monitor \"\(monitor)\" has reported that a run\(finding.isShared ? "" : host) \(what)"
         case .overdue where finding.expectation == .loose:
             return
                 "No run\(finding.isShared ? "" : host) has been recorded for much longer than usual. It has been overdue for "

@@ -44,7 +44,7 @@ package struct ProviderMetadata: Sendable {
     /// Why this cannot be an issuer; nil if it can.
     static func problem(ofIssuer issuer: String) -> String? {
         guard let address = address(issuer), !issuer.contains("?") else {
-            return "The issuer must be an https:// URL without a user, a query or a fragment."
+            return "The issuer must be an https:// address without a user name, ? or #."
         }
         let path = address.target.lowercased().split(separator: "/")
         guard path.count == 2, path[1] == "v2.0",
