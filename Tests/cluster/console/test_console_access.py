@@ -52,6 +52,7 @@ def test_tokens_and_roles_reach_what_their_dialog_says(page, browsing, server):
     page.get_by_role("heading", name="Roles").click()
     page.get_by_role("button", name="Add a role").click()
     page.get_by_label("For the application").select_option("planoorder")
+    page.get_by_label("audit_events_fmp/read").check()
     expect(page.get_by_label("Events of").locator("option")).to_have_text(list(REACHES))
     for label, (sentence, _) in REACHES.items():
         page.get_by_label("Events of").select_option(label=label)

@@ -8,7 +8,7 @@ from support.console_visit import Visit, press, row_with
 from support.harness import until
 from support.ntfy import ntfy_server
 
-SECRET = "URL or key from the service"
+SECRET = "URL or key to send to"
 ACCEPTED = "The test message was delivered."
 ALLOW_LOOPBACK = ("--sink-allow", "127.0.0.1")
 # These are only typed, and never stored or called.

@@ -71,7 +71,7 @@ function allowAdvice(name) {
  */
 export function targetName(kind, name) { return name === kind ? TARGET_KINDS[kind] ?? kind : `${TARGET_KINDS[kind] ?? kind}: ${name}`; }
 
-const secretField = () => make("label", null, "URL or key from the service",
+const secretField = () => make("label", null, "URL or key to send to",
   make("textarea", { name: "secret", class: "mono", rows: 3, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
 const kindField = () => select("kind", "Service", [["", "Choose …"], ...Object.entries(TARGET_KINDS)]);
 const testField = () => checkbox("test", "Send a test message now", true);
