@@ -25,7 +25,7 @@ class TestMonitorOfAScript:
             page.get_by_label("Start time").fill("02:30")
             expect(page.locator(".preview")).to_contain_text("Monday to Friday at 02:30 (Europe/Berlin)")
             expect(page.locator("#preview-due")).to_be_visible()
-            expect(page.locator("#preview")).to_contain_text("If a run is already late now, you get no alert")
+            expect(page.locator("#preview")).to_contain_text("no alert for runs that were missed before")
             page.get_by_label("Mail to").fill("https://hooks.example.com/secret")
             press(page, "Create")
             assert "Add a target" in page.get_by_label("Mail to").evaluate("field => field.validationMessage")
@@ -54,7 +54,7 @@ class TestMonitorOfAScript:
         mail = {"targets": ["all@example.com"], "from": "daybook@example.com"}
         server.call("POST", "/v1/monitors", {"name": "other", "observed_schedule": True, **mail})
         with visit.page(server.admin_token, f"{PAGE}other") as page:
-            expect(page.locator("#alerts")).to_contain_text("Monitor: other (not only for this script)")
+            expect(page.locator("#alerts")).to_contain_text("Monitor: other.")
             expect(page.locator("#alerts")).to_contain_text("Nobody is told if this script does not run")
             press(page, "Monitor this script")
             page.get_by_label("Expected runs").select_option(label="Once a week")

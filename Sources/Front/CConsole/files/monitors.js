@@ -63,6 +63,8 @@ async function readPage(lengths, signal) {
   const [list, available, open, closed] = await Promise.all([
     ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
   await addReasons(open.incidents, signal);
+  // An alert may have opened or closed between the requests.
+  for (const monitor of open.hasMore ? [] : list.monitors) monitor.open_incidents = open.incidents.filter((incident) => incident.monitor === monitor.name).length;
   return { ...list, available, open, closed };
 }
 
@@ -89,7 +91,7 @@ function primary(button) {
 
 function introduction() {
   return make("div", { class: "empty" }, make("p", null, "There are no monitors yet, so nobody is told when a script does not run."),
-    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower. The monitor also tells you when the script works again."));
+    make("p", null, "A monitor sends an alert when a script fails, does not run, hangs or gets slower."));
 }
 
 /** @param {Row[]} monitors @param {Row | null} available @param {ButtonMaker} button */
@@ -111,7 +113,7 @@ function monitorRow(monitor, available, button) {
       make("small", null, make("a", { href: runs, class: monitor.query ? "mono" : null }, monitor.query || "All runs"), monitor.application && ` of ${monitor.application}`),
       coverageText(monitor),
       waitText(monitor),
-      monitor.next_due?.length > 0 && make("small", null, "The next run is due ", timeElement(monitor.next_due[0])),
+      monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0])),
       (monitor.quiet_times ?? []).map((/** @type {Row} */ quiet) => make("small", { class: quiet.active ? "quiet-time warn" : "quiet-time" }, quietText(quiet), " ",
         button("monitors/mute", "Remove", () => removeQuietTime(monitor, quiet), { name: `mute ${quiet.id} of ${monitor.name}` }))),
       monitor.hint && make("p", { class: "warn" }, `Hint: ${monitor.hint}`),

@@ -92,7 +92,7 @@ export function alertSection(report, alerts, reload) {
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
       recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
-      make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), names(monitor, script) ? ". " : " (not only for this script). ", ruleText(monitor)),
+      make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), ". ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
 }
@@ -115,7 +115,7 @@ function gapText({ schedule }, monitors, hasOwn) {
 function expectations({ script, as_of: now }, monitors) {
   const due = (/** @type {string | undefined} */ time) => (time ? [Date.parse(time) < Date.parse(now) ? "Daybook is still waiting for the run that was due " : "The next run is due ", timeElement(time), ". "] : null);
   const stated = monitors.filter(statedText);
-  if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), make("small", null, due(monitor.next_due?.[0]))));
+  if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0]))));
   const { schedule, schedule_count: count } = script;
   if (!schedule) return make("span", null, "At no fixed time, as far as Daybook can tell from its runs.");
   return make("div", null, scheduleText(schedule), " on ", nameOf(schedule.host_name), make("small", null, schedule.expectation !== "stated" && "Daybook learned this schedule from earlier runs. ",
