@@ -210,7 +210,7 @@ struct ValueHabit {
         guard names.contains(field), !text.isEmpty, typed.first != "*", typed.last != "*" else {
             return typed
         }
-        doubt = "a field matches only a whole name, and a part of one needs stars"
+        doubt = "this matches only a whole name. To find a part of a name, put * before and after it"
         return Wildcards.spell([""] + Wildcards.split(text, at: "*").filter { !$0.isEmpty } + [""])
     }
 }

@@ -60,6 +60,9 @@ static const unsigned char directory_js[] = {
 static const unsigned char dom_js[] = {
 #embed "files/dom.js"
 };
+static const unsigned char earlier_matches_js[] = {
+#embed "files/earlier-matches.js"
+};
 static const unsigned char earlier_runs_js[] = {
 #embed "files/earlier-runs.js"
 };
@@ -326,6 +329,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(day_charts_js, "day-charts.js"),
     FILE_OF(directory_js, "directory.js"),
     FILE_OF(dom_js, "dom.js"),
+    FILE_OF(earlier_matches_js, "earlier-matches.js"),
     FILE_OF(earlier_runs_js, "earlier-runs.js"),
     FILE_OF(erasure_matches_js, "erasure-matches.js"),
     FILE_OF(erasure_records_js, "erasure-records.js"),
