@@ -14,8 +14,8 @@ extension Flag {
         ).withoutVariable,
         .value(
             "before", "TIME",
-            "only events that started before TIME. Dates are in the application's time zone, "
-                + "or else in UTC"
+            "only events that started before TIME. Dates are in UTC, unless your token belongs to "
+                + "an application with another time zone"
         ).withoutVariable,
     ]
 

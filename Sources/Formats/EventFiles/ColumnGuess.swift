@@ -67,10 +67,10 @@ struct ColumnGuess {
         self.rows = rows
         // Rows with a cell more or less may stand between the header and the first regular one.
         let head = best.all[..<best.dated[0]]
-        let sameWidth: TableSample.Row? = head.last {
-            $0.cells.count == best.width && best.width > 2
-        }
-        let above: TableSample.Row? = sameWidth ?? head.last
+        let last = head.last?.cells.prefix(Self.columnLimit) ?? []
+        let isIrregular = last.count > 2 && last.contains { CellTime.time($0) != nil }
+        let above: TableSample.Row? =
+            head.last { isIrregular && $0.cells.count == best.width } ?? head.last
         // A row with a mistake in its date is no header, and must not be skipped.
         let isData: Bool =
             above?.cells.count == best.width
@@ -274,7 +274,10 @@ struct ColumnGuess {
         }
         func shown(_ column: Int) -> String {
             let name = keys[column].isEmpty ? "column \(column + 1)" : header?.cells[column] ?? ""
-            let cell = rows.map { $0[column] }.first { !$0.isEmpty } ?? ""
+            let cell =
+                rows.map { $0[column] }.first { !$0.isEmpty }?.prefix(200).split(
+                    whereSeparator: \.isWhitespace
+                ).joined(separator: " ") ?? ""
             return "\(name.abbreviated) (“\(cell.count > 32 ? cell.prefix(31) + "…" : cell)”)"
         }
         let free = columns.filter { !sources.values.joined().contains($0) }

@@ -46,6 +46,7 @@ package struct ColumnHints {
         "errorlevel", "resultcode", "lastresult", "lasttaskresult",
     ]
 
+    /// Also in languages that the outcome's rules do not know.
     private static let errorWords: Set<String> = [
         "error", "errors", "errores", "erro", "erros", "errore", "errori", "erreur", "erreurs",
         "eroare", "erori", "hata", "błąd", "blad", "chyba", "hiba", "virhe", "fejl", "feil",
@@ -54,6 +55,9 @@ package struct ColumnHints {
     /// Alone, these are about the run. After another word they count items, as in `mails_failed`.
     private static let failureWords: Set<String> = [
         "failed", "failures", "interrupted", "aborted", "cancelled", "crashed", "killed",
+    ]
+    private static let runWords: Set<String> = [
+        "is", "was", "has", "final", "overall", "run", "job", "task", "state", "result", "summary",
     ]
     /// With these, a number is no count of errors.
     private static let errorMeasures: Set<String> = [
@@ -114,19 +118,19 @@ package struct ColumnHints {
     }
     /// Whether its numbers count the items that a run could not handle.
     var countsItems: Bool {
-        words.count > 1 && !Self.failureWords.isDisjoint(with: words) && !isExitCodeOrError
+        !isAboutRun && !Self.failureWords.isDisjoint(with: words) && !isExitCodeOrError
     }
-    /// Whether it is the status of the whole run, and not of a part.
+    /// Whether its last word is about the whole run, and not about a part.
+    var isAboutRun: Bool { words.dropLast().allSatisfy(Self.runWords.contains) }
     var isStatus: Bool {
-        ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
-            && words.dropLast().allSatisfy(["final", "overall", "run", "job", "task"].contains)
+        isAboutRun && ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
     }
     var isUTC: Bool { words.contains("utc") || words.contains("gmt") }
     var isExitCodeOrError: Bool { Self.errorKeys.contains(key) }
     /// Whether false is a failure.
     package var isSuccess: Bool {
         ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)
-            || words.count == 2 && ["ok", "success"].contains(words[1])
+            || words.count == 2 && ["ok", "success", "successful", "succeeded"].contains(words[1])
                 && !["not", "no", "non"].contains(words[0])
     }
     var isMessage: Bool { ["message", "msg", "meldung", "mensaje", "mensagem"].contains(key) }

@@ -21,7 +21,7 @@ package struct EventConstant: Equatable, Sendable {
     package init(_ text: String) throws(UnreadableFile) {
         let parts: [String] = text.split(ascii: "=", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[1].isEmpty else {
-            throw UnreadableFile("expected PARAMETER=VALUE, such as host_name=fms1")
+            throw UnreadableFile("expected FIELD=VALUE, such as host_name=fms1")
         }
         let key = ColumnKey(parts[0])
         guard let name: String = Self.names.first(where: { ColumnKey($0) == key }) else {

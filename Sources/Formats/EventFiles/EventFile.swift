@@ -333,7 +333,7 @@ package struct EventFile {
         if let error = JSONSample(text.bytes, from: start).error(options) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
-            remarks.append("--columns is ignored: for JSON, write PARAMETER=MEMBER")
+            remarks.append("--columns is ignored: for JSON, write FIELD=MEMBER")
         }
         text.read(to: start)
         return JSONEvents(options, isWrapped: wrapped != nil)

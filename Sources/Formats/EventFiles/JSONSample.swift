@@ -54,7 +54,9 @@ struct JSONSample {
                     continue
                 } else if path.isEmpty {
                     cells[name] = text(value)
-                } else if let role = Self.role(of: name), !name.contains(".") {
+                } else if let role = Self.role(of: name), !name.contains("."),
+                    role != .status || ColumnHints(column).isStatus
+                {
                     nested[role, default: []].insert(column)
                     cells[column] = text(value)
                 }
@@ -101,7 +103,8 @@ struct JSONSample {
     private var table: TableSample {
         var text = TextWindow()
         // Several members in one role describe a run's parts.
-        let taken = Set(names.compactMap(Self.role))
+        var taken = Set(names.compactMap(Self.role))
+        if names.contains(where: { ColumnHints($0).isSuccess }) { taken.insert(.status) }
         let names: [String] =
             names
             + Role.allCases.flatMap { role in

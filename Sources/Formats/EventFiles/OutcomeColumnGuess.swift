@@ -13,7 +13,7 @@ struct OutcomeColumnGuess {
     func uses(among free: [Int]) -> [(target: String, column: Int)] {
         let deciding = deciding
         let hasStatus = deciding.contains { column in
-            ["success", "ok"].contains(hints[column].key)
+            ["success", "ok"].contains(hints[column].key) && !rows.contains { $0[column].isEmpty }
                 || rows.contains { StatusWords.isGood($0[column]) }
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
@@ -52,26 +52,27 @@ struct OutcomeColumnGuess {
     /// What is open about the outcomes. `shown` names a column.
     func doubts(among free: [Int], _ shown: (Int) -> String) -> [String] {
         var doubts: [String] = []
+        let uses = uses(among: free)
         if let status = announcement {
             doubts.append(
                 "Rows with “\(status.abbreviated)” become runs that never end. If other rows end them, remove them first."
             )
-        } else if deciding.isEmpty, uses(among: free).isEmpty {
+        } else if deciding.isEmpty, uses.isEmpty {
             doubts.append(
                 "No column seems to say how a run ended, so none counts as failed. If one does, add outcome=COLUMN to --columns, or notes.error=COLUMN for exit codes and errors."
             )
         }
-        let used = uses(among: free).map(\.column)
+        let used = uses.map(\.column)
         for column in deciding where hints[column].key == "errors" && !used.contains(column) {
             guard rows.contains(where: { reportsError($0[column]) }) else { continue }
             doubts.append(
                 "\(shown(column)) fails a run unless it is empty or zero. If it should not, add notes.problems=errors to --columns."
             )
         }
-        for (target, column) in uses(among: free) {
+        for (target, column) in uses {
             if target == "notes.error", !hints[column].isExitCodeOrError {
                 doubts.append(
-                    "\(shown(column)) fails a run wherever it is not zero. If it only counts items, leave out notes.error."
+                    "\(shown(column)) fails a run unless it is empty, zero or false. If it only counts items, leave out notes.error."
                 )
             }
             if target == "notes.error_message" {
@@ -96,22 +97,25 @@ struct OutcomeColumnGuess {
 
     /// Flags of success, an error or a message among `others`, or an error beside a status among `free`.
     private func otherSigns(_ others: [Int], free: [Int]) -> [(target: String, column: Int)] {
-        let flags = others.filter {
-            // `mails_ok` with numbers counts items.
-            hints[$0].isSuccess
-                && (hints[$0].words.count == 1 || hints[$0].key == "issuccess"
-                    ? isFlag($0) : isTrueOrFalse($0))
+        let flags = others.filter { column in
+            // `mails_ok` with nothing but zeros is more likely a count.
+            hints[column].isSuccess && isFlag(column)
+                && (hints[column].isAboutRun || rows.contains { $0[column] != "0" })
         }
         if let first = flags.first {
             return [("notes.success", first)]
                 + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }
         }
-        let error = (others + free.filter(explainsStatus)).first { column in
-            hints[column].isError && (!hints[column].countsItems || isTrueOrFalse(column))
+        let errors = (others + free.filter(explainsStatus)).filter { column in
+            hints[column].isError && (!hints[column].countsItems || isFlag(column))
                 && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
         }
-        if let error, !hints.contains(where: { $0.key == "error" }) {
-            return [("notes.error", error)]
+        if !errors.isEmpty, !hints.contains(where: { $0.key == "error" }) {
+            // A flag such as `cancelled` must not displace an error's text or code.
+            let (flag, other) = (errors.first(where: isFlag), errors.first { !isFlag($0) })
+            return zip(["notes.error", "notes.errors"], [other, flag].compactMap { $0 }).map {
+                ($0, $1)
+            }
         }
         let message = others.first { column in
             hints[column].isMessage
@@ -131,10 +135,6 @@ struct OutcomeColumnGuess {
             && !statuses.contains {
                 StatusWords.isGood($0) || $0.contains("skip") || $0.contains("warn")
             }
-    }
-
-    private func isTrueOrFalse(_ column: Int) -> Bool {
-        isFlag(column) && !rows.contains { Int($0[column]) != nil }
     }
 
     func isFlag(_ column: Int) -> Bool {

@@ -125,7 +125,7 @@ struct TimeColumnGuess {
     }
 
     /// A row that knows its duration was written after the run, unless its time is named like
-    /// `submitted`. The other reading wins if far fewer runs overlap in it.
+    /// `submitted` or `run_id`. The other reading wins if far fewer runs overlap in it.
     private func isEnd(_ time: [Int], of duration: Int, as target: String) -> Bool {
         let runs: [(time: Double, length: Double)] = rows.compactMap { row in
             guard let seconds = CellTime.seconds(text(time, row)),
@@ -138,7 +138,8 @@ struct TimeColumnGuess {
         let precision: Double = hasSeconds ? 1 : 60
         let asStart = pairs.count { $0.length > $1.time - $0.time + precision }
         let asEnd = pairs.count { $1.length > $1.time - $0.time + precision }
-        let isEarly: Bool = hints[time[0]].isBookkeeping && !hints[time[0]].isModification
+        let hint: ColumnHints = hints[time[0]]
+        let isEarly: Bool = hint.isBookkeeping && !hint.isModification || hint.words.last == "id"
         return isEarly ? asStart > 4 * asEnd : asEnd <= 4 * asStart
     }
 

@@ -210,7 +210,8 @@ struct ValueHabit {
         guard names.contains(field), !text.isEmpty, typed.first != "*", typed.last != "*" else {
             return typed
         }
-        doubt = "this matches only a whole name. To find a part of a name, put * before and after it"
+        doubt =
+            "this matches only a whole name. To find a part of a name, put * before and after it"
         return Wildcards.spell([""] + Wildcards.split(text, at: "*").filter { !$0.isEmpty } + [""])
     }
 }

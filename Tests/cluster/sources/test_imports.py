@@ -217,7 +217,7 @@ class TestApplications:
 
     def test_the_application_flag_says_that_it_does_not_move_recorded_events(self, box, importer):
         path = importer.file({})
-        box.run("append", path).expect(0, "add --application NAME before the first import")
+        box.run("append", path).expect(0, "add --application SLUG before the first import")
         box.run("append", path, "--application", "at").expect(0, "also if that is not at")
         assert [row["application"] for row in importer.rows(f"{path.name}.")] == [""]
 

@@ -116,6 +116,7 @@ def test_a_log_with_one_time_has_finished_runs_and_its_unknown_statuses_are_name
     [
         ("timestamp", ((5, 300), (30, 60)), "end"),
         ("timestamp", ((0, 60), (1, 600), (11, 60), (12, 300)), "start"),
+        ("run_id", ((0, 300), (30, 60)), "start"),
         ("submitted", ((0, 300), (30, 60)), "start"),
         ("submitted", ((5, 300), (6, 60), (16, 600), (17, 60)), "end"),
     ],
@@ -207,6 +208,27 @@ def test_only_a_success_overrules_an_error(append, status, outcomes):
 def test_a_short_first_row_does_not_hide_the_header(append):
     log = "at,job,status,mails\n2026-11-24 07:00,A,crashed\n" + "".join(f"2026-11-24 08:0{n},A,ok,1\n" for n in range(3))
     assert "3 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "at,was_successful\n2026-11-24 08:00,0\n",
+        "at,job_failed\n2026-11-24 08:00,1\n",
+        "at,cancelled,error_message\n2026-11-24 08:00,false,boom\n",
+        "at,cancelled,error_message\n2026-11-24 08:00,true,\n2026-11-24 09:00,false,none\n",
+        "at,ok,error_text\n2026-11-24 08:00,,boom\n",
+        '{"at":"2026-11-24 08:00","error":"disk full","cache":{"status":"ok"}}\n',
+        '{"at":"2026-11-24 08:00","succeeded":false,"run":{"status":"done"}}\n',
+    ],
+)
+def test_no_other_column_hides_a_failure(append, log):
+    assert ", 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_a_title_as_wide_as_the_table_is_no_header(append):
+    log = "Report,nightly,v2\nat,job,status,\n2026-11-24 08:00,A,ok\n"
+    assert "Report" not in suggested(append, log)[1]
 
 
 def test_no_advice_promises_to_pass_a_run_that_its_error_fails(append):

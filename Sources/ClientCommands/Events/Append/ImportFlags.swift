@@ -18,7 +18,7 @@ package enum ImportFlags {
             "columns", "NAMES",
             "which column holds which field: FIELD=COLUMN,…; or a field for each column, in order"),
         .repeated(
-            "set", "PARAMETER=VALUE", "value for events that have none, such as host_name=fms1",
+            "set", "FIELD=VALUE", "value for events that have none, such as host_name=fms1",
             variable: "DAYBOOK_APPEND_SET"),
         .toggle("derive-id", "make a unique_id from the contents of each row that has none"),
         .toggle("other-to-notes", "put all other columns into notes, under their names"),

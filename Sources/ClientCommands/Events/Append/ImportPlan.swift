@@ -190,7 +190,7 @@ struct ImportPlan {
             warnings.printOnce(
                 "the token belongs to no application, so these events can be read only with access "
                     + "to all applications, and their local times are read as UTC. To change that, add "
-                    + "--application NAME before the first import")
+                    + "--application SLUG before the first import")
         }
         let recorded: [DateOrder] = recordedOrders
         if recorded.isEmpty {

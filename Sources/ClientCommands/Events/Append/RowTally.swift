@@ -212,7 +212,7 @@ struct RowTally {
     func explainEarlierEvents(application: String?) {
         // Scheduled imports of a growing log repeat and revise rows, and cron would mail each note.
         let isWatched: Bool = StandardStream.error.isTerminal
-        if hasKnownRows, hasColumns && isWatched || application != nil {
+        if hasKnownRows, hasColumns && isWatched && !hasOtherFlags || application != nil {
             let other: String = application.map { " (also if that is not \($0))" } ?? ""
             let advice: String? = renewal.map { " To make them match this file, add \($0)" }
             Warnings.print(

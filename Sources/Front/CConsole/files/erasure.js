@@ -89,7 +89,7 @@ async function preview(given, report, signal) {
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. Afterwards, Daybook ignores any new event that has the ID of an erased one.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "Daybook also erases the text from its old copies of your alert settings.",
-    !query && "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
+    query ? "Events that arrive after this preview are not erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
     OTHER_COPIES], "soft")] };
 }
 
@@ -143,7 +143,7 @@ function confirmation(plan, texts) {
       }
       const result = await eraseEvents(plan, reason, report);
       if (!result.failure) await eraseRecords(plan, reason, result);
-      else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records or from its old copies of your alert settings."];
+      else if (plan.quotes) result.warnings = ["The text was not erased from Daybook's activity records.", OLD_ALERTS_STAY];
       // The dialog may be gone by now.
       say(`${plural(result.erased, "event")} erased${result.failure || result.refused.length ? `, of ${count}` : ""}`);
       return (next, signal) => follow(plan, result, next, signal);

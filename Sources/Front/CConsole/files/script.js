@@ -95,7 +95,7 @@ function hostList({ script, hosts, days }) {
     host.last_run && make("span", null, runLink(host.last_run), " ", outcomeText(host.last_run)), scheduleText(host.schedule),
   ]);
   return section("hosts", `Runs by host in the last ${plural(days.length, "day")}`, hosts.length < script.host_count && make("span", { class: "soft" }, `${hosts.length.toLocaleString("en")} of ${script.host_count.toLocaleString("en")}`),
-    table(["Host", "Runs", "Failed", "Median duration", "Last run", "Schedule"], rows, "There are none."));
+    table(["Host", "Runs", "Failed", "Typical duration", "Last run", "Schedule"], rows, "There are none."));
 }
 
 /** @param {Row} report */

@@ -49,7 +49,7 @@ async function estimate(policy, derivedBytes, signal) {
     }
     from = page.next;
   }
-  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), size(Math.max(freed, 0)),
+  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), freed < 0 ? `none (adds ${size(-freed)})` : size(freed),
     expired ? `about ${size(Math.min(expired * BYTES_PER_EVENT, derivedBytes))}` : size(0)];
 }
 
