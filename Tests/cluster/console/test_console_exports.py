@@ -42,7 +42,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert all(line.get("unique_id") != "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("does not notice missing events")
+            expect(page.locator("#about")).to_contain_text("does not prove that no event is missing")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             complete = download(page, "complete")
             expect_strict(complete, key)
@@ -130,7 +130,7 @@ class TestImportedMonth:
             expect(status).to_have_text("The file will have 2 events.")
             complete = download(page, "complete")
             expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
-            expect(others).to_contain_text("went missing before that day.")
+            expect(others).to_contain_text("none has been removed since the import.")
             assert ids_in(complete) == ["03-10", "03-11"]
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the key").click()

@@ -319,7 +319,6 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
         assert current() == (None, None, []), "the setting after a preview"
         page.get_by_label("I understand").check()
         press(page, "Save")
-        press(page, "Close")
         expect(page.locator("#schedule")).to_contain_text("Events of planoorder are deleted after 30 days")
         assert current() == ("expire:400", 86400, ["planoorder:30"])
 

@@ -65,7 +65,7 @@ async function dryRun(path, body, report, signal) {
       removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
     notes([await keptOldText(body.policy, signal), ...await previewWarnings(body.policy, signal)], "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
-      body.policy.startsWith("expire") && "Daybook also deletes its old records of who logged in, searched or exported."], "soft")] };
+      body.policy.startsWith("expire") && "The same time limit applies to the records of who logged in, searched or exported."], "soft")] };
 }
 
 /** @param {AbortSignal} pageSignal */
@@ -158,7 +158,8 @@ export async function changeSetting(pageSignal) {
       run: async () => {
         await requireUnchanged(current);
         await ask("/v1/retention", { body: { ...setting, confirm: true } });
-        return async (next) => next(make("p", { id: "result" }, make("b", null, "Saved. "), scheduleText(setting)));
+        say("The setting is saved");
+        return null;
       } } };
   }, pageSignal);
 }

@@ -81,7 +81,7 @@ function collectorWay(address) {
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
     notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
-      "Always run the command from the same folder, where it saves how far it has read."]));
+      "The command saves its progress in the file `collect.state`, so start it in the same folder each time."]));
 }
 
 /** @param {Address} address */

@@ -22,8 +22,8 @@ import { day, zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "With the command below, your auditor can check that no event was changed or taken out. The file also shows who logged in or changed settings.",
-  tar: "With the command below, your auditor can check that no event was changed. The command does not notice missing events.",
+  complete: "With the command below, your auditor can check that no event was changed or taken out. The file may also show who logged in or changed settings.",
+  tar: "With the command below, your auditor can check that no event was changed. This kind of archive does not prove that no event is missing.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `Daybook received these events only from ${day(start)} on. Your auditor cannot check whether any went missing before that day.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events were imported into Daybook later, starting on ${day(start)}. The archive can prove only that none has been removed since the import.`,
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 

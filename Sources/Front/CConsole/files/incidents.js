@@ -71,7 +71,7 @@ function incidentRow(incident, page) {
     make("td", { class: "what" }, make("p", null, make("span", { class: "sentence" }, withWholeDurations(incident.reason ?? causeText(incident))), make("small", null, "Alert raised ", timeElement(incident.opened_at), run ? [" · on ", nameOf(run.host_name)] : null,
       link(run, incident.problem === "overdue" ? "Open the last run" : "Open the run")))),
     make("td", { class: "state" }, closedAt ? [closing && incident.ending === "withdrawn" ? "Ended, but not recovered" : ENDINGS[incident.ending] ?? incident.ending, make("small", null, timeElement(closedAt), link(closing, "Open the run that ended it"))]
-      : make("small", null, incident.notified_at ? ["Message queued ", timeElement(incident.notified_at)] : "No message sent"),
+      : make("small", null, incident.notified_at ? "Open" : "Open, no message sent"),
       make("small", null, `monitor ${incident.monitor}`)),
     !closedAt && may("scripts/dismiss") && may("audit_events_fmp/index") && make("td", { class: "act" }, run && make("button", {
       class: "quiet", "data-key": `dismiss ${incident.id}`, "aria-label": `Dismiss: ${run.script_name} (${PROBLEMS[incident.problem]?.label.toLowerCase()})`, onclick: () => dismiss(incident, page),

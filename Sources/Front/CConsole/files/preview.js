@@ -13,7 +13,7 @@ import { actionForm, changeError, errorText, openDialog } from "./forms.js";
  * @typedef {object} Action
  * @property {string} label of its button
  * @property {Child[]} fields the confirmation
- * @property {(given: FormData, report: Report) => Promise<Follow>} run makes the change that the preview showed; it throws if it stopped before
+ * @property {(given: FormData, report: Report) => Promise<Follow | null>} run makes the change that the preview showed; it throws if it stopped before, and null closes the dialog
  * @typedef {(report: Report, signal: AbortSignal) => Promise<void>} Follow reports the result, until it is final or the dialog closes
  */
 
@@ -48,6 +48,7 @@ export async function previewDialog(title, fields, preview, pageSignal, startsAt
   const confirm = async (action, given) => {
     isChanging = true;
     const follow = await action.run(given, report).finally(() => { isChanging = false; }).catch((error) => { report(); throw error; });
+    if (!follow) { close(); return; }
     enter();
     dialog.append(make("div", { class: "actions" }, closeButton("Close")));
     await follow(report, open.signal).catch((error) => { if (!open.signal.aborted) status.append(make("p", { class: "bad" }, errorText(error))); });

@@ -72,9 +72,10 @@ function describeSchedule(schedule, cluster) {
 /** @param {HTMLElement} activity @param {Row} cluster */
 function showActivity(activity, { compaction }) {
   const { run, pending_erasures: erasures } = compaction ?? {};
-  const ending = run?.state === "completed" ? "is complete" : "did not complete. Settings > Status says what to do";
+  const began = run && whole(run.started_at);
   setActivity(activity, [
-    run && `The clean-up that began on ${whole(run.started_at)} ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : ending}.`,
+    run && (run.state === "completed" ? `Daybook last looked for old data to delete on ${began}.`
+      : `The clean-up that began on ${began} ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "did not complete. Settings > Status says what to do"}.`),
     erasures > 0 && `Still to be deleted from disk: ${plural(erasures, "erasure")}.`]);
 }
 

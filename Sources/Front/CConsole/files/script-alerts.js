@@ -36,7 +36,7 @@ export function alertReader() {
   const selects = new Map();
   const none = { monitors: [], incidents: [], notifications: [], available: null, evaluated: true };
   return async (report, signal) => {
-    if (!may("monitors/index")) return { ...none, unknown: "Only administrators can see who gets alerts." };
+    if (!may("monitors/index")) return { ...none, unknown: "Your access does not let you see who gets alerts." };
     return readAlerts(report, selects, signal).catch((error) => ({ ...none, unknown: `The monitors could not be read: ${errorText(error)}` }));
   };
 }
@@ -117,7 +117,7 @@ function expectations({ script, as_of: now }, monitors) {
   const stated = monitors.filter(statedText);
   if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0]))));
   const { schedule, schedule_count: count } = script;
-  if (!schedule) return make("span", null, "At no fixed time, as far as Daybook can tell from its runs.");
+  if (!schedule) return make("span", null, "Daybook has found no regular schedule in this script's runs.");
   return make("div", null, scheduleText(schedule), " on ", nameOf(schedule.host_name), make("small", null, schedule.expectation !== "stated" && "Daybook learned this schedule from earlier runs. ",
     !schedule.retired && due(schedule.next_due), count > 1 && `${count.toLocaleString("en")} hosts have a schedule. They are listed below.`));
 }
