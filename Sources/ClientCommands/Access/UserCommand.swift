@@ -37,7 +37,7 @@ package enum UserCommand {
             summary: "change a user's access, password or name",
             details: """
                 Only what you name changes. --access replaces the access that the user had, in all
-                applications; --access none stops the user from logging in. Tokens that the user made are then
+                applications; --access none removes all rights and blocks logins. Tokens that the user made are then
                 listed, and go on working without --revoke-tokens.
                 A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
@@ -72,7 +72,7 @@ package enum UserCommand {
     private static let userFlags: [Flag] = [
         .value(
             "access", "LEVEL",
-            "viewer, editor or administrator; none stops the user from logging in"
+            "viewer, editor or administrator; none removes all rights and blocks logins"
         )
         .withoutVariable,
         .value("application", "SLUG", "the application that --access is for, such as planox2"),

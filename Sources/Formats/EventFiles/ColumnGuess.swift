@@ -65,10 +65,10 @@ struct ColumnGuess {
         separator = best.separator
         let rows: [[String]] = best.dated.map { best.all[$0].cells }
         self.rows = rows
-        // Rows with a cell more or less may stand between the header and the first regular one.
+        // Comments, and rows with a cell more or less, may stand between the header and the first regular one.
         let head = best.all[..<best.dated[0]]
         let last = head.last?.cells.prefix(Self.columnLimit) ?? []
-        let isIrregular = last.count > 2 && last.contains { CellTime.time($0) != nil }
+        let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
         let above: TableSample.Row? =
             head.last { isIrregular && $0.cells.count == best.width } ?? head.last
         // A row with a mistake in its date is no header, and must not be skipped.

@@ -52,7 +52,7 @@ package struct ColumnHints {
         "eroare", "erori", "hata", "błąd", "blad", "chyba", "hiba", "virhe", "fejl", "feil",
         "ошибка",
     ]
-    /// Alone, these are about the run. After another word they count items, as in `mails_failed`.
+    /// These are about the run in `job_failed`, but count items in `mails_failed`.
     private static let failureWords: Set<String> = [
         "failed", "failures", "interrupted", "aborted", "cancelled", "crashed", "killed",
     ]

@@ -1,4 +1,5 @@
 import JSON
+import Records
 
 /// The first objects of a JSON text, to tell a log with other names from a file of events.
 struct JSONSample {
@@ -56,6 +57,7 @@ struct JSONSample {
                     cells[name] = text(value)
                 } else if let role = Self.role(of: name), !name.contains("."),
                     role != .status || ColumnHints(column).isStatus
+                        || OutcomeDecision.reportsFailure(status: text(value))
                 {
                     nested[role, default: []].insert(column)
                     cells[column] = text(value)
@@ -103,8 +105,7 @@ struct JSONSample {
     private var table: TableSample {
         var text = TextWindow()
         // Several members in one role describe a run's parts.
-        var taken = Set(names.compactMap(Self.role))
-        if names.contains(where: { ColumnHints($0).isSuccess }) { taken.insert(.status) }
+        let taken = Set(names.compactMap(Self.role))
         let names: [String] =
             names
             + Role.allCases.flatMap { role in

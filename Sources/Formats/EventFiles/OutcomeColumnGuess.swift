@@ -19,7 +19,10 @@ struct OutcomeColumnGuess {
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
         let unnamed = others.filter(isStatus)
         let statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
-        let signs = unnamed.isEmpty ? otherSigns(others, free: free) : []
+        let flags = others.filter { hints[$0].isSuccess && isRunFlag($0) }
+        let hasVerdict = !unnamed.isEmpty || flags.contains { hints[$0].isAboutRun }
+        let signs =
+            naming(flags, ["success", "ok"]) + (hasVerdict ? [] : errors(among: others, free: free))
         // The import names the values of a status that it does not know.
         let unknown =
             statuses.isEmpty && deciding.isEmpty
@@ -70,9 +73,9 @@ struct OutcomeColumnGuess {
             )
         }
         for (target, column) in uses {
-            if target == "notes.error", !hints[column].isExitCodeOrError {
+            if ["notes.error", "notes.errors"].contains(target), !hints[column].isExitCodeOrError {
                 doubts.append(
-                    "\(shown(column)) fails a run unless it is empty, zero or false. If it only counts items, leave out notes.error."
+                    "\(shown(column)) fails a run unless it is empty, zero or false. If it only counts items, leave out \(target)."
                 )
             }
             if target == "notes.error_message" {
@@ -95,27 +98,26 @@ struct OutcomeColumnGuess {
         return doubts
     }
 
-    /// Flags of success, an error or a message among `others`, or an error beside a status among `free`.
-    private func otherSigns(_ others: [Int], free: [Int]) -> [(target: String, column: Int)] {
-        let flags = others.filter { column in
-            // `mails_ok` with nothing but zeros is more likely a count.
-            hints[column].isSuccess && isFlag(column)
-                && (hints[column].isAboutRun || rows.contains { $0[column] != "0" })
-        }
-        if let first = flags.first {
-            return [("notes.success", first)]
-                + zip(["notes.ok"], flags.dropFirst()).map { ($0, $1) }
-        }
+    /// Gives the columns those of the names in notes that no column has already.
+    private func naming(_ columns: [Int], _ names: [String]) -> [(target: String, column: Int)] {
+        let unused = names.filter { name in !hints.contains { $0.key == name } }
+        return zip(unused, columns).map { ("notes." + $0, $1) }
+    }
+
+    /// Whether it says yes or no about a run. `mails_ok` with 0 and 1 counts items.
+    private func isRunFlag(_ column: Int) -> Bool {
+        isFlag(column) && (hints[column].isAboutRun || !rows.contains { Int($0[column]) != nil })
+    }
+
+    /// Errors or a message among `others`, or an error beside a status among `free`.
+    private func errors(among others: [Int], free: [Int]) -> [(target: String, column: Int)] {
         let errors = (others + free.filter(explainsStatus)).filter { column in
-            hints[column].isError && (!hints[column].countsItems || isFlag(column))
+            hints[column].isError && (!hints[column].countsItems || isRunFlag(column))
                 && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
         }
         if !errors.isEmpty, !hints.contains(where: { $0.key == "error" }) {
-            // A flag such as `cancelled` must not displace an error's text or code.
-            let (flag, other) = (errors.first(where: isFlag), errors.first { !isFlag($0) })
-            return zip(["notes.error", "notes.errors"], [other, flag].compactMap { $0 }).map {
-                ($0, $1)
-            }
+            let filled = errors.filter { column in rows.contains { reportsError($0[column]) } }
+            return naming(filled + errors.filter { !filled.contains($0) }, ["error", "errors"])
         }
         let message = others.first { column in
             hints[column].isMessage

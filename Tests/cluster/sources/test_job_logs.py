@@ -214,6 +214,14 @@ def test_a_short_first_row_does_not_hide_the_header(append):
     "log",
     [
         "at,was_successful\n2026-11-24 08:00,0\n",
+        "at,success,mails_ok\n2026-11-24 08:00,false,true\n2026-11-24 09:00,,true\n",
+        "at,files_ok,rc\n2026-11-24 08:00,1,2\n2026-11-24 09:00,0,0\n2026-11-24 10:00,0,0\n",
+        "at,backup_succeeded,error_message\n2026-11-24 08:00,true,boom\n",
+        "at,errors,cancelled,error_message\n2026-11-24 08:00,2,false,\n",
+        "at,cancelled,error_message,rc\n2026-11-24 08:00,false,,1\n",
+        "at,job,rc\n# nightly\n2026-11-24 08:00,A,0\n2026-11-24 09:00,A,3\n",
+        '{"at":"2026-11-24 08:00","passed":12,"result":{"status":"failed"}}\n',
+        '{"at":"2026-11-24 08:00","rc":0,"backup":{"status":"failed"}}\n',
         "at,job_failed\n2026-11-24 08:00,1\n",
         "at,cancelled,error_message\n2026-11-24 08:00,false,boom\n",
         "at,cancelled,error_message\n2026-11-24 08:00,true,\n2026-11-24 09:00,false,none\n",
@@ -223,7 +231,7 @@ def test_a_short_first_row_does_not_hide_the_header(append):
     ],
 )
 def test_no_other_column_hides_a_failure(append, log):
-    assert ", 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
+    assert ", 1 failed" in append(log, *suggested(append, log), "--dry-run", code=int("#" in log)).stdout
 
 
 def test_a_title_as_wide_as_the_table_is_no_header(append):

@@ -9,7 +9,8 @@ import secrets
 import socket
 from pathlib import Path
 
-LOWEST = 10_000
+# Browsers refuse port 10080.
+LOWEST = 10_100
 # Ports are reserved in units of this many.
 UNIT = 10
 

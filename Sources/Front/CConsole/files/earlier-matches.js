@@ -35,7 +35,7 @@ function matchLine(row) {
 /**
  * Reads the same events as the search once more, so call it only when that has reached its end.
  * @param {Query} query @param {Set<string | undefined>} found the ids of all its rows @param {AbortSignal} signal
- * @returns {Promise<HTMLElement | null>} null if there are none
+ * @returns {Promise<HTMLElement | null>} null if there is nothing to say
  */
 export async function earlierMatches(query, found, signal) {
   /** @type {Row[]} */
@@ -47,7 +47,7 @@ export async function earlierMatches(query, found, signal) {
   }
   const isNewerThanSearch = (/** @type {Row} */ row) => Date.parse(row.recorded_at) > Date.parse(query.time ?? "");
   const events = new Map(rows.filter((row) => row.unique_id && !row.erased && !found.has(row.unique_id) && !isNewerThanSearch(row)).map((row) => [row.unique_id, row]));
-  if (!events.size) return rows.length < READ_LIMIT ? null : make("p", { class: "soft" }, "To search all earlier versions of events too, choose a shorter period.");
+  if (!events.size) return rows.length < READ_LIMIT ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier versions of events. To search them too, choose a shorter period.");
   const count = `${rows.length >= READ_LIMIT ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
   return make("details", { id: "earlier-matches", open: events.size <= UNFOLDED_EVENTS },
     make("summary", null, `${count} matched your search before ${events.size === 1 ? "it was" : "they were"} changed`),

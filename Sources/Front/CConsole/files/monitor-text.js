@@ -51,7 +51,7 @@ export function coverageText({ watches }) {
   if (!watches?.summary || (watches.scheduled && !watches.unscheduled)) return false;
   const { scheduled, unscheduled } = watches;
   return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
-    ? `This monitor cannot report missed runs of ${scheduled ? "some scripts" : "its scripts"} yet, because they have not run regularly for long enough.`
+    ? `This monitor cannot report missed runs of ${scheduled ? "some scripts" : "its scripts"} until Daybook knows when they should run.`
     : "This monitor has no script to watch yet, so it cannot report a missed run.");
 }
 
