@@ -42,7 +42,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert all(line.get("unique_id") != "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("does not prove that no event is missing")
+            expect(page.locator("#about")).to_contain_text("choose the other signed archive")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             complete = download(page, "complete")
             expect_strict(complete, key)
@@ -149,7 +149,7 @@ class TestImportedMonth:
             both_verdicts(plain, key)
 
             page.get_by_label("Format").select_option("complete")
-            expect(status).to_contain_text("The file will have at least 3 events")
+            expect(status).to_contain_text("The file will have 3 events")
             expect(others).to_contain_text("1 event from outside")
             accessible(page, "the export of an imported month")
             console.take(page, "export-imported")

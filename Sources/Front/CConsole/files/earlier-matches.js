@@ -50,6 +50,6 @@ export async function earlierMatches(query, found, signal) {
   if (!events.size) return rows.length < READ_LIMIT ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier versions of events. To search them too, choose a shorter period.");
   const count = `${rows.length >= READ_LIMIT ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
   return make("details", { id: "earlier-matches", open: events.size <= UNFOLDED_EVENTS },
-    make("summary", null, `${count} matched your search before ${events.size === 1 ? "it was" : "they were"} changed`),
+    make("summary", null, `${count} ${events.size === 1 ? "has" : "have"} a match in an earlier version`),
     make("ul", null, [...events.values()].sort((one, other) => other.sequence - one.sequence).map(matchLine)));
 }

@@ -23,7 +23,7 @@ import { zoneName } from "./time.js";
  */
 const PROVES = {
   complete: "With the command below, your auditor can check that no event was changed or taken out. The file may also show who logged in or changed settings.",
-  tar: "With the command below, your auditor can check that no event was changed. This kind of archive does not prove that no event is missing.",
+  tar: "With the command below, your auditor can check that no event was changed. To prove that the list of events is complete, choose the other signed archive.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -78,7 +78,7 @@ async function promise(query, choice, signal) {
     return isEmpty ? `There are no events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
   const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
-  return `The file will have ${isExact && (choice.format !== "complete" || !query.filters.length) ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
+  return `The file will have ${isExact && (choice.format !== "complete" || may("events/replay")) ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
 }
 
 /**

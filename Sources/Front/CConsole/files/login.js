@@ -17,8 +17,8 @@ const LOGIN_ERRORS = {
   "email-not-found": "No user has this e-mail address.",
   "invalid-password": "The password is wrong.",
   "user-has-no-password": "This user has no password yet. An administrator can set one under Settings > People.",
-  "client-required": "This user has no access yet. An administrator can give it under Settings > People.",
-  "user-requires-role": "This user has no access. An administrator can give it under Settings > People.",
+  "client-required": "You have no access to Daybook yet. Ask an administrator to give you access under Settings > People.",
+  "user-requires-role": "You have no access to Daybook. Ask an administrator to give you access under Settings > People.",
 };
 
 /** The application that was last typed at a login in this browser. */

@@ -120,7 +120,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up yet. Type an address here to see how to set it up." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Daybook is not set up to send mail yet." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }))));
 }
 

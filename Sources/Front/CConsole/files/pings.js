@@ -38,7 +38,7 @@ export async function pingParts(signal) {
   };
   const form = may("tokens/create") ? await keyForm(signal, (host, secret) => {
     key = secret;
-    made.replaceChildren(make("p", null, make("b", null, `The key of ${host}`), " is filled in below. Copy the key now, because it is shown only once."), copyBlock(key, "Ping key", "ping-key"));
+    made.replaceChildren(make("p", null, "Here is ", make("b", null, `the key for ${host}`), ". Copy it now, because it is shown only once."), copyBlock(key, "Ping key", "ping-key"));
     draw();
   }) : make("p", null, "Ask an administrator for a ping key, the secret part of the address that your job calls.");
   const next = make("p", null, "After its first run, the job appears under ", make("a", { href: "#/scripts", target: "_blank" }, "Scripts"),
