@@ -175,14 +175,14 @@ class TestFirstAttempts:
             page.get_by_role("radio", name="Delete old events").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(dialog).to_contain_text("they were imported or changed in the last 180 days")
+            expect(dialog).to_contain_text("limit of 180 days counts from when an event was imported")
             expect(dialog).to_contain_text("it is recorded as new")
             visit.look(page, "retention-imported")
             press(page, "Back")
             page.locator("[name=days]").fill("9000")
             press(page, "Preview")
             expect(dialog).to_contain_text("more than 9,000 days ago")
-            expect(dialog).not_to_contain_text("Older events stay")
+            expect(dialog).not_to_contain_text("counts from when")
 
     def test_a_search_for_a_person_finds_what_somebody_else_changed_later(self, visit):
         changes = (("order-1", "maria"), ("order-1", "tom"), ("order-2", "lea"), ("order-3", "lea"))

@@ -54,7 +54,7 @@ export async function showConnect(_, signal) {
 }
 
 function tokenSource() {
-  return make("p", { id: "token-source" }, "Each of the other ways needs a token, which is a password for a program. ", may("tokens/create") && may("users/index")
+  return make("p", { id: "token-source" }, "For the ways below you need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
     ? ["Make a token under ", make("a", { href: "#/people" }, "Settings > People"), "."] : "An administrator can make a token for you.");
 }
 

@@ -23,7 +23,7 @@ import { zoneName } from "./time.js";
  */
 const PROVES = {
   complete: "With the command below, your auditor can check that no event was changed or taken out. The file may also show who logged in or changed settings.",
-  tar: "With the command below, your auditor can check that no event was changed. To prove that the list of events is complete, choose the other signed archive.",
+  tar: "With the command below, your auditor can check that no event was changed. To also prove that no event was removed, choose the other signed archive.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events reached Daybook after this period, for example in an import. The archive proves only that they have not been changed or removed since they arrived.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events reached Daybook later than they happened, as imported events do. The proof starts on the day that Daybook received them.`,
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 
@@ -128,7 +128,7 @@ function choiceLists(isNarrowed) {
   };
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
-      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none is missing)"]]),
+      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none was removed)"]]),
     choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
   ];
 }

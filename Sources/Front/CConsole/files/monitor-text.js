@@ -39,7 +39,7 @@ export function ruleText(monitor) {
     `Sends an alert when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
     stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns each script's schedule from its earlier runs.",
     monitor.grace_seconds > 0 ? `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`
-      : stated && monitor.grace_seconds !== 0 && "Daybook waits at least 5 minutes for a late run before it alerts.",
+      : stated && "Daybook waits at least 5 minutes for a late run before it alerts.",
     monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "A good run of any matching script closes the alert.",
   ].filter(Boolean).join(" ");
 }

@@ -175,7 +175,7 @@ async function askForPassword() {
   }
   await learn();
   const { dialog } = openDialog("Your password is changed", [
-    make("p", null, "You stay logged in here. Everywhere else, log in again with the new password."),
+    make("p", null, "You stay logged in here. On your other devices, log in again with the new password."),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))], "");
 }
 

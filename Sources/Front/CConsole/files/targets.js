@@ -73,7 +73,7 @@ export function targetName(kind, name) { return name === kind ? TARGET_KINDS[kin
 
 const secretField = () => make("label", null, "URL or key to send to",
   make("textarea", { name: "secret", class: "mono", rows: 3, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
-const kindField = () => select("kind", "Service", [["", "Choose …"], ...Object.entries(TARGET_KINDS)]);
+const kindField = () => select("kind", "Service", [["", "Choose …"], ...Object.entries({ ...TARGET_KINDS, ntfy: "Phone (ntfy)" })]);
 const testField = () => checkbox("test", "Send a test message now", true);
 
 /** @param {string} kind */
