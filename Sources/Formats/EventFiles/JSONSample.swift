@@ -55,10 +55,7 @@ struct JSONSample {
                     continue
                 } else if path.isEmpty {
                     cells[name] = text(value)
-                } else if let role = Self.role(of: name), !name.contains("."),
-                    role != .status || ColumnHints(column).isStatus
-                        || OutcomeDecision.reportsFailure(status: text(value))
-                {
+                } else if let role = Self.role(of: name), !name.contains(".") {
                     nested[role, default: []].insert(column)
                     cells[column] = text(value)
                 }
@@ -102,15 +99,22 @@ struct JSONSample {
             doubts: guess.doubts())
     }
 
+    /// The nested members that describe the whole run, or else the statuses of parts that have failed.
+    private func columns(in role: Role) -> [String] {
+        let paths: [String] = nested[role]?.sorted() ?? []
+        // Several times or durations are those of a run's parts.
+        guard role == .status else { return paths.count == 1 ? paths : [] }
+        let own: [String] = paths.filter { ColumnHints($0).isStatus }
+        guard own.isEmpty else { return own }
+        return paths.prefix(Self.nameLimit).filter { path in
+            objects.contains { OutcomeDecision.reportsFailure(status: $0[path] ?? "") }
+        }
+    }
+
     private var table: TableSample {
         var text = TextWindow()
-        // Several members in one role describe a run's parts.
         let taken = Set(names.compactMap(Self.role))
-        let names: [String] =
-            names
-            + Role.allCases.flatMap { role in
-                nested[role]?.count == 1 && !taken.contains(role) ? nested[role] ?? [] : []
-            }
+        let names: [String] = names + Role.allCases.filter { !taken.contains($0) }.flatMap(columns)
         for row in [names] + objects.map({ object in names.map { object[$0] ?? "" } }) {
             let cells = row.map { "\"\($0.replacing("\"", with: "\"\""))\"" }
             text.bytes += (cells.joined(separator: ",") + "\n").utf8

@@ -19,7 +19,8 @@ struct OutcomeColumnGuess {
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
         let unnamed = others.filter(isStatus)
         let statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
-        let flags = others.filter { hints[$0].isSuccess && isRunFlag($0) }
+        let all = others.filter { hints[$0].isSuccess && isRunFlag($0) }
+        let flags = all.filter { hints[$0].isAboutRun } + all.filter { !hints[$0].isAboutRun }
         let hasVerdict = !unnamed.isEmpty || flags.contains { hints[$0].isAboutRun }
         let signs =
             naming(flags, ["success", "ok"]) + (hasVerdict ? [] : errors(among: others, free: free))

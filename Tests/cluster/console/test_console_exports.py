@@ -42,7 +42,7 @@ class TestTars:
             page.goto(address)
             found = lines(download(page, "tar"), "events")
             assert all(line.get("unique_id") != "started-long-ago" for line in found), found
-            expect(page.locator("#about")).to_contain_text("choose the other signed archive")
+            expect(page.locator("#about")).to_contain_text("could still have been left out")
             key = ask(cluster.port, "GET", "/tlog/vkey", headers=bearer(cluster.token)).body.decode().strip()
             complete = download(page, "complete")
             expect_strict(complete, key)
@@ -73,7 +73,7 @@ class TestRows:
             status = page.locator("form [role=status]")
             for choice, promise, rows in (
                 ("newest", "will have 2 events.", 2),
-                ("history", "2 events, with their earlier versions", 3),
+                ("history", "2 events, and any earlier versions", 3),
             ):
                 page.get_by_label("Rows").select_option(choice)
                 expect(status).to_contain_text(promise)

@@ -133,7 +133,7 @@ class TestFirstVisit:
             visit.look(page, "password")
             page.get_by_label("Current password").fill(PASSWORD)
             press(page, "Change")
-            expect(page.get_by_role("dialog")).to_contain_text("On your other devices, log in again")
+            expect(page.get_by_role("dialog")).to_contain_text("on other devices, log in again")
             visit.look(page, "password-changed")
             tokens = (elsewhere, here, page.evaluate("sessionStorage.token"))
             assert [visit.ask(token, "/v1/self").status for token in tokens] == [401, 401, 200]

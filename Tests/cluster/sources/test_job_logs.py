@@ -221,7 +221,10 @@ def test_a_short_first_row_does_not_hide_the_header(append):
         "at,cancelled,error_message,rc\n2026-11-24 08:00,false,,1\n",
         "at,job,rc\n# nightly\n2026-11-24 08:00,A,0\n2026-11-24 09:00,A,3\n",
         '{"at":"2026-11-24 08:00","passed":12,"result":{"status":"failed"}}\n',
-        '{"at":"2026-11-24 08:00","rc":0,"backup":{"status":"failed"}}\n',
+        '{"at":"2026-11-24 08:00","rc":0,"backup":{"status":"failed"}}\n'
+        '{"at":"2026-11-24 09:00","rc":0,"backup":{"status":"ok"}}\n',
+        '{"at":"2026-11-24 08:00","result":{"status":"failed"},"db":{"status":"failed"}}\n',
+        "at,db_ok,files_ok,job_ok\n2026-11-24 08:00,true,true,false\n",
         "at,job_failed\n2026-11-24 08:00,1\n",
         "at,cancelled,error_message\n2026-11-24 08:00,false,boom\n",
         "at,cancelled,error_message\n2026-11-24 08:00,true,\n2026-11-24 09:00,false,none\n",
@@ -232,6 +235,13 @@ def test_a_short_first_row_does_not_hide_the_header(append):
 )
 def test_no_other_column_hides_a_failure(append, log):
     assert ", 1 failed" in append(log, *suggested(append, log), "--dry-run", code=int("#" in log)).stdout
+
+
+def test_the_advice_for_a_flag_of_zeros_and_ones_makes_it_decide(append):
+    log = "at,backup_ok\n2026-11-24 08:00,0\n"
+    flags = [*suggested(append, log), "--dry-run"]
+    assert "add notes.success=backup_ok to --columns" in append(log, *flags).stderr
+    assert "1 failed" in append(log, *flags, "--columns", "start_time=at,notes.success=backup_ok").stdout
 
 
 def test_a_title_as_wide_as_the_table_is_no_header(append):

@@ -126,6 +126,10 @@ struct RowTally {
                 if kind == .status, Int(text) != nil {
                     statusAdvice =
                         ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
+                } else if kind == .success, outcome == .ok {
+                    statusAdvice =
+                        ". If it says whether a run worked, "
+                        + options.advice(toUse: name, as: "notes.success")
                 } else if let meant = StatusWords.outcome(ofJob: text), meant != outcome {
                     statusAdvice =
                         ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")

@@ -23,7 +23,7 @@ import { zoneName } from "./time.js";
  */
 const PROVES = {
   complete: "With the command below, your auditor can check that no event was changed or taken out. The file may also show who logged in or changed settings.",
-  tar: "With the command below, your auditor can check that no event was changed. To also prove that no event was removed, choose the other signed archive.",
+  tar: "With the command below, your auditor can check that no event was changed. Events could still have been left out of this kind of archive.",
 };
 /** @type {Record<string, string>} */
 const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
@@ -77,8 +77,8 @@ async function promise(query, choice, signal) {
     const searched = query.text && !isTar(choice) ? " The search looks only at the newest version of each event." : "";
     return isEmpty ? `There are no events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
-  const versions = isTar(choice) || choice.revisions === "history" ? ", with their earlier versions" : "";
-  return `The file will have ${isExact && (choice.format !== "complete" || may("events/replay")) ? "" : "at least "}${plural(count, "event")}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
+  const versions = isTar(choice) || choice.revisions === "history" ? ", and any earlier versions of changed events" : "";
+  return `The file will have ${isExact && (choice.format !== "complete" || may("events/replay")) ? "" : "at least "}${plural(count, "event")}${choice.format === "complete" && query.filters.length ? " from this period" : ""}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
 }
 
 /**
@@ -128,7 +128,7 @@ function choiceLists(isNarrowed) {
   };
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
-      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none was removed)"]]),
+      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none was left out)"]]),
     choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
   ];
 }

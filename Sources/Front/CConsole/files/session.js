@@ -161,7 +161,7 @@ async function askForPassword() {
   const fields = [make("input", { autocomplete: "username", value: self.email, hidden: true }),
     field("password", "Current password", "", { type: "password", autocomplete: "current-password", required: true }), newPasswordFields("New password")];
   const isChanged = await formDialog("Change your password", "Change", fields,
-    () => "You will be logged out everywhere else. Tokens keep working.",
+    () => "You will be logged out in all other tabs and on all other devices. Tokens keep working.",
     async (given) => {
       const work = replacePassword(String(given.get("password")), newPassword(given));
       // Other requests must not ask for a login between the old session and the new one.
@@ -175,7 +175,7 @@ async function askForPassword() {
   }
   await learn();
   const { dialog } = openDialog("Your password is changed", [
-    make("p", null, "You stay logged in here. On your other devices, log in again with the new password."),
+    make("p", null, "You stay logged in here. In other tabs and on other devices, log in again with the new password."),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))], "");
 }
 

@@ -21,7 +21,7 @@ const SUPPRESS_ALERTS = "events/suppress_alerts";
 const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe", SUPPRESS_ALERTS];
 
 const PRESETS = [
-  { value: "post", title: "Post events", hint: "For a FileMaker server or a job that reports its runs. It can also add a new version to an event.", permissions: [POST] },
+  { value: "post", title: "Post events", hint: "For a FileMaker server or a job that reports its runs.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards that only read events.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
   { value: "collect", title: "Collect logs", hint: "For importing FileMaker Server's logs or old runs.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
@@ -77,7 +77,7 @@ function describe(given) {
   const { reach, permissions, expires_at: end } = readToken(given);
   /** @type {Record<string, string>} */
   const abilities = {
-    post: "can record events, but cannot read them",
+    post: "can record events and add new versions to them, but cannot read them",
     read: `can read and search ${reachText(reach)}`,
     both: `can record events, and read and search ${reachText(reach)}`,
     collect: "can import events without raising alerts, and can look up an event by its ID",
