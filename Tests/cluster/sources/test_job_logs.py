@@ -221,8 +221,10 @@ def test_a_short_first_row_does_not_hide_the_header(append):
         "at,cancelled,error_message,rc\n2026-11-24 08:00,false,,1\n",
         "at,job,rc\n# nightly\n2026-11-24 08:00,A,0\n2026-11-24 09:00,A,3\n",
         '{"at":"2026-11-24 08:00","passed":12,"result":{"status":"failed"}}\n',
-        '{"at":"2026-11-24 08:00","rc":0,"backup":{"status":"failed"}}\n'
-        '{"at":"2026-11-24 09:00","rc":0,"backup":{"status":"ok"}}\n',
+        (
+            '{"at":"2026-11-24 08:00","rc":0,"backup":{"status":"failed"}}\n'
+            '{"at":"2026-11-24 09:00","rc":0,"backup":{"status":"ok"}}\n'
+        ),
         '{"at":"2026-11-24 08:00","result":{"status":"failed"},"db":{"status":"failed"}}\n',
         "at,db_ok,files_ok,job_ok\n2026-11-24 08:00,true,true,false\n",
         "at,job_failed\n2026-11-24 08:00,1\n",
