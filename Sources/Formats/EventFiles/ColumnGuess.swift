@@ -65,12 +65,7 @@ struct ColumnGuess {
         separator = best.separator
         let rows: [[String]] = best.dated.map { best.all[$0].cells }
         self.rows = rows
-        // Comments, and rows with a cell more or less, may stand between the header and the first regular one.
-        let head = best.all[..<best.dated[0]]
-        let last = head.last?.cells.prefix(Self.columnLimit) ?? []
-        let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
-        let above: TableSample.Row? =
-            head.last { isIrregular && $0.cells.count == best.width } ?? head.last
+        let above: TableSample.Row? = Self.header(among: best.all[..<best.dated[0]], of: rows[0])
         // A row with a mistake in its date is no header, and must not be skipped.
         let isData: Bool =
             above?.cells.count == best.width
@@ -87,6 +82,25 @@ struct ColumnGuess {
         hints = zip(names, keys).prefix(Self.columnLimit + 2).map {
             ColumnHints($0, isQualified: isQualified && $1 == "name")
         }
+    }
+
+    /// Titles may stand above the header. Units, comments and rows with a cell more or less may follow it.
+    private static func header(
+        among head: ArraySlice<TableSample.Row>, of first: [String]
+    ) -> TableSample.Row? {
+        let last = head.last?.cells.prefix(columnLimit) ?? []
+        let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
+        guard isIrregular || head.last?.cells.count == first.count else { return head.last }
+        let dated = first.indices.prefix(columnLimit).filter { CellTime.time(first[$0]) != nil }
+        func score(_ row: TableSample.Row) -> (Int, Int, Int) {
+            let names: Int = Set(row.cells.filter { $0.contains(where: \.isLetter) }).count
+            guard 2 * names > first.count,
+                dated.contains(where: { ColumnHints(row.cells[$0]).isTime })
+            else { return (0, 0, row.end) }
+            return (row.cells[0].hasPrefix("#") ? 1 : 2, names, row.end)
+        }
+        return head.filter { $0.cells.count == first.count }.max { score($0) < score($1) }
+            ?? head.last
     }
 
     /// The words of a command line; nil if no guess works.
@@ -148,8 +162,9 @@ struct ColumnGuess {
                 let value = name == "script_name" ? logName : nil
                 return try? EventConstant("\(name)=\(value ?? "unknown")")
             }
-        if !times.hasUnusedEnds(besides: sources), sources["stop_time"] == nil,
-            !sources.keys.contains(where: RunDuration.isTarget),
+        let end: Int? =
+            (sources.first { RunDuration.isTarget($0.key) }?.value ?? sources["stop_time"])?.last
+        if end.map(outcomes.hasFinishedRuns(without:)) ?? !times.hasUnusedEnds(besides: sources),
             options.constant("duration") == nil, options.constant("stop_time") == nil
         {
             completed.constants += (try? EventConstant("duration=0s")).map { [$0] } ?? []

@@ -68,6 +68,7 @@ struct EventCompletion {
     private(set) var durationFault: String?
     /// The first duration whose unit was assumed.
     private var durationWithoutUnit: String?
+    private var points: RunDuration.Points = .init()
     private let hash: SHA256 = .init()
     private var document: JSONDocument = .init()
     /// Of events with a derived id.
@@ -112,6 +113,11 @@ struct EventCompletion {
                 "durations such as \(text) are read as \(text.contains(":") ? "minutes and " : "")seconds. If not, name the column duration_ms, "
                     + "duration_min or duration_h; duration_s confirms it")
         }
+        if let text = points.doubtful {
+            warnings.append(
+                "the point in durations such as \(text) is read as a decimal point. If it separates "
+                    + "thousands, remove it from the file first")
+        }
         guard hasStopped, let firstRunningLine else { return warnings }
         return warnings + [
             "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
@@ -127,6 +133,7 @@ struct EventCompletion {
         duration =
             isBlank ? nil : RunDuration.microseconds(text, as: target).map { countsBack ? -$0 : $0 }
         durationFault = isBlank || duration != nil ? nil : "“\(text.abbreviated)” is not a duration"
+        if duration != nil { points.add(text) }
         if duration != nil, target == "duration", durationWithoutUnit == nil,
             RunDuration.lacksUnit(text)
         {

@@ -9,7 +9,7 @@ struct JSONSample {
     private static let nameLimit: Int = 256
 
     /// In the order in which they first occur.
-    private var names: [String] = []
+    private(set) var names: [String] = []
     private var objects: [[String: String]] = []
     /// The paths of deeper members that describe a run, such as `stats.duration`.
     private var nested: [Role: Set<String>] = [:]
@@ -107,7 +107,7 @@ struct JSONSample {
         let own: [String] = paths.filter { ColumnHints($0).isStatus }
         guard own.isEmpty else { return own }
         return paths.prefix(Self.nameLimit).filter { path in
-            objects.contains { OutcomeDecision.reportsFailure(status: $0[path] ?? "") }
+            objects.contains { StatusWords.outcome(ofJob: $0[path] ?? "") == .failed }
         }
     }
 

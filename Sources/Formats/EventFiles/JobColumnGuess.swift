@@ -5,7 +5,7 @@ struct JobColumnGuess {
         (9, ["script", "skript"]),
         (8, ["job", "task", "tarea", "tarefa", "proces", "prozess", "procedure", "workflow"]),
         (7, ["pipeline", "dag", "flow", "package", "program", "robot", "etl", "notebook"]),
-        (6, ["command", "cmd", "tool", "scraper", "spider"]),
+        (6, ["command", "cmd", "tool", "scraper", "spider", "crawler", "monitor"]),
         (
             5,
             [
@@ -13,7 +13,10 @@ struct JobColumnGuess {
                 "module", "routine", "rotina", "service", "component", "label",
             ]
         ),
-        (3, ["source", "table", "dataset", "event", "entity", "kind", "category", "project"]),
+        (
+            3,
+            ["source", "table", "dataset", "event", "entity", "kind", "category", "project", "agent"]
+        ),
     ]
     private static let nameWords: [String] = ["name", "nome", "nombre", "nom"]
     /// The points that `job_id` and the like have less than `job`.

@@ -1,8 +1,8 @@
-import JSON
+package import JSON
 
 extension JSONDocument {
     /// The members of a node, in their order; none unless it is an object.
-    func namedValues(of object: Int, in bytes: [UInt8]) -> [(name: String, value: Int)] {
+    package func namedValues(of object: Int, in bytes: [UInt8]) -> [(name: String, value: Int)] {
         var found: [(name: String, value: Int)] = []
         var next: Int? = kind(object) == .object ? firstChild(of: object) : nil
         while let node: Int = next {

@@ -19,6 +19,28 @@ package enum RunDuration {
         !text.contains { $0.isLetter || $0 == "-" } && text.count { $0 == ":" } < 2
     }
 
+    /// Watches for a point that may separate thousands, as in `1.200` beside `950` or `1,5`.
+    struct Points {
+        private var first: String?
+        private var hasOtherNumbers: Bool = false
+        private var hasDecimalPoint: Bool = false
+
+        /// The first such number, unless another shows that points are decimal.
+        var doubtful: String? { hasOtherNumbers && !hasDecimalPoint ? first : nil }
+
+        mutating func add(_ text: String) {
+            guard !hasDecimalPoint, number(text) ?? 0 > 0 else { return }
+            let parts = text.split(separator: ".")
+            if parts.count == 1 {
+                hasOtherNumbers = true
+            } else if parts[0].count <= 3, parts[0].first != "0", parts[1].count == 3 {
+                first = first ?? text
+            } else {
+                hasDecimalPoint = true
+            }
+        }
+    }
+
     /// Of `90`, `1,5`, `1:30:00`, Slurm's `2-01:30:00`, `1m 15s` or `PT1M15S`; nil if it is none.
     static func microseconds(_ text: String, as target: String) -> Int? {
         guard text.utf8.count <= 64,

@@ -1,3 +1,5 @@
+import JSON
+
 /// Finds events that stand under members of one object, such as `{"runs":[…]}`.
 struct WrappedEvents {
     /// Where they are, as `jq` writes it.
@@ -5,7 +7,7 @@ struct WrappedEvents {
     /// The offset of their array; nil unless they all stand in one.
     private(set) var arrayStart: Int?
 
-    private var open: [(name: String, arrayStart: Int?)] = []
+    private var open: [(name: String, start: Int, isArray: Bool)] = []
     /// The name whose value comes next.
     private var name: String = ""
     /// Of the object whose members have times, and their number.
@@ -20,7 +22,7 @@ struct WrappedEvents {
         scan: while offset < bytes.count {
             switch bytes[offset] {
             case UInt8(ascii: "{"), UInt8(ascii: "["):
-                open.append((name, bytes[offset] == UInt8(ascii: "[") ? offset : nil))
+                open.append((name, offset, bytes[offset] == UInt8(ascii: "[")))
                 name = ""
                 // A log with other names is known by its times.
                 if isAlone, path.isEmpty, isOnlyArray, open.count <= 4,
@@ -30,7 +32,7 @@ struct WrappedEvents {
                 }
                 // Runs may also be the members of an object, each under its own key.
                 if isAlone, keyedCount < 3, (2...3).contains(open.count),
-                    open.allSatisfy({ $0.arrayStart == nil }),
+                    !open.contains(where: \.isArray),
                     options.constant("start_time") == nil, JSONSample(bytes, from: offset).hasTimes
                 {
                     let parent = open.count == 3 ? Self.step(open[1].name) : "."
@@ -53,7 +55,8 @@ struct WrappedEvents {
                 }
                 if open.count == 1 { return nil }
                 if path.isEmpty, parameter.isRequired {
-                    path = written
+                    let isKeyed: Bool = keyedCount > 0 && hasSibling(with: found, in: bytes)
+                    path = isKeyed ? keyedPath + "[]" : written
                     return
                 }
             default: break
@@ -74,8 +77,19 @@ struct WrappedEvents {
         return isPlain ? "." + name : ".\"\(name.replacing("'", with: "\\u0027"))\""
     }
 
+    /// Whether the innermost object is a member, and the next one is an object that has `member` too.
+    private func hasSibling(with member: String, in bytes: [UInt8]) -> Bool {
+        var document = JSONDocument()
+        guard (2...3).contains(open.count), !open.contains(where: \.isArray),
+            let end = try? document.parseFirst(
+                bytes.span, in: open[open.count - 1].start..<bytes.count),
+            let next = bytes[end...].firstIndex(where: { "{}".utf8.contains($0) })
+        else { return false }
+        return JSONSample(bytes, from: next).names.contains(member)
+    }
+
     private var isOnlyArray: Bool {
-        open.last?.arrayStart != nil && open.dropLast().allSatisfy { $0.arrayStart == nil }
+        open.last?.isArray == true && !open.dropLast().contains(where: \.isArray)
     }
 
     /// `offset` is then at the last quote.
@@ -90,7 +104,7 @@ struct WrappedEvents {
 
     private var written: String {
         open.dropFirst().map {
-            ($0.name.isEmpty ? "" : Self.step($0.name)) + ($0.arrayStart == nil ? "" : "[]")
+            ($0.name.isEmpty ? "" : Self.step($0.name)) + ($0.isArray ? "[]" : "")
         }
         .joined()
     }

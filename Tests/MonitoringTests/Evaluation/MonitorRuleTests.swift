@@ -87,6 +87,17 @@ struct MonitorRuleTests {
         #expect(bench.incidents == ["overdue recovered", "overdue"])
     }
 
+    @Test func `a new interval counts from the last run, and a change keeps its incident`() {
+        var bench = MonitorBench()
+        bench.post("1", start: -500)
+        for grace: UInt32 in [50, 60] {
+            bench.create { ($0.schedule, $0.graceSeconds) = (.interval(seconds: 100), grace) }
+            bench.wait(60)
+            #expect(bench.incidents == ["overdue"])
+            #expect(bench.all.first?.cause.dueAt == MonitorBench.time(-400))
+        }
+    }
+
     @Test func `misses are counted in a row, on each host`() {
         var bench: MonitorBench = bench {
             ($0.schedule, $0.grouping, $0.misses, $0.graceSeconds) = (

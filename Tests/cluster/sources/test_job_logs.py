@@ -226,6 +226,7 @@ def test_a_short_first_row_does_not_hide_the_header(append):
             '{"at":"2026-11-24 09:00","rc":0,"backup":{"status":"ok"}}\n'
         ),
         '{"at":"2026-11-24 08:00","result":{"status":"failed"},"db":{"status":"failed"}}\n',
+        '{"at":"2026-11-24 08:00","copy":{"status":"cancelled"}}\n',
         "at,db_ok,files_ok,job_ok\n2026-11-24 08:00,true,true,false\n",
         "at,job_failed\n2026-11-24 08:00,1\n",
         "at,cancelled,error_message\n2026-11-24 08:00,false,boom\n",
@@ -249,6 +250,38 @@ def test_the_advice_for_a_flag_of_zeros_and_ones_makes_it_decide(append):
 def test_a_title_as_wide_as_the_table_is_no_header(append):
     log = "Report,nightly,v2\nat,job,status,\n2026-11-24 08:00,A,ok\n"
     assert "Report" not in suggested(append, log)[1]
+
+
+@pytest.mark.parametrize("row", [",,s", "date,text,text", "# written at night,by cron,in UTC"])
+def test_a_row_below_the_header_is_not_taken_for_it(append, row):
+    log = f"started,job,duration_s\n{row}\n2026-11-24 08:00,A,90\n"
+    assert suggested(append, log)[1] == "script_name=job,start_time=started,duration_s=duration_s"
+
+
+@pytest.mark.parametrize(
+    ("durations", "warns"), [("1.200 1,5", True), ("950 1.200", True), ("1.200 2.317", False), ("1.200 3 0.125", False)]
+)
+def test_a_point_that_may_separate_thousands_gets_a_warning(append, durations, warns):
+    log = "started;job;duration_s\n" + "".join(f"2026-11-24 08:00;A;{text}\n" for text in durations.split())
+    assert ("such as 1.200" in append(log, *suggested(append, log), "--dry-run").stderr) == warns
+
+
+@pytest.mark.parametrize(
+    ("name", "good", "bad"), [("status", "ok", "cancelled"), ("success", True, False), ("error", None, "disk full")]
+)
+def test_a_part_that_fails_only_in_later_rows_is_named_with_advice_that_works(append, name, good, bad):
+    first, second = (
+        json.dumps({"at": "2026-11-24 08:00", "steps": {"copy": {name: value}}}) + "\n" for value in (good, bad)
+    )
+    flags = [*suggested(append, first), "--dry-run"]
+    advice = re.search(r"add (\S+) to --columns", append(first + second, *flags).stderr)[1]
+    assert "1 ok, 1 failed" in append(first + second, *flags, "--columns", f"start_time=at,{advice}").stdout
+
+
+@pytest.mark.parametrize("member", ["start_time", "at"])
+def test_the_advice_for_runs_under_keys_extracts_all_of_them(append, member):
+    log = json.dumps({name: {member: "2026-11-24 08:00"} for name in ("copy", "sync", "mail")})
+    assert "jq -c '.[]' FILE" in append(log, "--dry-run", code=1).stderr
 
 
 def test_no_advice_promises_to_pass_a_run_that_its_error_fails(append):
@@ -321,6 +354,13 @@ def test_a_total_is_the_duration_and_a_time_in_another_zone_is_no_stop(append):
 def test_a_running_row_beside_a_column_of_stops_is_a_run_of_its_own(append):
     log = "start,end,job,status\n2026-11-24 08:00,,A,running\n2026-11-24 09:00,2026-11-24 09:01,A,ok\n"
     assert "1 ok, 0 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize(("header", "end"), [("duration_s", "60"), ("end", "2026-11-24 08:01")])
+def test_a_good_run_without_an_end_has_finished(append, header, end):
+    rows = (f"ok,{end}", f"failed,{end}", f"ok,{end}", "ok,", "running,")
+    log = f"start,job,status,{header}\n" + "".join(f"2026-11-24 08:00,{n}A,{row}\n" for n, row in enumerate(rows))
+    assert "3 ok, 1 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
 def test_a_counted_or_negated_word_fails_no_run(append):

@@ -12,6 +12,7 @@ struct RowTally {
     private static let idLimit: Int = 2_000_000
 
     private enum Kind { case status, success, error, other }
+    private typealias Member = (name: String, text: String, isNested: Bool)
 
     private struct Finding {
         let line: UInt64
@@ -104,6 +105,8 @@ struct RowTally {
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
         var all = members(of: notes, bytes).filter { !"[{".contains($0.text.first ?? "[") }
+        let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
+        all.removeAll(where: \.isNested)
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
@@ -111,7 +114,7 @@ struct RowTally {
                 return
             }
         }
-        for (name, text) in all {
+        for (name, text, _) in all {
             let kind = kind(of: name)
             // `rows_ok` is a count.
             if kind == .success, Int(text) ?? 0 > 1 { continue }
@@ -144,11 +147,28 @@ struct RowTally {
                 failures.append((name, text))
             }
         }
-        for (name, text) in failures
-        where !isVouched || kind(of: name) == .other && StatusWords.isShort(text) {
+        failures = failures.filter {
+            !isVouched || kind(of: $0.name) == .other && StatusWords.isShort($0.text)
+        }
+        failures += parts.filter { reportsFailure($0.text, asPart: $0.name) }.map { ($0.name, $0.text) }
+        for (name, text) in failures {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
+    }
+
+    /// Nested members are about anything, so only those count whose names are about an outcome.
+    private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
+        switch kind(of: Self.lastName(of: path)) {
+        case .status: StatusWords.outcome(ofJob: text) == .failed
+        case .success: text == "false"
+        case .error: OutcomeDecision.reportsFailure(status: text, isError: true)
+        case .other: false
+        }
+    }
+
+    private static func lastName(of path: String) -> String {
+        String(path.split(separator: ".").last ?? "")
     }
 
     private mutating func kind(of name: String) -> Kind {
@@ -161,22 +181,25 @@ struct RowTally {
         return kind
     }
 
-    /// Those of the objects in the notes that are not null.
-    private func members(of notes: Int, _ bytes: [UInt8]) -> [(name: String, text: String)] {
-        var found: [(name: String, text: String)] = []
+    /// Those of the objects in the notes that are not null. Nested ones have paths such as `steps.fetch.status`.
+    private func members(of notes: Int, _ bytes: [UInt8]) -> [Member] {
+        var found: [Member] = []
+        func add(_ object: Int, under path: [String]) {
+            for (name, value) in document.namedValues(of: object, in: bytes) {
+                if document.kind(value) == .object {
+                    if path.count < 2 { add(value, under: path + [name]) }
+                } else if document.kind(value) != .null {
+                    let text =
+                        document.string(value, from: bytes.span)
+                        ?? String(decoding: bytes[document[value].range], as: UTF8.self)
+                    found.append(((path + [name]).joined(separator: "."), text, !path.isEmpty))
+                }
+            }
+        }
         var note = document.kind(notes) == .array ? document.firstChild(of: notes) : nil
         while let object = note {
+            add(object, under: [])
             note = document.next(after: object, in: notes)
-            var next = document.kind(object) == .object ? document.firstChild(of: object) : nil
-            while let name = next {
-                next = document.nextName(after: name, in: object)
-                let value = document.value(of: name)
-                guard document.kind(value) != .null else { continue }
-                let text =
-                    document.string(value, from: bytes.span)
-                    ?? String(decoding: bytes[document[value].range], as: UTF8.self)
-                found.append((document.string(name, from: bytes.span) ?? "", text))
-            }
         }
         return found
     }
@@ -257,7 +280,8 @@ struct RowTally {
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, "
                     + options.advice(
-                        toUse: name, as: kinds[name] == .error ? "notes.error" : "outcome"))
+                        toUse: name,
+                        as: kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"))
         }
         if let movedID {
             Warnings.print(

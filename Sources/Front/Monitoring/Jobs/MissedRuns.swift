@@ -15,15 +15,12 @@ struct MissedRuns: Sendable {
         last = first
     }
 
-    /// By a monitor's schedule. No run is expected before `since`.
+    /// By a monitor's schedule. An interval counts from the last run. Any other due time follows `since`.
     init?(stated schedule: JobSchedule, lastStart: Timestamp?, since: Timestamp) {
-        var due: Timestamp? = lastStart.flatMap(schedule.due(afterRunAt:))
-        if case .every = schedule.times, let known = due {
-            due = max(known, since)
-        } else if due ?? since <= since {
-            due = schedule.due(after: since, following: since)
-        }
-        self.init(schedule, first: due)
+        let due: Timestamp? = lastStart.flatMap(schedule.due(afterRunAt:))
+        let isInterval: Bool = if case .every = schedule.times { true } else { false }
+        let applies: Bool = due.map { isInterval || $0 > since } ?? false
+        self.init(schedule, first: applies ? due : schedule.due(after: since, following: since))
     }
 
     /// When the grace of the newest counted due time ends.
