@@ -57,7 +57,11 @@ struct TableFileTests {
 
     @Test func `a faulty row is told by its line, and the rest is read`() throws {
         for (row, reason) in [
-            ("x,s,h,f,t,n,m", "7 cells in 6 columns: text that holds the separator needs quotes"),
+            (
+                "x,s,h,f,t,n,m",
+                "7 cells in 6 columns: text that holds the separator needs quotes, and rows with "
+                    + "further columns need a file with their own header"
+            ),
             ("x,\"s\"s,h,f,t,n", "unexpected text after a closing quote"),
             ("x,\"s,h,f,t", "missing closing quote"),
             (
@@ -116,7 +120,7 @@ struct TableFileTests {
         let reason = refusal(Array("a\ts\th\tf\t1\t2\rb\ts\th\tf\t1\t\r".utf8))
         #expect(
             reason == "has no header row with the names of parameters; the first row is "
-                + "a | s | h | f | 1 | 2. No column of its first rows has dates. "
+                + "a | s | h | f | 1 | 2. No column of its first rows has dates that Daybook can read. "
                 + "See `daybook append --help` for naming columns")
         #expect(refusal(Array("hello\n".utf8))?.hasPrefix("has neither JSON objects nor") == true)
         #expect(refusal([]) == nil)

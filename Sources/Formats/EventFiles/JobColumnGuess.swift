@@ -15,7 +15,10 @@ struct JobColumnGuess {
         ),
         (
             3,
-            ["source", "table", "dataset", "event", "entity", "kind", "category", "project", "agent"]
+            [
+                "source", "table", "dataset", "event", "entity", "kind", "category", "project",
+                "agent",
+            ]
         ),
     ]
     private static let nameWords: [String] = ["name", "nome", "nombre", "nom"]

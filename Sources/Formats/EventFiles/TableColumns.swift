@@ -135,7 +135,12 @@ struct TableColumns {
         if let guess, let flags = guess.flags() {
             return UnreadableFile(text, suggestion: flags, doubts: guess.doubts())
         }
-        let times: String = guess == nil ? "No column of its first rows has dates. " : ""
+        if guess == nil, let fault: String = sample.firstFault {
+            return UnreadableFile(
+                "\(text). \(fault). Put such a cell in quotes, and double the quotes in it")
+        }
+        let times: String =
+            guess == nil ? "No column of its first rows has dates that Daybook can read. " : ""
         return UnreadableFile("\(text). \(times)See `daybook append --help` for naming columns")
     }
 

@@ -203,7 +203,9 @@ struct TableEvents {
         let (count, wanted) = (rows.cells.count, width)
         guard count != wanted else { return nil }
         if hasSurplusCells {
-            return "\(count) cells in \(wanted) columns: text that holds the separator needs quotes"
+            return
+                "\(count) cells in \(wanted) columns: text that holds the separator needs quotes, "
+                + "and rows with further columns need a file with their own header"
         }
         guard count < wanted, text.endOfLine(from: text.offset) != end else { return nil }
         return "\(count) cells in \(wanted) columns, over several lines: is a quote missing?"

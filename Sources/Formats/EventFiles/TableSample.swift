@@ -30,11 +30,25 @@ struct TableSample {
 
     /// The rows that are complete and not blank.
     func rows(_ separator: UInt8, limit: Int = headerRows) -> [Row] {
+        read(separator, limit: limit).rows
+    }
+
+    /// Why the first line that is no row cannot be read, by the separator of the first row.
+    var firstFault: String? {
+        let widest = separators.max { width(by: $0) < width(by: $1) } ?? separators[0]
+        return read(widest, limit: Self.headerRows).fault
+    }
+
+    private func width(by separator: UInt8) -> Int {
+        rows(separator, limit: 1).first?.cells.count ?? 0
+    }
+
+    private func read(_ separator: UInt8, limit: Int) -> (rows: [Row], fault: String?) {
         var reading = TableRows(separator: separator, lineEnd: text.lineEnd)
         // A header that ends differently from the other lines must not swallow the first row.
         reading.acceptsAnyLineEnd = true
         var found: [Row] = []
-        var offset: Int = start
+        var (offset, fault): (Int, String?) = (start, nil)
         while found.count < limit, offset < text.bytes.count {
             switch reading.read(text.bytes, from: offset, isAtEnd: text.isAtEnd) {
             case .row(let end, _):
@@ -42,14 +56,15 @@ struct TableSample {
                 if reading.isBlank(text.bytes) { continue }
                 found.append(
                     Row(cells: reading.cells.map { TableRows.text($0, text.bytes) }, end: end))
-            case .broken:
+            case .broken(let reason):
+                fault = fault ?? "Line \(text.line(at: offset)): \(reason)"
                 // A title may have a single quote.
-                guard let end: Int = text.endOfLine(from: offset) else { return found }
+                guard let end: Int = text.endOfLine(from: offset) else { return (found, fault) }
                 offset = end
-            case .unfinished: return found
+            case .unfinished: return (found, fault)
             }
         }
-        return found
+        return (found, fault)
     }
 
     /// Whether it is Event.log, Access.log or scriptEvent.log of FileMaker Server.

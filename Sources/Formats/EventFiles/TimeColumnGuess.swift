@@ -154,9 +154,8 @@ struct TimeColumnGuess {
                 }
                 // Counters and plain dates are about the data that a run has handled.
                 && (hints[column].durationTarget != nil
-                    || !rows.allSatisfy {
-                        !$0[column].isEmpty && $0[column].count <= 10 && !$0[column].contains(":")
-                    })
+                    || !rows.allSatisfy { $0[column].count <= 10 && !$0[column].contains(":") }
+                    || rows.allSatisfy { ForeignTime.isBlank($0[column]) })
         }
     }
 

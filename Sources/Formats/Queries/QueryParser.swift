@@ -147,7 +147,8 @@ struct QueryParser {
         guard nearest != nil || !isPasted else { return }
         if value.first == "(" { rest.offset = valueStart }
         throw QueryError(
-            at: start, "unknown field \"\(name)\" (quote the term to search for it as text)",
+            at: start,
+            "unknown field \"\(name)\" (to search for it as text, put it in double quotes)",
             suggestion: (nearest ?? "notes.\(name)") + rest.text(from: nameEnd))
     }
 

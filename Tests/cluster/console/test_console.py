@@ -337,7 +337,7 @@ def test_the_cluster_page_shows_the_space_and_previews_policies_only_on_request(
         section.get_by_role("button", name="Show what a clean-up would free").click()
         policies = section.locator("table").nth(1).locator("td:first-child")
         expect(policies).to_have_text(
-            ["Keep only newest versions", "Delete only the content of old events", "Delete old events"]
+            ["Keep only newest versions", "Delete old events, but remember their IDs", "Delete old events"]
         )
         accessible(page, "the section on space", "#space")
         console.take(page, "cluster-space")

@@ -363,6 +363,18 @@ def test_a_good_run_without_an_end_has_finished(append, header, end):
     assert "3 ok, 1 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
+@pytest.mark.parametrize("counter", ["finance_jobs", "completed_jobs"])
+def test_a_counter_with_gaps_is_no_column_of_ends(append, counter):
+    log = f"date,{counter}\n2026-11-24,1.0\n2026-11-25,\n"
+    assert "2 ok, 0 failed, 0 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_rows_with_broken_quotes_are_not_said_to_lack_dates(append):
+    log = 'at,job,steps\n2026-11-24 08:00,A,{"copy": 1, "mail": 2}\n'
+    said = append(log, "--dry-run", code=1).stderr
+    assert "Line 2: unexpected text after a closing quote" in said and "dates" not in said
+
+
 def test_a_counted_or_negated_word_fails_no_run(append):
     log = "start,job,phase,status\n" + "".join(
         f"2026-11-24 08:0{minute},A,{cells}\n"

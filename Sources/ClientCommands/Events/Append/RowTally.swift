@@ -150,7 +150,9 @@ struct RowTally {
         failures = failures.filter {
             !isVouched || kind(of: $0.name) == .other && StatusWords.isShort($0.text)
         }
-        failures += parts.filter { reportsFailure($0.text, asPart: $0.name) }.map { ($0.name, $0.text) }
+        failures += parts.filter { reportsFailure($0.text, asPart: $0.name) }.map {
+            ($0.name, $0.text)
+        }
         for (name, text) in failures {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)

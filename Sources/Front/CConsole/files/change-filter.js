@@ -71,7 +71,7 @@ export function filterForm(filter, applications) {
     choice("application", "Application", [["", "All applications"], ...slugs.map((slug) => [slug, slug])]),
     time("since", "From"), time("until", "Before"), make("button", { id: "changes-apply" }, "Search"),
     make("div", { class: "shortcuts" },
-      make("label", null, make("input", { type: "checkbox", name: "all", id: "changes-all", checked: filter.all, onchange }), " Also show logins and any logged searches"),
+      make("label", null, make("input", { type: "checkbox", name: "all", id: "changes-all", checked: filter.all, onchange }), " Also show routine entries, such as logins"),
       isFiltered(filter) && make("a", { href: "#/changes" }, "Show all changes"))));
   return form;
 }

@@ -1,12 +1,14 @@
 // Administrative records in words.
 
 import { EVERYTHING, NONE } from "./access.js";
+import { scheduleText } from "./compaction.js";
 import { REACHES, gainText } from "./directory.js";
 import { plural } from "./dom.js";
 import { ruleText } from "./monitor-text.js";
 import { PROBLEMS } from "./problems.js";
 import { targetName } from "./targets.js";
-import { whole } from "./time.js";
+import { periodText, whole } from "./time.js";
+import { presetOf } from "./tokens.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -16,7 +18,7 @@ const ROUTINE = /^sessions\/create(_sso)?$|\/(index|read|history|replay)$/;
 /** @type {Record<string, string>} */
 const ACTIONS = {
   "sessions/create": "Logged in", "sessions/delete": "Ended a session", "users/change_password": "Changed a password", "users/client_register": "Registered a client",
-  "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Removed events", "audit_events_fmp/index": "Searched events",
+  "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Cleaned up", "audit_events_fmp/index": "Searched events",
   "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Read a list of events", "events/export": "Exported events",
   "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
   "compactions/create": "Started a clean-up", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
@@ -56,7 +58,7 @@ const ENDED_LOGINS = ["unknown", "expired"];
 const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A JSON file", ndjson: "A file" };
 
 /** Fields of a monitor that `ruleText` puts into words. */
-const RULE_FIELDS = ["observed_schedule", "per", "failures", "misses", "hung", "slower"];
+const RULE_FIELDS = ["observed_schedule", "cron", "time_zone", "interval_seconds", "grace_seconds", "max_duration_seconds", "per", "failures", "misses", "hung", "slower"];
 
 /** Members that name nothing which a row does not show by name, or only repeat its action. */
 const UNSHOWN = ["id", "made_by", "key_id", "held", "dismissed"];
@@ -104,6 +106,7 @@ const valueText = (value) => [value ?? []].flat().map((part) => (typeof part ===
 function fieldValueText(name, value) {
   if (name === "reach") return REACHES[String(value)] ?? valueText(value);
   if (/(since|until|until_time|_at|^from)$/.test(name) && TIME.test(String(value))) return whole(String(value));
+  if (name === "permissions" && Array.isArray(value)) return presetOf(value)?.title ?? valueText(value);
   if (name !== "targets") return valueText(value);
   return valueText(value).replace(/(\w+):([^\s,]+)/g, (_, kind, target) => targetName(kind, target));
 }
@@ -132,6 +135,7 @@ function splitAccess({ records, roles, cluster_administrator: full, assigned_rol
  * @param {Row} record @param {(name: string) => string} roleName @returns {string[]}
  */
 export function changeTexts({ action, details }, roleName) {
+  if (action === "retention/set" && details?.policy) return [];
   if (!action.startsWith("users/") || !details?.changes) return fieldTexts(action, details);
   const [access, changes] = splitAccess(details.changes, !/\/(create|delete)$/.test(action), roleName);
   return [...access, ...fieldTexts(action, { ...details, changes })];
@@ -168,6 +172,7 @@ export function detailsText(record) {
   if (action === "events/export" && EXPORT_FORMATS[details.format] && !details.resource) return exportText(rest(details));
   if (action === "sessions/refuse_sso") return `Daybook refused the login because ${REFUSALS[details.reason] ?? details.reason}.`;
   if (action === "audit_events_fmp/remove") return removal(details);
+  if (action === "retention/set" && details.policy) return scheduleText(details);
   if (action === "monitors/mute" && details.until) return `Until ${whole(details.until)}.`;
   if (action.startsWith("monitors/") && details.per) {
     const { application, query, failed_query, targets, from, reminder_seconds, include_notes } = details;
@@ -191,14 +196,15 @@ function refusals({ reason, newcomer, count, first_at: first, last_at: last }, i
 }
 
 /**
- * An archive of imported events has a period of recording that may be shorter than a second.
+ * A complete archive has only a period of recording, which for imported events may be shorter than a second.
  * @param {Row} details
  */
-function exportText({ format, complete, columns, revisions, ...conditions }) {
-  const { recorded_since: since, recorded_until: until, ...others } = conditions;
-  const hasPeriod = TIME.test(since) && TIME.test(until);
-  const period = hasPeriod ? ` of ${complete ? "all " : ""}events that Daybook received ${spanText(since, until)}` : "";
-  return [`${EXPORT_FORMATS[format]}${period}`, facts({ ...hasPeriod ? others : { ...conditions, complete }, "extra columns": columns, versions: revisions })].filter(Boolean).join(" · ");
+function exportText({ format, complete, revisions, since, until_time: until, recorded_since: first, recorded_until: last, ...others }) {
+  const isPlain = [since, until, first, last].every((time) => !time || TIME.test(time));
+  const period = !isPlain ? "" : since || until ? ` of events ${periodText(since, until)}` : first || last ? ` of events that Daybook received ${periodText(first, last)}` : "";
+  const times = isPlain ? {} : { since, until_time: until, recorded_since: first, recorded_until: last };
+  return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${period}${revisions === "history" ? ", with earlier versions" : ""}`,
+    facts({ ...times, ...others, columns: "" })].filter(Boolean).join(" · ");
 }
 
 /**
@@ -224,9 +230,9 @@ function removal({ cause, time_bound: bound, ranges = [] }) {
   if (!ranges.length) return "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
-    latest: "Emptied earlier versions",
-    "newer-than": `Emptied events recorded before ${bound && whole(bound)}`,
-    expire: `Deleted events recorded before ${bound && whole(bound)}, or sooner where an application has a shorter period`,
+    latest: "Deleted any earlier versions of events",
+    "newer-than": `Deleted the content of any events recorded before ${bound && whole(bound)}`,
+    expire: `Deleted any events recorded before ${bound && whole(bound)}`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",

@@ -46,7 +46,7 @@ export async function keptOldText(policy, signal) {
   const rows = may("events/replay") ? await list(`/v1/events?${kept}`, signal).catch(() => null) : null;
   if (!rows) return "The age of an imported event counts from the day of its import.";
   if (!rows.length) return "";
-  return `The limit of ${plural(days, "day")} counts from when an event was imported or last changed, not from when it happened.`;
+  return `Some older events stay for now, because they were imported or changed within the last ${plural(days, "day")}.`;
 }
 
 /** @param {string} policy @param {AbortSignal} signal */

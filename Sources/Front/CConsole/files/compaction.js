@@ -14,7 +14,7 @@ import { duration, intervalText } from "./time.js";
 
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "This frees the most disk space." },
-  { value: "newer-than", title: "Delete only the content of old events", hint: "Daybook remembers their IDs, so importing them again does not bring them back." },
+  { value: "newer-than", title: "Delete old events, but remember their IDs", hint: "Choose this if deleted events must not come back when a log is imported again." },
   { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
@@ -65,7 +65,7 @@ async function dryRun(path, body, report, signal) {
       removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
     notes([await keptOldText(body.policy, signal), ...await previewWarnings(body.policy, signal)], "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
-      body.policy.startsWith("expire") && "The same time limit applies to the records of who logged in, searched or exported."], "soft")] };
+      body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }
 
 /** @param {AbortSignal} pageSignal */
@@ -103,7 +103,7 @@ function followRun(id, report, signal) {
     }
     if (run?.id !== id || run.state === "under-way" || !files.isSettled) {
       const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "has begun";
-      update("", `The clean-up ${progress}. It goes on if you close this.`, [...files.waiting, ...unchecked]);
+      update("", `The clean-up ${progress}. You can close this window.`, [...files.waiting, ...unchecked]);
       return false;
     }
     const { text, causes } = runResult(run, cluster.nodes);

@@ -18,9 +18,9 @@ const CACHE_MILLISECONDS = 60000;
 
 /** @type {Record<string, string>} */
 const HINTS = {
-  script: "its name, or Import* for a beginning", host: "the computer's name", file: "the file's name", outcome: "ok, failed or running",
+  script: "the script's name", host: "the computer's name", file: "the file's name", outcome: "ok, failed or running",
   duration: ">10m is over 10 minutes", started: ">-24h is the last day", recorded: "when Daybook received it", notes: "any text, or notes.order:48213",
-  updated_in: "where the change was made", application: "its short name", id: "the event's ID",
+  updated_in: "a label that the sender may add", application: "its short name", id: "the event's ID",
 };
 const TIMES = [[">-1h", "the last hour"], [">-24h", "the last day"], [">-7d", "the last week"]];
 /**

@@ -32,7 +32,7 @@ export async function showConnect(_, signal) {
   const [templates, pings] = await Promise.all([readTemplates(signal).catch(errorText), pingParts(signal)]);
   if (signal.aborted) return;
   const remark = make("p", { id: "address-remark", role: "status" });
-  const label = field("address", "Daybook's address, as the other machine reaches it", baseURL(),
+  const label = field("address", "Daybook's network address", baseURL(),
     { autocomplete: "off", spellcheck: "false", inputmode: "url", "aria-describedby": remark.id });
   const input = /** @type {HTMLInputElement} */ (label.querySelector("input"));
   const ways = make("div");
@@ -54,7 +54,7 @@ export async function showConnect(_, signal) {
 }
 
 function tokenSource() {
-  return make("p", { id: "token-source" }, "For the ways below you need a token, which is a password for a program. ", may("tokens/create") && may("users/index")
+  return make("p", { id: "token-source" }, "The next three ways need a token instead of a key. A token is a password for a program. ", may("tokens/create") && may("users/index")
     ? ["Make a token under ", make("a", { href: "#/people" }, "Settings > People"), "."] : "An administrator can make a token for you.");
 }
 
@@ -79,7 +79,7 @@ const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} 
 function collectorWay(address) {
   return foldedWay("collector", "Read FileMaker Server's logs", "Records the scripts that FileMaker Server runs on a schedule, and their errors. You do not have to change any script.",
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
-    notes(["Run this command on Linux. If FileMaker Server runs on macOS or Windows, copy its logs to a Linux machine regularly, for example by SFTP.",
+    notes(["If FileMaker Server runs on Linux, install the daybook program on that machine, and run this command there.", "If it runs on macOS or Windows, copy its Logs folder to the Daybook server every few minutes. Run the command there, with the path of that copy.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
       "The command saves its progress in the file `collect.state`, so start it in the same folder each time."]));
 }
@@ -109,7 +109,8 @@ function pasteSteps(files, address) {
     make("button", { onclick: () => offer(`daybook-${part}.xml`, [files[part]]) }, `Download the ${part}`)]);
   const code = (/** @type {string} */ text) => make("code", null, text);
   return [
-    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. It copies a FileMaker table, which you paste in step 1. Your FileMaker file will then report to Daybook at ", code(address.apiURL), "."),
+    make("p", { class: "warn" }, "Try this in a copy of your file first, because these scripts have not been tested in FileMaker yet."),
+    make("p", null, "Download the small program below, and run it on a computer with FileMaker Pro. It puts a new table on the clipboard, for you to paste in step 1. Your FileMaker file will then report to Daybook at ", code(address.apiURL), "."),
     make("div", { class: "side-by-side" }, loaders),
     make("ol", { class: "remarks" },
       make("li", null, "In FileMaker Pro, open File > Manage > Database > Tables, and click Paste and OK. This adds the table ", code("DaybookWaiting"), ". If there is no layout named ", code("DaybookWaiting"), ", create one for that table."),
@@ -119,9 +120,8 @@ function pasteSteps(files, address) {
       make("li", null, "In FileMaker Server's Admin Console, schedule the script ", code("Daybook Send Waiting"), " to run every minute."),
       make("li", null, "Type the steps below into each script that you want recorded.")),
     make("pre", { id: "example-script" }, EXAMPLE_SCRIPT),
-    make("p", { class: "soft" }, "Try this in a copy of your file first, because these scripts have not been tested in FileMaker yet."),
     make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
-      make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To skip that window, begin each trigger's script with these steps:"),
+      make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To make your triggers ignore that window, begin each of their scripts with these steps:"),
       make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),
-    make("details", null, make("summary", null, "Instead of the download: XML for a tool such as SharpFM"), make("div", { class: "actions" }, xml))];
+    make("details", null, make("summary", null, "If you prefer to paste with a tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }

@@ -76,7 +76,7 @@ function optionText(slug, rows) {
  */
 export function applicationsNote({ options }) {
   return options.length > 1 && options.some(([slug]) => FIRST_APPLICATIONS.includes(slug))
-    && make("p", { class: "soft application-note" }, "An application is a group of events with its own users. If you are unsure, keep the one that is selected.");
+    && make("p", { class: "soft application-note" }, "Daybook can keep the events of different products or teams apart, and calls each of them an application. If you are unsure, keep the one that is selected.");
 }
 
 /**
@@ -92,7 +92,7 @@ export function reachText(reach) { return `the events of ${reach === "all" ? "al
 export function permissionsText(names) {
   if (!names.length) return "can do nothing until you tick a permission";
   if (names.includes("*")) return "may do everything that an administrator of the application may";
-  return `has the ${names.length > 1 ? `${names.length} permissions` : "permission"} ticked above`;
+  return "can do only what is ticked above";
 }
 
 /**

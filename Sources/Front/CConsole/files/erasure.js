@@ -26,7 +26,6 @@ import { whole } from "./time.js";
  * @property {boolean} usesBatches
  * @typedef {object} Result
  * @property {number} erased
- * @property {number} revisions
  * @property {string} records those that were erased, in words
  * @property {number} logIndex
  * @property {string[]} refused a sentence for each id
@@ -41,14 +40,14 @@ const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
 const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
-const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To erase them there too, run `daybook backup` again into each backup folder, and delete older copies.";
+const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To get rid of them there, make a new backup and delete the old ones.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
   const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
     notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
-      "To find a name inside event IDs too, search like this: `berg OR id:*berg*`",
+      "Event IDs are not searched. To include them, write your search like this: `berg OR id:*berg*`",
       "Other spellings of a name are not found, so search for each of them."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
     { value: "query", title: "By search", hint: "Erase all events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
@@ -72,13 +71,12 @@ async function preview(given, report, signal) {
   const heldIDs = new Set([...holds.map((hold) => hold.unique_id), ...cases.ids]);
   /** @type {Plan} */
   const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4) };
-  const revisions = plan.ids.reduce((sum, id) => sum + (events.get(id)?.size ?? 0), 0);
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
     query && make("p", null, "Daybook searched for ", make("code", null, understood)),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
-      !plan.ids.length ? "." : query ? ", including all earlier versions." : `, with ${plural(revisions, "version")}.`, records && ` This would also erase ${records}.`),
+      ".", plan.ids.length > 0 && " An event is erased with its whole history, including other people's changes.", records && ` This would also erase ${records}.`),
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
@@ -87,9 +85,9 @@ async function preview(given, report, signal) {
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["Daybook also keeps old copies of your alert settings. To erase the text there, use the command `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
-    "Erasing cannot be undone. Afterwards, Daybook ignores any new event that has the ID of an erased one.",
-    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Daybook also erases the text from its old copies of your alert settings.",
-    query ? "Events that arrive after this preview are not erased." : "If somebody searched for a person's name, Daybook's record of that search still has the name. To erase such records too, use the command `daybook erase --search`.",
+    "Erasing cannot be undone. Later changes to an erased event are not recorded either.",
+    quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
+    query ? "Events that arrive after this preview are not erased." : "To erase a person's name everywhere in Daybook, go back and choose “By search”.",
     OTHER_COPIES], "soft")] };
 }
 
@@ -154,7 +152,7 @@ function confirmation(plan, texts) {
 /** @param {Plan} plan @param {string} reason @param {Report} report @returns {Promise<Result>} */
 async function eraseEvents({ ids, usesBatches }, reason, report) {
   /** @type {Result} */
-  const result = { erased: 0, revisions: 0, records: "", logIndex: 0, refused: [], warnings: [], failure: "" };
+  const result = { erased: 0, records: "", logIndex: 0, refused: [], warnings: [], failure: "" };
   for (let start = 0, size = usesBatches ? BATCH_IDS : 1; start < ids.length && !result.failure; start += size) {
     const batch = ids.slice(start, start + size);
     report(`Erased ${result.erased} of ${plural(ids.length, "event")}. Keep this tab open.`);
@@ -162,7 +160,6 @@ async function eraseEvents({ ids, usesBatches }, reason, report) {
       const response = await (usesBatches ? ask("/v1/erasures/batch", { body: { unique_ids: batch, reason } }) : eraseOne(batch[0], reason));
       for (const row of response.results) {
         if (row.outcome === "erased") result.erased += 1; else result.refused.push(`${row.unique_id}: ${row.detail}`);
-        result.revisions += row.events ?? 0;
       }
       result.logIndex = Math.max(result.logIndex, response.log_index ?? 0);
     } catch (error) {
@@ -180,7 +177,7 @@ async function eraseEvents({ ids, usesBatches }, reason, report) {
 async function eraseOne(id, reason) {
   try {
     const response = await ask("/v1/erasures", { body: { unique_id: id, reason } });
-    return { ...response, results: [{ outcome: "erased", events: response.events }] };
+    return { ...response, results: [{ outcome: "erased" }] };
   } catch (error) {
     if (![403, 404, 409].includes(/** @type {Row} */ (error).status)) throw error;
     return { results: [{ unique_id: id, detail: errorText(error) }] };
@@ -220,17 +217,17 @@ async function follow(plan, result, report, signal) {
   const files = make("div", { id: "files" });
   const hasRemoved = result.erased > 0 || result.records !== "";
   report(make("p", { id: "result" }, make("b", null, `${result.erased.toLocaleString("en")} of ${plural(plan.ids.length, "event")} erased`),
-    result.erased ? `: ${plural(result.revisions, "version")} ${result.revisions === 1 ? "is" : "are"} hidden.` : ".", result.records && ` Also erased: ${result.records}.`),
+    ".", result.records && ` Also erased: ${result.records}.`),
   result.failure && make("p", { class: "bad" }, result.failure), files,
   lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
-  hasRemoved && notes([OTHER_COPIES, "For a signed proof of the erasure, run `daybook erase EVENT_ID --reason TEXT --receipt FILE`."], "soft"));
+  hasRemoved && notes([OTHER_COPIES, "If you need a signed proof of the erasure, this command saves one: `daybook erase EVENT_ID --reason TEXT --receipt proof.txt`"], "soft"));
   if (!hasRemoved) return;
   /** @param {string} style @param {string} text @param {string[]} details */
   const update = (style, text, details) => {
     const next = make("div", null, make("p", { class: style }, text), notes(details, "warn"));
     if (files.textContent !== next.textContent) files.replaceChildren(next);
   };
-  const pending = "The data is still being deleted from disk. That goes on if you close this.";
+  const pending = "The data is still being deleted from disk. You can close this window.";
   update("", pending, []);
   /** @type {number | undefined} */
   let index = result.logIndex || undefined;

@@ -119,7 +119,7 @@ function sent(row) {
     ["Recorded", whole(row.recorded_at)], ["Sent by", [sender(row), row.application && make("small", null, `for the application ${row.application}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
   parts.push(["Outcome", explainOutcome(row)]);
-  if (row.alerts_suppressed) parts.push(["Alerts", "None were sent, because it was imported with alerts turned off."]);
+  if (row.alerts_suppressed) parts.push(["Alerts", "This event was imported, and no alert was sent for it."]);
   return definitions(parts);
 }
 
@@ -144,7 +144,7 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "Daybook's signature for this event is valid. For an auditor, choose a signed archive under Events > Export. "
+      const said = canCheck() ? "This event carries a valid signature from Daybook. To give an auditor proof that events are unchanged, export a signed archive. "
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {

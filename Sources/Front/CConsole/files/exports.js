@@ -8,7 +8,7 @@ import { address, bodyParameters, readQuery, replayParameters, validate, words }
 import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
-import { zoneName } from "./time.js";
+import { day, zoneName } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
 /**
@@ -22,7 +22,7 @@ import { zoneName } from "./time.js";
  * @type {Record<string, string>}
  */
 const PROVES = {
-  complete: "With the command below, your auditor can check that no event was changed or taken out. The file may also show who logged in or changed settings.",
+  complete: "With the command below, your auditor can check that no event was changed or taken out. The archive includes any logins and changes of settings that Daybook recorded in the same period.",
   tar: "With the command below, your auditor can check that no event was changed. Events could still have been left out of this kind of archive.",
 };
 /** @type {Record<string, string>} */
@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events reached Daybook later than they happened, as imported events do. The proof starts on the day that Daybook received them.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events were imported later, starting on ${day(start)}. The archive proves that they were not changed or removed after the import.`,
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 
@@ -111,7 +111,7 @@ function checkingParts(query, choice) {
 
 /** @param {Choice} choice */
 function explain({ format }) {
-  return PROVES[format] ?? "Times in the file are in UTC.";
+  return PROVES[format] ?? "The file shows times in UTC, not in your local time.";
 }
 
 /**
@@ -128,7 +128,7 @@ function choiceLists(isNarrowed) {
   };
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
-      ["tar", "Signed archive (proves no event was altered)"], ["complete", "Signed archive (also proves none was left out)"]]),
+      ["tar", "Signed archive (unchanged events)"], ["complete", "Signed archive (unchanged and complete)"]]),
     choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
   ];
 }

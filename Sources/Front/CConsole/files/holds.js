@@ -9,7 +9,7 @@ import { conditionsOf, covers } from "./hold-coverage.js";
 import { agreed, table } from "./lists.js";
 import { foundText, readIDs, readOthers, recordingPeriod } from "./recording-period.js";
 import { may } from "./session.js";
-import { clock, day, fromField, moment, whole, zoneName } from "./time.js";
+import { fromField, moment, periodText, whole, zoneName } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -24,6 +24,9 @@ const TYPING_MILLISECONDS = 300;
 const REASON_BYTES = 1000;
 /** What `withAskedPeriod` adds to a reason. */
 const ASKED_PERIOD = / \(for the events (that happened [^()]+)\)$/;
+
+/** @param {Scope} scope */
+const periodOf = (scope) => periodText(scope.recorded_since, scope.recorded_until);
 
 /** The case hold that was added last in this tab. */
 let newCase = "";
@@ -68,21 +71,12 @@ export async function holdsSection(button, signal) {
       button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold “${hold.name}”?`, "Its events"))]), ""))];
 }
 
-/** @param {Scope} scope */
-function periodText({ recorded_since: since, recorded_until: until }) {
-  const isWholeDays = [since, until].every((time) => !time || clock(time) === "00:00:00");
-  const text = isWholeDays ? day : whole;
-  if (!since || !until) return since ? `since ${text(since)}` : until ? `before ${text(until)}` : "";
-  const [first, last] = [text(since), text(isWholeDays ? new Date(Date.parse(until) - 1) : until)];
-  return first === last ? `on ${first}` : `from ${first} to ${last}`;
-}
-
 /**
  * A widened hold names other times than those that were asked for, so its reason keeps them if there is room.
  * @param {string} reason @param {Scope} typed @param {Scope} saved
  */
 function withAskedPeriod(reason, typed, saved) {
-  const longer = `${reason} (for the events that happened ${periodText(typed)}, ${zoneName()})`;
+  const longer = `${reason} (for the events that happened ${periodOf(typed)}, ${zoneName()})`;
   return (typed.recorded_since !== saved.recorded_since || typed.recorded_until !== saved.recorded_until) && new Blob([longer]).size <= REASON_BYTES ? longer : reason;
 }
 
@@ -90,7 +84,7 @@ function withAskedPeriod(reason, typed, saved) {
 function scopeText(hold) {
   const { application, script_name: script, reason } = hold;
   const asked = ASKED_PERIOD.exec(reason)?.[1];
-  const period = asked ? `${asked}${hold.recorded_until ? `, unless imported after ${whole(hold.recorded_until)}` : ""}` : periodText(hold) && `recorded ${periodText(hold)}`;
+  const period = asked ? `${asked}${hold.recorded_until ? `, unless imported after ${whole(hold.recorded_until)}` : ""}` : periodOf(hold) && `recorded ${periodOf(hold)}`;
   return [period ? "Events" : "All events", script && `of the script “${script}”`, application && `in ${application}`, period].filter(Boolean).join(" ");
 }
 
@@ -166,7 +160,7 @@ export function holdEvent(id) {
         warnedID = held;
         consent.hidden = false;
         /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
-        throw new Error(`${doubt} Nothing was held: correct the ID, or tick the box.`);
+        throw new Error(`${doubt} Nothing was held. To get the ID right, open the event under Events and click “Put on hold”.`);
       }
       await ask("/v1/holds", { body: { unique_id: held, reason: given.get("reason") } });
       say(`${idText(held)} is held${doubt && `. ${doubt}`}`);
@@ -187,7 +181,7 @@ async function planCase(typed, signal) {
 /** @param {CasePlan} plan @param {Scope} typed */
 function planParts({ count, isEmpty, others }, typed) {
   return [make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
-    !count ? `The events could not be counted.${periodText(typed) && " The hold may miss imported events of these dates."}` : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
+    !count ? `The events could not be counted.${periodOf(typed) && " The hold may miss imported events of these dates."}` : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
   others && ` That includes ${others} from outside these dates.`),
   make("p", null, Date.parse(typed.recorded_until ?? "") <= Date.now() ? "Events that you import later are not protected." : "Matching events that arrive later are protected too.")];
 }

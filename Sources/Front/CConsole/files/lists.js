@@ -58,7 +58,7 @@ export async function showSinks(signal) {
       make("span", { class: "actions" }, make("button", { onclick: () => act(sink, "test") }, "Test"),
         make("button", { onclick: () => act(sink, sink.state === "paused" ? "resume" : "pause") }, sink.state === "paused" ? "Resume" : "Pause")),
     ]), "No events are forwarded."),
-    make("p", { class: "soft foot" }, "You cannot set up forwarding on this page. For instructions, run this command on the machine where Daybook is installed:", make("br"), make("code", null, "daybook sink create --help")));
+    make("p", { class: "soft foot" }, "Forwarding is set up on the command line. Whoever installed Daybook gets instructions with this command:", make("br"), make("code", null, "daybook sink create --help")));
 }
 
 /**

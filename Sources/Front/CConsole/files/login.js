@@ -101,7 +101,7 @@ export async function validateToken(token) {
 
 /** A login is for one application. Only somebody with roles in several has to name it. */
 function applicationChoice() {
-  const label = field("application", "Application (leave empty unless you were given one)", "", { autocapitalize: "none", autocomplete: "off" });
+  const label = field("application", "Application (usually empty)", "", { autocapitalize: "none", autocomplete: "off" });
   label.hidden = true;
   const reveal = () => { line.hidden = true; label.hidden = false; label.querySelector("input")?.focus(); };
   const line = make("p", null, make("button", { type: "button", class: "link", onclick: reveal }, "More login options"));
@@ -133,7 +133,7 @@ async function logInWithPassword(given, preferred) {
 const passwordHelp = () => make("div", { class: "help" },
   make("p", null, make("b", null, "Just installed Daybook? "), "To create the first user, click “Use a token” and paste the token from the file admin-token."),
   make("details", null, make("summary", null, "Forgot your password?"),
-    make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, log in with ", make("i", null, "Use a token"), ", and then set a new password for yourself.")));
+    make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, click “Use a token”, log in, and set a new password for yourself.")));
 
 const tokenHelp = () => make("div", { class: "help" },
   make("p", null, "The administrator's token is in the file ", make("code", null, "admin-token"), " in Daybook's data folder on the server, usually:"),

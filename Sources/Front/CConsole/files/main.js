@@ -100,14 +100,16 @@ async function fail(error, signal) {
     return tell();
   }
   const isPassing = [0, 503].includes(refusal.status);
-  const title = refusal.status === 403 ? "You may not see this" : refusal.status === 404 && location.hash.startsWith("#/event/") ? "There is no such event"
+  const isNoEvent = refusal.status === 404 && location.hash.startsWith("#/event/");
+  const requestID = refusal.status !== 403 && !isNoEvent && refusal.requestID;
+  const title = refusal.status === 403 ? "You may not see this" : isNoEvent ? "There is no such event"
     : refusal.status === 429 ? "Too many requests" : isPassing ? "Waiting for the server" : "That did not work";
-  const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? "Your access does not include this page." : refusal.message);
+  const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? "Your access does not include this page." : refusal.message.replace("this unique_id", "this ID"));
   find("main").replaceChildren(make("div", { class: "empty", id: "failure" }, make("h1", null, title), text,
     refusal.status === 403 && make("p", null, "An administrator can give you access under Settings > People."),
-    refusal.status !== 403 && refusal.requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, refusal.requestID)),
+    requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, requestID)),
     make("p", { class: "actions" }, make("button", { onclick: show }, "Try again"),
-      refusal.status !== 403 && refusal.requestID && make("button", { onclick: () => copy(refusal.requestID, "Request ID") }, "Copy the request ID"))));
+      requestID && make("button", { onclick: () => copy(requestID, "Request ID") }, "Copy the request ID"))));
   if (!isPassing) return;
   let left = Math.max(refusal.patience, 3);
   const tick = setInterval(() => {

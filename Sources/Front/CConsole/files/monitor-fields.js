@@ -10,7 +10,7 @@ import { currentZone } from "./time.js";
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 /** @type {Record<string, string>} */
-const GROUPINGS = { host: "Every host that ever ran it", script: "Only its usual hosts" };
+const GROUPINGS = { host: "On every host where it has run", script: "Only where it runs regularly" };
 const SCHEDULES = {
   daily: "Every day", workdays: "Monday to Friday", weekly: "Once a week", interval: "Every few minutes, hours or days",
   observed: "As learned from earlier runs", cron: "By a cron expression", none: "At no fixed time",
@@ -90,7 +90,7 @@ export function furtherFields(monitor, isNew) {
       lengthField("reminder_seconds", "Repeat an open alert every", monitor.reminder_seconds, "never"),
       labelled("Which runs count as failed", input("failed_query", monitor.failed_query, { class: "mono", placeholder: "outcome:failed" }))),
     checkbox("hung", "Alert when a run hangs", monitor.hung), checkbox("slower", "Alert when runs get much slower", monitor.slower),
-    checkbox("include_notes", "Put the run's notes into the message", monitor.include_notes),
+    checkbox("include_notes", "Include the run's details in the alert", monitor.include_notes),
   ];
 }
 
@@ -120,7 +120,7 @@ export function mailFields(monitor, available) {
   const addresses = /** @type {HTMLInputElement} */ (input("targets", targets.filter((target) => !isChatTarget(target)).join(", "), { placeholder: "ops@example.com, …" }));
   addresses.oninput = () => addresses.setCustomValidity(addresses.value.includes("://") ? "This field takes mail addresses. For a URL, choose “Add a target”." : "");
   return make("div", { class: "fields-pair" },
-    labelled("Mail to", addresses, available?.mail === false ? "Daybook is not set up to send mail yet." : ""),
+    labelled("Mail to", addresses, available?.mail === false ? "Mail is not set up on this server yet. Until it is, use a target." : ""),
     make("div", { "data-mail": true }, labelled("Mail from", input("from", monitor.from, { placeholder: available?.from, required: Boolean(available) && !available?.from }))));
 }
 

@@ -75,7 +75,7 @@ export function editMonitor(monitor) {
 /** @param {Row} monitor */
 export async function testMonitor(monitor) {
   await ask(`${monitorPath(monitor)}/test`, { body: {} });
-  say(`A test message is waiting to be sent.${monitor.targets.every(isChatTarget) ? "" : " Look for it in the mailbox."}`);
+  say(`Daybook is sending a test message.${monitor.targets.every(isChatTarget) ? "" : " Look for it in the mailbox."}`);
   await pause(DELIVERY_MILLISECONDS, new AbortController().signal);
 }
 

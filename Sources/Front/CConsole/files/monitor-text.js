@@ -3,7 +3,7 @@
 import { make, plural } from "./dom.js";
 import { withCode } from "./forms.js";
 import { isChatTarget } from "./monitor-fields.js";
-import { cronText } from "./monitor-schedule.js";
+import { cronText, readDailyTime } from "./monitor-schedule.js";
 import { timeElement } from "./problems.js";
 import { deliveryText, targetName } from "./targets.js";
 import { currentZone, intervalText, lengthText, shownClock, whole } from "./time.js";
@@ -39,8 +39,8 @@ export function ruleText(monitor) {
     `Sends an alert when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
     stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns each script's schedule from its earlier runs.",
     monitor.grace_seconds > 0 ? `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`
-      : stated && "Daybook waits at least 5 minutes for a late run before it alerts.",
-    monitor.per === "host" ? "Each host is watched separately." : monitor.per === "all" && "A good run of any matching script closes the alert.",
+      : stated && `A run counts as missed once it is ${readDailyTime(monitor.cron) ? "2 hours late" : "5 minutes to 2 hours late, depending on how often it runs"}.`,
+    monitor.per === "host" ? "You get a separate alert for each host." : monitor.per === "all" && "A good run of any matching script closes the alert.",
   ].filter(Boolean).join(" ");
 }
 
@@ -52,7 +52,7 @@ export function coverageText({ watches }) {
   if (!watches?.summary || (watches.scheduled && !watches.unscheduled)) return false;
   const { scheduled, unscheduled } = watches;
   return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
-    ? `This monitor cannot report missed runs of ${scheduled ? "some scripts" : "its scripts"} until Daybook knows when they should run.`
+    ? `Daybook has found no regular schedule for ${plural(unscheduled, "script")}, so you get no alert if ${unscheduled === 1 ? "that script does" : "those scripts do"} not run.`
     : "This monitor has no script to watch yet, so it cannot report a missed run.");
 }
 
@@ -70,7 +70,7 @@ export function recipients({ targets }, available, notifications = []) {
     const [kind, name] = target.split(":");
     if (isChatTarget(target)) {
       const detail = available?.details?.find((/** @type {Row} */ row) => row.name === name);
-      return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Last message to this target: ", deliveryText(detail)));
+      return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Last alert or test: ", deliveryText(detail)));
     }
     const failure = notifications.find((row) => row.recipient === target && !row.read_at);
     return make("div", null, target, failure && make("small", { class: "bad" }, "Mail failed ", timeElement(failure.created_at), `: ${failure.reason}`));
@@ -111,7 +111,7 @@ export function previewParts(preview, { cron }, isChanged) {
   const days = plural(preview.days, "day");
   return [
     Boolean(cron) && preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `Next scheduled start: ${whole(preview.next_due[0])} (${currentZone()})`),
-    Boolean(cron) && isChanged && make("p", null, "You get no alert for runs that were missed before you save this monitor."),
+    Boolean(cron) && isChanged && make("p", null, "Runs that have already been missed do not raise an alert."),
     preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), preview.scripts > 1 ? `. It covers ${plural(preview.scripts, "script")}.` : "."),

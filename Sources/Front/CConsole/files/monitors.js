@@ -8,6 +8,7 @@ import { agreed } from "./lists.js";
 import { ALL_SCRIPTS, createMonitor, editMonitor, monitorOfScript, monitorPath, readTargets, testMonitor } from "./monitor-form.js";
 import { NOT_EVALUATED, coverageText, recipients, ruleText, waitText } from "./monitor-text.js";
 import { mute, quietText, removeQuietTime, unmute } from "./mute.js";
+import { problemCount } from "./problem-count.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
@@ -46,7 +47,7 @@ export async function showMonitors(_, signal) {
         !hasAll && primary(button("monitors/create", "Monitor all scripts", () => createMonitor(ALL_SCRIPTS)))));
     replaceKeepingFocus(body,
       monitors.length > 0 && !evaluated && notice(NOT_EVALUATED),
-      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : make("p", { class: "empty" }, "There are no alerts right now."),
+      (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : noAlerts(),
         open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
       targetSection(available, reload),
@@ -87,6 +88,12 @@ function title(text) { return make("div", { class: "title" }, make("h2", null, t
 function primary(button) {
   if (button) button.classList.add("main");
   return button;
+}
+
+/** A problem has no alert if no monitor watches its script, or if it is older than the monitor. */
+function noAlerts() {
+  const count = problemCount();
+  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`), "."] : "There are no alerts right now.");
 }
 
 function introduction() {

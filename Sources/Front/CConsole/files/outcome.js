@@ -65,6 +65,6 @@ export function explainOutcome(row) {
   if (row.outcome_rule === "text") {
     return [word, make("small", null, "This is a guess, because a note has a word such as “error”. If it is wrong, have the script add the note ", make("code", null, '{"outcome":"ok"}'), ".")];
   }
-  const basis = row.outcome_rule === "stated" ? "as reported by the script" : isFailed(row) ? "The notes report an error." : row.stop_time && "no error reported";
+  const basis = row.outcome_rule === "stated" ? "as reported by the script" : !isFailed(row) && row.stop_time && "no error reported";
   return [word, basis && make("small", null, basis)];
 }

@@ -99,6 +99,6 @@ function figures(query, { failed, median_seconds: median, p95_seconds: p95 }) {
   return [
     failed ? make("a", { class: "bad", href: address(adding(query, "outcome:failed")) }, `${failed.toLocaleString("en")} failed`) : make("span", null, "None failed"),
     median === undefined ? "" : make("span", null, "typical duration: ", make("b", null, duration(median))),
-    p95 === undefined ? "" : make("span", null, "95% took at most ", make("b", null, duration(p95))),
+    p95 === undefined || p95 === median ? "" : make("span", null, "95% took at most ", make("b", null, duration(p95))),
   ];
 }

@@ -75,7 +75,7 @@ export async function showPeople(signal) {
       token.application ? applicationCell(token, applications) : "all", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
       token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens, "tokens")),
     make("details", { class: "people-roles", open: areRolesOpen }, make("summary", null, make("h2", null, "Roles")),
-      note("A role is a named set of permissions. You rarely need to change them."),
+      note("Roles decide in detail what people may do. You rarely need to change them."),
       make("div", { class: "actions" }, button("roles/create", "Add a role", () => editRole(null, applications))),
       table(["Role", "Application", "Permissions", ""], roles.map((role) => [
         make("span", null, role.slug, roleRemark(role)), applicationCell(role, applications),

@@ -13,11 +13,11 @@ import { isExpired } from "./tokens.js";
 
 const TOOLS = [
   { value: "cron", title: "cron", hint: "Linux or macOS, with curl", text: cronLine,
-    steps: "Run `crontab -e`, and paste the line above. In that line, replace the schedule and `/usr/local/bin/backup` with your job's schedule and command. Daybook then records each run, and the last lines that it printed." },
+    steps: "Run `crontab -e`, and paste the line above. Replace `30 2 * * *` with your job's schedule, and `/usr/local/bin/backup` with its command. Daybook then records each run, and the last lines that it printed." },
   { value: "powershell", title: "PowerShell", hint: "Windows' Task Scheduler", text: powerShellScript,
-    steps: "Save this as a `.ps1` file with your job's command in the first line, and let the task run it with `powershell -ExecutionPolicy Bypass -File`. Daybook then records each run, and the last lines that it printed." },
+    steps: "In the first line, replace `C:\\Jobs\\backup.exe` with your job's command. Save the text as `C:\\Jobs\\job.ps1`. In Task Scheduler, let your task run `powershell -ExecutionPolicy Bypass -File C:\\Jobs\\job.ps1`. Daybook then records each run, and the last lines that it printed." },
   { value: "borgmatic", title: "borgmatic", hint: "The backup program", text: borgmaticSettings,
-    steps: "Add this to borgmatic's configuration. From version 1.8 on, leave out the line `hooks:` and move the other lines two spaces to the left. It reports the start, success or failure, and its log." },
+    steps: "Add this to borgmatic's configuration file. Daybook then records each backup, and its log. With borgmatic 1.8 or newer, leave out the first line, and remove two spaces from the start of the others." },
 ];
 
 /**

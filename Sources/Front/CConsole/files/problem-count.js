@@ -20,6 +20,8 @@ let seenAt = Date.now();
 /** The title as the page set it, and as it is shown. */
 let [pageTitle, shownTitle] = ["", ""];
 
+export const problemCount = () => count;
+
 function showTitle() {
   if (document.title !== shownTitle) pageTitle = document.title;
   const wanted = count ? `(${count}) ${pageTitle}` : pageTitle;

@@ -40,7 +40,7 @@ async function draw(test, signal) {
   const button = (text, act, more) => make("button", { ...more, onclick: async () => { if (await act()) await draw(test && { ...test, isOutdated: true }, signal); } }, text);
   if (!provider.configured) {
     return show("Single sign-on", LEAD, make("div", { class: "admin prose" },
-      make("p", null, "At your sign-in provider, such as Microsoft or Google, register Daybook as a web application with the redirect address below. Then enter the client ID and client secret that you get."),
+      make("p", null, "Ask whoever manages your Microsoft, Google or other company accounts to register Daybook there, with the redirect address below. They will give you a client ID and a client secret to enter here."),
       !isSecureContext && make("p", { class: "warn" }, "Single sign-on needs HTTPS. Open this page by its https:// address first."),
       copyBlock(consoleAddress(), "Redirect address", "redirect-address"), make("div", { class: "actions" }, button("Set up a provider", () => editProvider(provider), { class: "main" }))));
   }
@@ -96,14 +96,14 @@ function editProvider(provider) {
     field("scopes", "Scopes (change only if your provider asks for others)", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
     select("auth_method", "How the secret is sent (keep auto unless logins fail)", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
     make("div", { class: "side-by-side" }, field("session_hours", "Hours that a login lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
-      select("record", "Label for new users (does not affect their access)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
+      select("record", "Kind of user (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
   // A browser cannot point at a field that is folded away.
   further.addEventListener("invalid", () => further.setAttribute("open", ""), true);
   return formDialog(isNew ? "Set up a provider" : "Change the provider", "Save", [
     field("issuer", "Issuer (your provider's address, such as https://accounts.google.com)", provider.issuer, { type: "url", required: true, ...VERBATIM }),
     make("div", { class: "side-by-side" }, field("client_id", "Client ID", provider.client_id, { required: true, ...VERBATIM }),
       field("client_secret", isNew ? "Client secret" : "Client secret, if it is to change", "", { type: "password", autocomplete: "new-password", required: isNew })),
-    field("claim", "Field that lists a person's groups", provider.claim ?? "groups", { required: true, ...VERBATIM }),
+    field("claim", "Group claim", provider.claim ?? "groups", { required: true, ...VERBATIM }),
     make("p", { class: "soft" }, "For Microsoft Entra ID, enter “roles”. For Google, enter “hd”. For most others, keep “groups”."),
     field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
   ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? "The secret is stored encrypted, and is never shown again."

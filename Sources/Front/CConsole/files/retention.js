@@ -76,7 +76,7 @@ function showActivity(activity, { compaction }) {
   setActivity(activity, [
     run && (run.state === "completed" ? `Daybook last looked for old data to delete on ${began}.`
       : `The clean-up that began on ${began} ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "did not complete. Settings > Status says what to do"}.`),
-    erasures > 0 && `Still to be deleted from disk: ${plural(erasures, "erasure")}.`]);
+    erasures > 0 && "Daybook is still deleting erased data from disk."]);
 }
 
 /**

@@ -113,7 +113,7 @@ function gapText({ schedule }, monitors, hasOwn) {
  * @param {Row} report @param {Row[]} monitors
  */
 function expectations({ script, as_of: now }, monitors) {
-  const due = (/** @type {string | undefined} */ time) => (time ? [Date.parse(time) < Date.parse(now) ? "Daybook is still waiting for the run that was due " : "The next run is due ", timeElement(time), ". "] : null);
+  const due = (/** @type {string} */ time) => Date.parse(time) >= Date.parse(now) && ["The next run is due ", timeElement(time), ". "];
   const stated = monitors.filter(statedText);
   if (stated.length) return stated.map((monitor) => make("div", null, statedText(monitor), ...whereText(monitor, script), monitor.next_due?.length > 0 && make("small", null, "Next scheduled start: ", timeElement(monitor.next_due[0]))));
   const { schedule, schedule_count: count } = script;

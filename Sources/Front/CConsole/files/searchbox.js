@@ -20,7 +20,7 @@ class SearchBox {
   constructor(text) {
     this.input = /** @type {HTMLInputElement} */ (make("input", {
       id: "search", role: "combobox", "aria-label": "Search events", "aria-autocomplete": "list", "aria-controls": "completions", "aria-expanded": "false",
-      placeholder: "Search for a word, a name or outcome:failed", value: text,
+      placeholder: "Search for a word, a name or a number", value: text,
       autocomplete: "off", autocapitalize: "off", spellcheck: "false", enterkeyhint: "search",
       oninput: () => this.#offer(false), onblur: () => this.#close(), onclick: () => this.#close(), onkeydown: (/** @type {KeyboardEvent} */ event) => this.#press(event),
     }));

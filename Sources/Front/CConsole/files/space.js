@@ -79,7 +79,7 @@ export function spaceSection(signal) {
         results.replaceChildren(make("p", { class: "soft" }, "Counting…"));
         rows.push(await estimate(policy, space ? space.index_bytes + space.tree_bytes : Infinity, signal));
       }
-      results.replaceChildren(table(["Choice", "Versions removed", "Space freed in event files", "Space freed in other files"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
+      results.replaceChildren(table(["Choice", "Versions removed", "Space freed in event files", "Space freed in indexes"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
     } catch (error) {
       results.replaceChildren(make("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }

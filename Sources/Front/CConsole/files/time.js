@@ -194,3 +194,15 @@ function offset(date, timeZone) {
   const [, sign, hours = 0, minutes = 0, seconds = 0] = /GMT([+\-−])(\d+):(\d+)(?::(\d+))?/.exec(format(date, { timeZoneName: "longOffset", ...timeZone && { timeZone } })) ?? [];
   return (sign === "+" ? 1000 : -1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }
+
+/**
+ * Such as "from 1 Mar 2026 to 31 Mar 2026"; empty without times.
+ * @param {string} [since] @param {string} [until] the first moment after it
+ */
+export function periodText(since, until) {
+  const isWholeDays = [since, until].every((time) => !time || clock(time) === "00:00:00");
+  const text = isWholeDays ? day : whole;
+  if (!since || !until) return since ? `since ${text(since)}` : until ? `before ${text(until)}` : "";
+  const [first, last] = [text(since), text(isWholeDays ? new Date(Date.parse(until) - 1) : until)];
+  return first === last ? `on ${first}` : `from ${first} to ${last}`;
+}

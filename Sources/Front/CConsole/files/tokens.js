@@ -24,7 +24,7 @@ const PRESETS = [
   { value: "post", title: "Post events", hint: "For a FileMaker server or a job that reports its runs.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards that only read events.", permissions: READ },
   { value: "both", title: "Post and read", hint: "For a program that records events and also looks them up.", permissions: [POST, ...READ] },
-  { value: "collect", title: "Collect logs", hint: "For importing FileMaker Server's logs or old runs.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
+  { value: "collect", title: "Collect logs", hint: "For reading FileMaker Server's logs. New failures raise alerts, and old ones do not.", permissions: [POST, "audit_events_fmp/read", SUPPRESS_ALERTS] },
   { value: "admin", title: "Administer", hint: "For a program that may do everything in Daybook.", permissions: ["*"] },
   { value: "custom", title: "Custom", hint: "Choose from a list what the program may do.", permissions: [] },
 ];
@@ -35,13 +35,17 @@ const LIFETIMES = [["", "Never"], ["1", "In 1 day"], ["7", "In 7 days"], ["30", 
 /** @param {Row} token */
 export const isExpired = (token) => Boolean(token.expires_at) && Date.parse(token.expires_at) <= Date.now();
 
+/** @param {string[]} permissions @param {boolean} [isAdministrative] */
+export const presetOf = (permissions, isAdministrative = false) => PRESETS.find((preset) => (
+  (preset.value === "admin") === isAdministrative && preset.value !== "custom" && String([...preset.permissions].sort()) === String([...permissions].sort())));
+
 /**
  * The name of its preset, or else its permissions.
  * @param {Row} token
  */
 export function tokenPurpose({ kind, permissions }) {
   if (kind === "ping") return "Ping key";
-  const preset = PRESETS.find((other) => (other.value === "admin") === (kind === "admin") && String([...other.permissions].sort()) === String([...permissions].sort()));
+  const preset = presetOf(permissions, kind === "admin");
   return preset ? make("span", { title: permissions.join(", ") }, preset.title)
     : make("details", null, make("summary", null, "Custom"), permissions.join(", "));
 }
@@ -77,10 +81,10 @@ function describe(given) {
   const { reach, permissions, expires_at: end } = readToken(given);
   /** @type {Record<string, string>} */
   const abilities = {
-    post: "can record events and add new versions to them, but cannot read them",
+    post: "can record and update events, but cannot read them",
     read: `can read and search ${reachText(reach)}`,
     both: `can record events, and read and search ${reachText(reach)}`,
-    collect: "can import events without raising alerts, and can look up an event by its ID",
+    collect: "can import runs from log files, and look up a run by its ID",
     admin: "can do everything: read and erase all events, and change users, tokens and settings",
     custom: `${permissionsText(permissions)}. This covers ${reachText(reach)}`,
   };

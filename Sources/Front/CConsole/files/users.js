@@ -86,7 +86,7 @@ function personFields(user) {
 function customFields(user, names, changesAll) {
   return make("div", null, changesAll && [
     choices("records", "Kind of user (tick at least one)", RECORDS, user?.records),
-    make("p", { class: "soft" }, `${RECORDS_NOTE} These rights apply in every application.`),
+    make("p", { class: "soft" }, `${RECORDS_NOTE} To limit the person to some applications, also tick “Assigned roles only”, and choose roles below.`),
     checkbox("assigned_roles_only", "Assigned roles only (give only the roles ticked below)", user?.assigned_roles_only)],
   choices("roles", "Assigned roles", names, user?.roles));
 }

@@ -128,7 +128,7 @@ function tokenStep(setup, tokens) {
 /** @param {Setup} setup @param {HTMLElement} arrival @returns {Step} */
 function eventStep({ application }, arrival) {
   const secret = secrets.get(application);
-  const source = may("tokens/create") ? "A token is shown only once: if you have none, make one in the step before." : who().kind === "session" && "An administrator can make a token for you.";
+  const source = may("tokens/create") ? "If you no longer have the token, make a new one above." : who().kind === "session" && "An administrator can make a token for you.";
   return { name: "event", title: "Record the first event", done: "", parts: [
     secret ? [make("p", null, "This is the token. Copy it now: it is not shown again."), copyBlock(secret, "Token", "secret")]
       : make("p", null, "In the command below, replace ", make("code", null, "$DAYBOOK_TOKEN"), ` with a token for the application ${application}. `, source),

@@ -44,11 +44,15 @@ enum PastedSecret {
     /// becomes a header.
     private static func ntfy(_ lines: [String]) throws(SinkSecret.Defect) -> [String] {
         let (url, user) = splitUser(from: lines.first ?? "")
-        guard let address = try? ServiceAddress(url), endsWithTopic(address.target) else {
+        guard let address = try? ServiceAddress(url) else {
+            throw SinkSecret.Defect(
+                description: "ntfy needs the topic's whole URL, such as https://ntfy.sh/TOPIC")
+        }
+        guard endsWithTopic(address.target) else {
             throw SinkSecret.Defect(
                 description:
-                    "ntfy needs a topic's URL first, such as https://ntfy.sh/TOPIC; a topic has up "
-                    + "to \(topicBytes.upperBound) letters, digits, hyphens and underscores")
+                    "ntfy needs a URL that ends with a topic of up to \(topicBytes.upperBound) "
+                    + "letters, digits, hyphens and underscores")
         }
         var headers: [String] = []
         if let user { headers.append(try authorization(user)) }

@@ -20,8 +20,8 @@ enum ApplicationParameters {
         if TimeConventions.canBeZone(name), state.zones.contains(name) { return name }
         let hint: String =
             state.zones.nearest(to: name).map { "perhaps \($0)" }
-            ?? "a name of the tz database, such as Europe/Vienna"
-        parameters.fault(.timeZone, .unrecognized, "no time zone that this gateway knows: \(hint)")
+            ?? "write it like Europe/Vienna or America/New_York"
+        parameters.fault(.timeZone, .unrecognized, "this name is not known; \(hint)")
         return nil
     }
 
