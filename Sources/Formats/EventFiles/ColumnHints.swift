@@ -26,7 +26,7 @@ package struct ColumnHints {
     ]
     private static let otherLengths: [String] = [
         "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
-        "mean", "median", "per", "since",
+        "mean", "median", "per", "since", "video", "audio", "clip", "track", "media", "timeout",
     ]
     private static let units: [(target: String, words: Set<String>)] = [
         ("duration_us", ["us", "micros", "microseconds"]),

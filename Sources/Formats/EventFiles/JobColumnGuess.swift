@@ -118,11 +118,16 @@ struct JobColumnGuess {
         return max(ending == "type" ? 3 : 0, (words.compactMap(known).max() ?? 0) - 4)
     }
 
+    /// Whether it is an absolute path or a URL, which is more likely what a job has worked on.
+    private static func isAddress(_ cell: String) -> Bool {
+        cell.hasPrefix("/") || cell.prefix(8).contains(":/") || cell.prefix(3).contains(":\\")
+    }
+
     /// Names are short, and some come again. One value tells no jobs apart, and numbered ones are runs.
     private static func points(_ cells: [String]) -> Int {
         let filled: [String] = cells.filter { !ForeignTime.isBlank($0) }
         let prose: Int = filled.count {
-            $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@")
+            $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") || isAddress($0)
         }
         let form: Int =
             (2 * prose > filled.count ? -3 : 0) + (2 * filled.count < cells.count ? -4 : 0)

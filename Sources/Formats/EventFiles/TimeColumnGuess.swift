@@ -54,10 +54,11 @@ struct TimeColumnGuess {
         if stop == nil || !isNamed,
             let (target, column) = duration(of: start, besides: Array(times.joined()))
         {
-            if stop == nil, !isNamed,
-                hints[start[0]].isStop || hasStartRows
-                    || hasClock(start) && isEnd(start, of: column, as: target)
-            {
+            let seemsEnd: Bool =
+                !isNamed
+                && (hints[start[0]].isStop || hasStartRows
+                    || hasClock(start) && isEnd(start, of: column, as: target))
+            if stop == nil, seemsEnd || start[0] == statedStop {
                 stop = start
             }
             var sources = ["start_time": stop ?? start, target: [column]]

@@ -151,7 +151,7 @@ class TestEvents:
             expect(page.locator(".history tbody tr")).to_have_count(2)
             console.take(page, "event")
             page.get_by_role("button", name="Check the signature").click()
-            expect(page.locator("#proof")).to_contain_text("signature for this event is valid")
+            expect(page.locator("#proof")).to_contain_text("carries a valid signature")
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the proof").click()
             assert saved.value.path().read_text().startswith("c2sp.org/tlog-proof@v1"), "the saved proof"

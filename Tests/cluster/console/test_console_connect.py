@@ -16,7 +16,7 @@ from support.ports import allocate
 from support.program import daybook
 from support.wire import JSON_TYPE, ask, bearer, event
 
-ADDRESS = "Daybook's address"
+ADDRESS = "Daybook's network address"
 DOWNLOADS = {
     "Download for macOS": ("daybook-paste.sh", "macos"),
     "Download for Windows": ("daybook-paste.ps1", "windows"),
@@ -37,7 +37,7 @@ def unfold(page):
 
 
 def compare_downloads(page, url):
-    page.get_by_text("XML for a tool").click()
+    page.get_by_text("a tool such as SharpFM").click()
     for button, (name, form) in DOWNLOADS.items():
         with page.expect_download() as download:
             page.get_by_role("button", name=button).click()
@@ -164,7 +164,7 @@ def test_the_connect_page_is_accessible_fits_a_phone_and_has_no_token(scene):
         ) as page:
             page.goto(f"{scene.server.url}/console/#/connect")
             unfold(page)
-            page.get_by_text("XML for a tool").click()
+            page.get_by_text("a tool such as SharpFM").click()
             accessible(page, name)
             assert page.evaluate("document.documentElement.scrollWidth > innerWidth") is False
             assert scene.server.admin_token not in page.content(), "the token is not on the page"

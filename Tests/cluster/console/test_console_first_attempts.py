@@ -172,17 +172,17 @@ class TestFirstAttempts:
         with visit.page(visit.server.admin_token, "#/retention") as page:
             dialog = page.get_by_role("dialog")
             page.get_by_role("button", name="Clean up").click()
-            page.get_by_role("radio", name="Delete old events").check()
+            page.get_by_role("radio", name="frees the most disk space").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(dialog).to_contain_text("limit of 180 days counts from when an event was imported")
+            expect(dialog).to_contain_text("imported or changed within the last 180 days")
             expect(dialog).to_contain_text("it is recorded as new")
             visit.look(page, "retention-imported")
             press(page, "Back")
             page.locator("[name=days]").fill("9000")
             press(page, "Preview")
             expect(dialog).to_contain_text("more than 9,000 days ago")
-            expect(dialog).not_to_contain_text("counts from when")
+            expect(dialog).not_to_contain_text("Some older events stay")
 
     def test_a_search_for_a_person_finds_what_somebody_else_changed_later(self, visit):
         changes = (("order-1", "maria"), ("order-1", "tom"), ("order-2", "lea"), ("order-3", "lea"))
@@ -213,7 +213,7 @@ class TestFirstAttempts:
         with visit.page(visit.server.admin_token, f"#/export?{period}") as page:
             download(page, "complete")
             page.goto(visit.address("#/changes"))
-            expect(row_with(page, "Exported events")).to_contain_text("of all events that Daybook received")
+            expect(row_with(page, "Exported events")).to_contain_text("complete signed archive of events that")
 
     def test_a_target_says_how_its_name_is_saved_and_what_is_wrong_with_its_url(self, visit):
         with visit.page(visit.server.admin_token, "#/monitors") as page:

@@ -126,7 +126,7 @@ class TestPings:
         assert run["notes"][0]["outcome"] == ("failed" if code else "ok")
 
     def test_the_job_runs_although_no_gateway_responds(self, page, scratch):
-        page.get_by_label("Daybook's address").fill(f"http://127.0.0.1:{allocate(1)}")
+        page.get_by_label("Daybook's network address").fill(f"http://127.0.0.1:{allocate(1)}")
         job = {"/usr/local/bin/backup": f"touch {scratch}/cron-ran"}
         subprocess.run(
             ["sh", "-c", crontab_command(replaced(shown(page, "cron", "a"), job))], check=False, timeout=120

@@ -118,7 +118,7 @@ def test_changes_names_its_subjects_and_finds_them_among_many_reads(scene):
     expect(page.get_by_text("Read an event")).to_have_count(0)
     expect(page.get_by_text("record reads: true → false")).to_be_visible()
     scene.take("changes")
-    page.get_by_label("Also show logins").click()
+    page.get_by_label("Also show routine entries").click()
     expect(page.get_by_text("Read an event")).to_have_count(299)
     page.get_by_role("button", name="Show earlier changes").click()
     expect(page.get_by_text("Read an event")).to_have_count(310)

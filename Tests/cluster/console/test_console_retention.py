@@ -121,7 +121,7 @@ def test_an_event_is_erased_only_after_its_confirmation(visit):
     post(visit, "single", notes=["first-secret-note"])
     post(visit, "single", notes=["first-secret-note"], stop_time=STOP)
     with visit.page(visit.server.admin_token, "#/retention?erase=single") as page:
-        expect(page.locator("#preview")).to_have_text("1 event would be erased, with 2 versions.")
+        expect(page.locator("#preview")).to_contain_text("1 event would be erased. An event is erased with")
         expect(page).to_have_url(visit.address("#/retention"))
         page.keyboard.press("Enter")
         confirm(page, 2)
@@ -132,7 +132,7 @@ def test_an_event_is_erased_only_after_its_confirmation(visit):
         )
         preview(page, ids="single")
         confirm(page, 1)
-        expect(page.locator("#result")).to_contain_text("1 of 1 event erased: 2 versions are hidden")
+        expect(page.locator("#result")).to_contain_text("1 of 1 event erased.")
         expect(page.locator("#files")).to_contain_text(GONE)
         assert not is_on_disk(visit, "first-secret-note"), "a file still has the bytes"
         visit.look(page, "erased")
@@ -168,7 +168,7 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
     assert (len(dry["unique_ids"]), len(dry["records"])) == (521, 1), "the command's dry run"
     with visit.page(server.admin_token, "#/retention") as page:
         preview(page, query=query)
-        expect(page.locator("#preview")).to_contain_text("521 events would be erased, including all")
+        expect(page.locator("#preview")).to_contain_text("521 events would be erased.")
         expect(page.locator("#preview")).to_contain_text("1 activity record.")
         confirm(page, 521, reason="for Erika@example.com")
         expect(page.get_by_role("alert")).to_contain_text("would be kept forever")
@@ -200,7 +200,7 @@ def test_an_erasure_that_is_refused_an_event_says_that_it_left_old_alert_setting
     post(visit, "olga-1", "olga-2", notes=["to olga@example.com"])
     with visit.page(visit.server.admin_token, "#/retention") as page:
         preview(page, query="olga@example.com")
-        expect(page.get_by_role("dialog")).to_contain_text("also erases the text from its old copies")
+        expect(page.get_by_role("dialog")).to_contain_text("earlier ones that mention this text are erased")
         visit.server.call("POST", "/v1/holds", {"unique_id": "olga-2", "reason": "audit"})
         confirm(page, 2)
         expect(page.locator("#result")).to_contain_text("1 of 2 events erased")
@@ -289,7 +289,7 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
         assert revisions() == 4
         press(page, "Close")
         preview(page, ids="run-1")
-        expect(page.locator("#preview")).to_contain_text("with 2 versions")
+        expect(page.locator("#preview")).to_contain_text("1 event would be erased.")
         page.clock.set_fixed_time(time.time() + 660)
         confirm(page, 1)
         expect(page.get_by_role("alert")).to_contain_text("preview again")
@@ -308,7 +308,7 @@ def test_the_retention_setting_is_previewed_stored_and_removed_and_overwrites_no
     with visit.page(server.admin_token, "#/retention") as page:
         expect(page.locator("#schedule")).to_contain_text("All events are kept")
         press(page, "Set how long")
-        page.get_by_role("radio", name="Delete old events").check()
+        page.get_by_role("radio", name="frees the most disk space").check()
         page.get_by_label("Days to keep").fill("400")
         page.get_by_text("Delete the events of some applications sooner").click()
         page.get_by_label("planoorder").fill("30")
@@ -347,7 +347,7 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
     record(cluster, "recent", "private")
     with visit.page(cluster.admin_token, "#/retention") as page:
         press(page, "Clean up once")
-        page.get_by_role("radio", name="Delete old events").check()
+        page.get_by_role("radio", name="frees the most disk space").check()
         page.get_by_label("Days to keep").fill("30")
         press(page, "Preview")
         expect(page.locator("#preview")).to_contain_text(re.compile(r"^3 of \d+ versions would be removed"))

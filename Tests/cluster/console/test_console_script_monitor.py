@@ -25,7 +25,7 @@ class TestMonitorOfAScript:
             page.get_by_label("Start time").fill("02:30")
             expect(page.locator(".preview")).to_contain_text("Monday to Friday at 02:30 (Europe/Berlin)")
             expect(page.locator("#preview-due")).to_be_visible()
-            expect(page.locator("#preview")).to_contain_text("no alert for runs that were missed before")
+            expect(page.locator("#preview")).to_contain_text("already been missed do not raise an alert")
             page.get_by_label("Mail to").fill("https://hooks.example.com/secret")
             press(page, "Create")
             assert "Add a target" in page.get_by_label("Mail to").evaluate("field => field.validationMessage")

@@ -104,13 +104,13 @@ class TestSearching:
     def test_other_errors_have_their_reason_and_a_request_id_to_copy(self, page, console):
         page.goto(f"{console.url}#/events?f=longer_than:soon")
         expect(page.locator("main")).to_contain_text(re.compile("That did not work.*Filters: longer_than"))
-        page.goto(f"{console.url}#/event/no-such-event")
-        expect(page.get_by_role("heading", name="There is no such event")).to_be_visible()
         # As without HTTPS.
         page.evaluate("() => { window.board = navigator.clipboard; delete Navigator.prototype.clipboard }")
         page.get_by_role("button", name="Copy the request ID").click()
         assert page.evaluate("board.readText()") == page.locator("main code").inner_text(), "what was copied"
         console.take(page, "error")
+        page.goto(f"{console.url}#/event/no-such-event")
+        expect(page.locator("#failure")).to_have_text("There is no such eventNo event has this ID.Try again")
 
 
 class TestBrowsing:

@@ -73,7 +73,7 @@ def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, nt
         assert "backup" in message["title"] and "db1" in message["message"], message
         page.reload()
         expect(page.locator("#alerts")).to_contain_text("every 5 seconds on db1")
-        expect(page.locator("#alerts")).to_contain_text("Last message to this target: Delivered")
+        expect(page.locator("#alerts")).to_contain_text("Last alert or test: Delivered")
         expect(page.locator("#runs-chart .day-bars .missed")).to_have_count(1)
         visit.look_twice(page, "script-alerts")
         page.goto(visit.address("#/monitors"))

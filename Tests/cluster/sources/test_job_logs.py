@@ -150,6 +150,8 @@ def test_a_nested_member_is_read_but_not_left_out(append):
         ("mode,rows", "{kind},1", "script_name=mode"),
         ("current_stage,script_preview", "{kind},{kind}", "script_name=backup"),
         ("prompt,worker", "{kind},{kind}", "script_name=backup"),
+        ("source,rows", "/srv/{kind},1", "script_name=backup "),
+        ("script,rows", "/srv/{kind}.sh,1", "script_name=script"),
         ("log_dir,rows", "logs/{kind},1", "script_name=backup "),
         ("hostname,model_name", "{kind},{kind}", "script_name=model_name,host_name=hostname"),
     ],
@@ -181,6 +183,7 @@ def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, p
 @pytest.mark.parametrize(
     ("header", "row", "columns"),
     [
+        ("at,video_duration_s", "2026-11-24 08:0{n},45", "start_time=at"),
         ("at,p95_latency", "2026-11-24 08:0{n},0.5", "start_time=at"),
         ("at,file_hash", "2026-11-24 08:0{n},ab{n}", "start_time=at"),
         ("at,mails_failed", "2026-11-24 08:0{n},{n}", "start_time=at"),
@@ -373,6 +376,13 @@ def test_rows_with_broken_quotes_are_not_said_to_lack_dates(append):
     log = 'at,job,steps\n2026-11-24 08:00,A,{"copy": 1, "mail": 2}\n'
     said = append(log, "--dry-run", code=1).stderr
     assert "Line 2: unexpected text after a closing quote" in said and "dates" not in said
+
+
+def test_the_correction_of_a_typo_keeps_the_other_flags(append):
+    log = "timestamp,job,seconds,status\n2026-11-24 08:00,A,5,ok\n"
+    flags = suggested(append, log)
+    said = append(log, *(flag.replace("=status", "=staus") for flag in flags), code=1).stderr
+    assert shlex.split(said.partition("add these flags: ")[2].splitlines()[0]) == flags
 
 
 def test_a_counted_or_negated_word_fails_no_run(append):

@@ -9,7 +9,7 @@ import { may } from "./session.js";
 const PARTS = [["Events", "segment_bytes"], ["Index", "index_bytes"], ["Proofs", "tree_bytes"], ["Other", "other_bytes"],
   ["Reserved", "preallocated_bytes"], ["Total", "total_bytes"]];
 /** @type {Record<string, string>} */
-const POLICIES = { latest: "Keep only newest versions", "newer-than": "Delete only the content of old events", expire: "Delete old events" };
+const POLICIES = { latest: "Keep only newest versions", "newer-than": "Delete old events, but remember their IDs", expire: "Delete old events" };
 /** An index row and a leaf hash. */
 const BYTES_PER_EVENT = 94;
 
