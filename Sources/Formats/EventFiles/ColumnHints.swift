@@ -54,7 +54,8 @@ package struct ColumnHints {
     ]
     /// These are about the run in `job_failed`, but count items in `mails_failed`.
     private static let failureWords: Set<String> = [
-        "failed", "failures", "interrupted", "aborted", "cancelled", "crashed", "killed",
+        "failed", "failures", "interrupted", "aborted", "cancelled", "crashed", "killed", "fallo",
+        "fallos", "falhas",
     ]
     private static let runWords: Set<String> = [
         "is", "was", "has", "final", "overall", "run", "job", "task", "state", "result", "summary",
@@ -151,9 +152,9 @@ package struct ColumnHints {
         let unit = Self.units.first { !$0.words.isDisjoint(with: words.suffix(1)) }?.target
         let isLength =
             Self.lengths.contains { key.contains($0) }
-            || unit != nil && (words.contains("time") || words.dropLast() == ["total"])
+            || unit != nil && (words.contains("time") || words.dropLast().last == "total")
             || words.contains("tempo") || words.first == "latency"
-            || ["seconds", "secs"].contains(key)
+            || ["seconds", "secs", "minutes"].contains(key)
         guard isLength, !words.contains(where: Self.otherLengths.contains), !key.contains("limit"),
             !key.contains("cpu")
         else { return nil }

@@ -82,7 +82,8 @@ struct JobColumnGuess {
 
     /// nil if the header is about something else. Its last word counts: `pipeline_stage` is a stage.
     private static func points(_ hints: ColumnHints) -> Int? {
-        guard !hints.isError, !hints.isMessage, !hints.decidesOutcome else { return nil }
+        guard !hints.isError, !hints.isMessage, !hints.decidesOutcome, hints.words.first != "status"
+        else { return nil }
         // `username` and `jobid` are two words.
         var words: [String] = hints.words.flatMap { word in
             ["name", "id", "path", "file", "type"].first {

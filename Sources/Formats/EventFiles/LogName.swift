@@ -6,7 +6,7 @@ enum LogName {
         "builds",
         "pipeline", "etl", "scheduler", "status", "state", "data", "out", "output", "outputs",
         "results", "reports", "docs", "public", "var", "tmp", "temp", "opt", "srv", "lib", "root",
-        "desktop", "documents", "downloads",
+        "desktop", "documents", "downloads", "dados", "datos", "execucoes", "ejecuciones",
     ]
 
     /// The file's name without its extension, and without the date or number that rotation adds.

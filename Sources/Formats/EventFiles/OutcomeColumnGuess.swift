@@ -17,11 +17,12 @@ struct OutcomeColumnGuess {
                 || rows.contains { StatusWords.isGood($0[column]) }
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
-        let unnamed = others.filter(isStatus)
+        let unnamed = others.filter { isStatus($0) || isResultOfPart($0) }
         let statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
         let all = others.filter { hints[$0].isSuccess && isRunFlag($0) }
         let flags = all.filter { hints[$0].isAboutRun } + all.filter { !hints[$0].isAboutRun }
-        let hasVerdict = !unnamed.isEmpty || flags.contains { hints[$0].isAboutRun }
+        let hasVerdict =
+            unnamed.contains(where: isStatus) || flags.contains { hints[$0].isAboutRun }
         let signs =
             naming(flags, ["success", "ok"]) + (hasVerdict ? [] : errors(among: others, free: free))
         // The import names the values of a status that it does not know.
@@ -162,6 +163,15 @@ struct OutcomeColumnGuess {
             !["", "true", "false", "no"].contains($0.lowercased())
         }
         return 2 * cells.count { StatusWords.isShort($0) && StatusWords.isStatus($0) } > rows.count
+    }
+
+    /// Whether it is named like `upload_result`, and has a failure.
+    private func isResultOfPart(_ column: Int) -> Bool {
+        ["status", "result"].contains(hints[column].words.last)
+            && rows.contains {
+                StatusWords.isShort($0[column])
+                    && OutcomeDecision.reportsFailure(status: $0[column])
+            }
     }
 
     /// Whether it is named as a status, and has a known one.

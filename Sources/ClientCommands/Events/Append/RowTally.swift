@@ -189,7 +189,7 @@ struct RowTally {
         func add(_ object: Int, under path: [String]) {
             for (name, value) in document.namedValues(of: object, in: bytes) {
                 if document.kind(value) == .object {
-                    if path.count < 2 { add(value, under: path + [name]) }
+                    if path.count < 3 { add(value, under: path + [name]) }
                 } else if document.kind(value) != .null {
                     let text =
                         document.string(value, from: bytes.span)
