@@ -121,8 +121,8 @@ struct EventCompletion {
         guard hasStopped, let firstRunningLine else { return warnings }
         return warnings + [
             "line \(firstRunningLine) has no stop_time. If a later export has one, that row gets "
-                + "another derived id and becomes a second event: import the table's own key as "
-                + "unique_id, or export only finished runs"
+                + "another derived id and becomes a second event. Export only finished runs; or, "
+                + "before the first import, name the table's own key as unique_id"
         ]
     }
 

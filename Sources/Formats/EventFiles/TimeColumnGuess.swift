@@ -18,7 +18,7 @@ struct TimeColumnGuess {
 
     /// The columns by their names in `--columns`; nil without a start.
     func sources() -> [String: [Int]]? {
-        let times = all
+        let times = all.contains { !isBatchID($0) } ? all.filter { !isBatchID($0) } : all
         let starts: [[Int]] = times.filter { source in
             2 * rows.count { CellTime.time(text(source, $0)) != nil } > rows.count
         }
@@ -224,6 +224,12 @@ struct TimeColumnGuess {
             return !filled.isEmpty
                 && (isNamed ? areOvernight || isMostly : areOvernight && isMostly)
         }
+    }
+
+    /// Whether it is an id such as `20261124T080000Z` that several steps share.
+    private func isBatchID(_ source: [Int]) -> Bool {
+        source[0] != statedStart && hints[source[0]].words.last == "id"
+            && Set(rows.map { $0[source[0]] }).count < rows.count
     }
 
     private func hasZone(_ source: [Int]) -> Bool {

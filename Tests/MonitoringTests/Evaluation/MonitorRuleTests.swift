@@ -143,6 +143,16 @@ struct MonitorRuleTests {
         #expect(bench.incidents == ["overdue"])
     }
 
+    @Test func `the wait after an outage is shown before a run is missed`() {
+        var bench = MonitorBench()
+        bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v5)
+        bench.resumedAt = bench.wall
+        bench.takeOver()
+        bench.create { $0.schedule = .interval(seconds: 100) }
+        bench.wait(90)
+        #expect(bench.book.monitors[0].coverage?.waitsUntil == MonitorBench.time(900))
+    }
+
     @Test(arguments: [(2, ["overdue"]), (9, [])])
     func `an observed schedule is overdue unless it ended long ago`(
         daysAgo: Int, expected: [String]

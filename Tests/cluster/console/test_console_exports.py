@@ -130,7 +130,7 @@ class TestImportedMonth:
             expect(status).to_have_text("The file will have 2 events.")
             complete = download(page, "complete")
             expect(status).to_have_text(f"daybook-{year}-03-complete.tar is saved.")
-            expect(others).to_contain_text("or removed after the import.")
+            expect(others).to_contain_text("or removed since the import.")
             assert ids_in(complete) == ["03-10", "03-11"]
             with page.expect_download() as saved:
                 page.get_by_role("button", name="Save the key").click()

@@ -1,10 +1,12 @@
 """Tasks in which the console once misled an administrator who did them for the first time."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 from playwright.sync_api import expect
 from support.console_browser import download, look_for
 from support.console_visit import PASSWORD, press, row_with
-from support.wire import event
+from support.wire import event, json_lines
 
 MARCH = {"application": "planox2", "script_name": "Imported", "start_time": "2020-03-05T10:00:00Z"}
 
@@ -224,3 +226,14 @@ class TestFirstAttempts:
             page.get_by_label("Send a test message").uncheck()
             press(page, "Add")
             expect(page.get_by_role("alert")).to_contain_text("Check what you pasted: ntfy needs")
+
+
+def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
+    starts = [(datetime.now(UTC) - timedelta(days=days)).isoformat() for days in range(25, 2, -1)]
+    runs = [event(start, script_name="Stopped", start_time=start, stop_time=start) for start in starts]
+    visit.server.run("append", "-", "--no-alerts", "--application", "planox2", input=json_lines(runs))
+    visit.server.run("monitor", "create", "all", "--all-scripts", "--notify", "ops@example.com", "--from", "a@example.com")
+    with visit.page(visit.server.admin_token, "#/monitors") as page:
+        page.get_by_role("link", name="the Scripts page shows 1 problem").click()
+        page.get_by_role("link", name="Stopped").first.click()
+        expect(page.locator("#alerts")).to_contain_text("No alert has been raised for the missing runs.")

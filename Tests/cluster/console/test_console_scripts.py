@@ -400,6 +400,7 @@ class TestMonitors:
         dialog.get_by_label("Only this host").fill("<b>web1")
         dialog.get_by_role("button", name="Mute").click()
         expect(page.get_by_text('No run on the host "<b>web1" was found')).to_be_visible()
+        dialog.get_by_role("button", name="Close").click()
         expect(row).to_contain_text("Host <b>web1 is muted until")
         row.get_by_role("button", name=f"Mute {MONITOR}").click()
         dialog.get_by_text("More options").click()

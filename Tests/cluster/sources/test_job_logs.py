@@ -172,7 +172,7 @@ def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server,
 
 @pytest.mark.parametrize(
     ("path", "name"),
-    [("Price-Feed/data/logs/fetch_log.csv", "Price-Feed/fetch_log"), ("shop/2026/runs.csv", "shop/runs")],
+    [("Price-Feed/data/logs/fetch_log.csv", "Price-Feed/fetch_log"), ("shop/2026/runs.csv", "shop/runs"), ("etl-pipeline/logs/runs.csv", "etl-pipeline/runs")],
 )
 def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, path, name):
     path = tmp_path / path
@@ -188,6 +188,7 @@ def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, p
         ("date,timestamp", "20261124,2026-11-24 08:0{n}", "start_time=timestamp"),
         ("start,t_total_s", "2026-11-24 08:0{n},5", "start_time=start,duration_s=t_total_s"),
         ("start,minutes", "2026-11-24 08:0{n},5", "start_time=start,duration_min=minutes"),
+        ("run_id,logged_at", "20261124T075900Z,2026-11-24T08:0{n}Z", "start_time=logged_at"),
         ("at,p95_latency", "2026-11-24 08:0{n},0.5", "start_time=at"),
         ("at,file_hash", "2026-11-24 08:0{n},ab{n}", "start_time=at"),
         ("at,mails_failed", "2026-11-24 08:0{n},{n}", "start_time=at"),
@@ -389,6 +390,12 @@ def test_the_correction_of_a_typo_keeps_the_other_flags(append):
     flags = suggested(append, log)
     said = append(log, *(flag.replace("=status", "=staus") for flag in flags), code=1).stderr
     assert shlex.split(said.partition("add these flags: ")[2].splitlines()[0]) == flags
+
+
+def test_rows_that_replace_the_events_of_another_table_say_so(append):
+    flags = ["--columns", "unique_id=n,script_name=job,start_time=at", "--set", "host_name=h", "--set", "file_name=f"]
+    logs = [f"n,job,at\n4711,{job},2026-11-24 08:00\n" for job in "AB"]
+    assert ["1 row has replaced an event" in append(log, *flags).stderr for log in logs] == [False, True]
 
 
 def test_a_counted_or_negated_word_fails_no_run(append):

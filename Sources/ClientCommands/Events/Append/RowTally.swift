@@ -37,6 +37,8 @@ struct RowTally {
     private var replacedCount: UInt64 = 0
     /// Whether one of them has a derived id, so that its row is the same and only the flags differ.
     private var hasOtherFlags: Bool = false
+    /// Whether one of them has an id such as `17`, which another table may have had.
+    private var hasReplacedSerial: Bool = false
     /// Whether a row was recorded before this import with the same content, perhaps not as the newest revision.
     private var hasKnownRows: Bool = false
     /// Whether a row has an `updated_in` that `--set` does not replace.
@@ -86,6 +88,9 @@ struct RowTally {
             if starts.count < Self.idLimit { starts[key] = time }
             if isRevision { replacedCount += 1 }
             hasOtherFlags = hasOtherFlags || isRevision && isDerived
+            if isRevision, hasColumns, UInt32(document.string(id, from: bytes.span) ?? "") != nil {
+                hasReplacedSerial = true
+            }
             hasKnownRows = hasKnownRows || isDuplicate
             return
         }
@@ -248,6 +253,11 @@ struct RowTally {
                 "note: events that were already there keep their application\(other), their times "
                     + "and any later revision, so they may differ from the file.\(hasColumns ? advice ?? "" : "")"
             )
+        }
+        if hasReplacedSerial {
+            Warnings.print(
+                "warning: \(Counted.text(replacedCount, "row has", "rows have")) replaced an event "
+                    + "with the same unique_id. `daybook history ID` shows what it was before")
         }
         guard replacedCount > 0, hasOtherFlags || application != nil && isWatched else { return }
         let advice: String? = renewal.map {

@@ -8,7 +8,7 @@ import { address, bodyParameters, readQuery, replayParameters, validate, words }
 import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
-import { day, zoneName } from "./time.js";
+import { zoneName } from "./time.js";
 
 /** @typedef {import("./query.js").Query} Query */
 /**
@@ -53,7 +53,7 @@ async function plan(query, choice, signal) {
   if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
   const others = await readOthers(recorded, { since, until }, signal);
   const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && `These events were imported later, starting on ${day(start)}. The archive proves that they were not changed or removed after the import.`,
+  return { selection, others: [Date.parse(start) > Date.parse(since) && "These events were imported into Daybook after they happened. The archive proves that they were not changed or removed since the import.",
     others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
 }
 

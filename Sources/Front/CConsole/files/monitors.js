@@ -64,6 +64,8 @@ async function readPage(lengths, signal) {
   const [list, available, open, closed] = await Promise.all([
     ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
   await addReasons(open.incidents, signal);
+  // The response updates `problemCount`.
+  if (!open.total && list.monitors.length && may("audit_events_fmp/index")) await ask("/v1/scripts?limit=1", { signal }).catch(() => {});
   // An alert may have opened or closed between the requests.
   for (const monitor of open.hasMore ? [] : list.monitors) monitor.open_incidents = open.incidents.filter((incident) => incident.monitor === monitor.name).length;
   return { ...list, available, open, closed };
@@ -93,7 +95,7 @@ function primary(button) {
 /** A problem has no alert if no monitor watches its script, or if it is older than the monitor. */
 function noAlerts() {
   const count = problemCount();
-  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`), "."] : "There are no alerts right now.");
+  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`), "."] : "No alert is open.");
 }
 
 function introduction() {

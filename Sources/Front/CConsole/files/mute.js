@@ -2,7 +2,7 @@
 
 import { ask } from "./api.js";
 import { make, say } from "./dom.js";
-import { checkbox, field, formDialog, showFields } from "./forms.js";
+import { checkbox, field, formDialog, inform, showFields } from "./forms.js";
 import { monitorPath } from "./monitor-form.js";
 import { cronText } from "./monitor-schedule.js";
 import { currentZone, fromField, lengthText, moment, toField } from "./time.js";
@@ -15,7 +15,7 @@ const HOUR = 3600000;
 const inputOf = (label) => /** @type {HTMLInputElement} */ (label.querySelector("input"));
 
 /** @param {Row} monitor @returns {Promise<boolean>} */
-export function mute(monitor) {
+export async function mute(monitor) {
   const plain = { autocomplete: "off", spellcheck: "false" };
   const from = field("from", "From (empty means right away)", "", { type: "datetime-local" });
   const after = (/** @type {number} */ hours) => {
@@ -37,13 +37,17 @@ export function mute(monitor) {
   const describe = (/** @type {FormData} */ given) => {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
-    return "No new alerts are sent while the monitor is muted. Afterwards, you get an alert for each problem that is still there.";
+    const part = [given.get("script_name") && "this script", given.get("host_name") && "this host"].filter(Boolean).join(" on ");
+    return `No new alerts${part && ` about ${part}`} are sent during that time. Afterwards, you get an alert for each problem that is still there.`;
   };
-  return formDialog(`Mute ${monitor.name}`, "Mute", [once, repeated, more], describe, async (given) => {
+  let warning = "";
+  const isDone = await formDialog(`Mute ${monitor.name}`, "Mute", [once, repeated, more], describe, async (given) => {
     const body = readFields(given);
-    const { warning } = await ask(`${monitorPath(monitor)}/mute`, { body });
-    say(warning ?? (Object.keys(body).length > 1 ? `The mute was added to ${monitor.name}` : `${monitor.name} is muted until ${moment(body.until)}`));
+    ({ warning } = await ask(`${monitorPath(monitor)}/mute`, { body }));
+    say(Object.keys(body).length > 1 ? `The mute was added to ${monitor.name}` : `${monitor.name} is muted until ${moment(body.until)}`);
   });
+  if (warning) await inform("Check the name", [warning]);
+  return isDone;
 }
 
 /**

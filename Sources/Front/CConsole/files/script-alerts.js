@@ -101,11 +101,14 @@ export function alertSection(report, alerts, reload) {
  * Says so if no monitor would tell anybody of a missed run; "" if one would.
  * @param {Row} script @param {Row[]} monitors @param {boolean} hasOwn whether one of them is for this script alone
  */
-function gapText({ schedule }, monitors, hasOwn) {
-  const isLearned = Boolean(schedule) && !schedule.retired;
-  if (monitors.some((monitor) => monitor.targets.length > 0 && (statedText(monitor) || (monitor.observed_schedule && isLearned)))) return "";
+function gapText({ schedule, details }, monitors, hasOwn) {
+  const told = monitors.filter((monitor) => monitor.targets.length > 0);
   const advice = may(hasOwn ? "monitors/update" : "monitors/create") ? `Click “${hasOwn ? "Edit" : "Monitor this script"}” to set up an alert.` : "An administrator can change that.";
-  return `Nobody is told if this script does not run. ${advice}`;
+  if (told.some(statedText)) return "";
+  if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice}`;
+  // A learned schedule raises no alert for runs that were missing when its history was imported.
+  const isUntold = details.some((/** @type {Row} */ detail) => detail.problem === "overdue" && !detail.incidents?.length);
+  return isUntold ? `No alert has been raised for the missing runs. ${advice}` : "";
 }
 
 /**

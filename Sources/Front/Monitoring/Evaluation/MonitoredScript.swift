@@ -333,7 +333,7 @@ struct MonitoredScript: Sendable {
         if !script.isStandIn, script.jobs.allSatisfy({ $0.expected == nil }) {
             coverage.unscheduled += 1
         }
-        if now < endOfOutage, memories.contains(where: { $0.troubledAt <= now }) {
+        if now < endOfOutage, memories.contains(where: { $0.troubledAt < endOfOutage }) {
             coverage.waitsUntil = endOfOutage
         }
     }

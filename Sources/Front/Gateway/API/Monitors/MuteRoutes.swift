@@ -74,7 +74,7 @@ enum MuteRoutes {
         ].joined()
         let warning =
             "No run\(names) was found. The quiet time is stored, but names must match exactly, "
-            + "also in case."
+            + "including upper and lower case."
         let plans = [nil, warning].map { (warning: String?) -> RequestPlan in
             .command(
                 request.command(
