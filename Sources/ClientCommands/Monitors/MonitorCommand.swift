@@ -86,8 +86,7 @@ package enum MonitorCommand {
         let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             let monitor = try JSONAnswer(response)
             created = monitor
-            let text = MonitorText(monitor)
-            return "created " + text.lines + (text.firstDeadline.map { $0 + "\n" } ?? "")
+            return "created " + MonitorText(monitor).lines
         }
         if let created { try MonitorWarnings(arguments).print(ofNew: created, definition: body) }
         return code

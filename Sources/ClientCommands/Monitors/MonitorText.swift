@@ -1,7 +1,6 @@
 import Bytes
 import JSON
 import Linux
-import Monitoring
 import Records
 import Times
 
@@ -113,22 +112,6 @@ struct MonitorText {
             "alerts about missed and hung runs may be delayed until \(Self.local($0)), "
                 + "because monitoring has just started or was interrupted"
         }
-    }
-
-    /// When a new monitor with an interval begins to report a job that is late already.
-    var firstDeadline: String? {
-        guard let interval = UInt32(response.text("interval_seconds", node)).map(Int.init),
-            let misses = UInt16(response.text("misses", node)).map(Int.init),
-            let created = EventTimes.moment(response.text("created_at", node))
-        else { return nil }
-        let grace: Int =
-            UInt32(response.text("grace_seconds", node)).map(Int.init)
-            ?? MonitorRule.defaultGraceSeconds(interval: interval)
-        let wait = Int(clamping: Int128((misses - 1) * interval + grace) * 1_000_000)
-        return
-            "If the last run is more than \(DurationText.text(seconds: UInt64(interval))) old, the "
-            + "next is expected by \(Self.local(RFC3339.text(created.advanced(byMicroseconds: wait))))."
-            + " No missed run is reported before then."
     }
 
     /// All settings, one a line.

@@ -65,7 +65,8 @@ struct ColumnGuess {
         separator = best.separator
         let rows: [[String]] = best.dated.map { best.all[$0].cells }
         self.rows = rows
-        let above: TableSample.Row? = Self.header(among: best.all[..<best.dated[0]], of: rows[0])
+        let above: TableSample.Row? = Self.header(
+            among: best.all[..<best.dated[0]], width: best.width)
         // A row with a mistake in its date is no header, and must not be skipped.
         let isData: Bool =
             above?.cells.count == best.width
@@ -86,20 +87,20 @@ struct ColumnGuess {
 
     /// Titles may stand above the header. Units, comments and rows with a cell more or less may follow it.
     private static func header(
-        among head: ArraySlice<TableSample.Row>, of first: [String]
+        among head: ArraySlice<TableSample.Row>, width: Int
     ) -> TableSample.Row? {
         let last = head.last?.cells.prefix(columnLimit) ?? []
         let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
-        guard isIrregular || head.last?.cells.count == first.count else { return head.last }
-        let dated = first.indices.prefix(columnLimit).filter { CellTime.time(first[$0]) != nil }
-        func score(_ row: TableSample.Row) -> (Int, Int, Int) {
-            let names: Int = Set(row.cells.filter { $0.contains(where: \.isLetter) }).count
-            guard 2 * names > first.count,
-                dated.contains(where: { ColumnHints(row.cells[$0]).isTime })
-            else { return (0, 0, row.end) }
-            return (row.cells[0].hasPrefix("#") ? 1 : 2, names, row.end)
+        guard isIrregular || head.last?.cells.count == width else { return head.last }
+        // One known name may be chance.
+        func score(_ row: TableSample.Row) -> (Int, Int) {
+            let known: Int = row.cells.prefix(columnLimit).map { ColumnHints($0) }.count {
+                $0.isTime || $0.decidesOutcome || $0.durationTarget != nil
+                    || JobColumnGuess.namesJob($0)
+            }
+            return (max(known, 1), row.end)
         }
-        return head.filter { $0.cells.count == first.count }.max { score($0) < score($1) }
+        return head.filter { $0.cells.count == width }.max { score($0) < score($1) }
             ?? head.last
     }
 

@@ -63,6 +63,8 @@ struct JobColumnGuess {
     var columns: [Int] { ranking.map(\.column) }
     var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
 
+    static func namesJob(_ hints: ColumnHints) -> Bool { points(hints) ?? 0 >= plain }
+
     /// Whether many rows are soon followed by one with another value, as the parts of one batch are.
     private static func runTogether(_ cells: [String], at moments: [Double?]) -> Bool {
         let runs = zip(moments, cells).compactMap { time, cell in

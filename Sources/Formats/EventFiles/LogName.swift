@@ -18,9 +18,7 @@ enum LogName {
         // A home directory is named after a person.
         if parts.first == "home" { parts = Array(parts.dropFirst(2)) }
         guard file.isEmpty || file.contains(where: isCommon),
-            let project = parts.last(where: {
-                $0.contains("-") && words(of: $0).count > 1 || !words(of: $0).allSatisfy(isCommon)
-            })
+            let project = parts.last(where: { !words(of: $0).allSatisfy(isCommon) })
         else { return name }
         return name.isEmpty ? String(project) : "\(project)/\(name)"
     }

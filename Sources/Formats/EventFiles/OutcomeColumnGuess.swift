@@ -141,14 +141,14 @@ struct OutcomeColumnGuess {
             }
     }
 
-    /// Whether a good run has no value in the column of ends, and every row without one has a status.
+    /// Whether a good run has no value in the column of ends, and every row without one has a known status.
     func hasFinishedRuns(without end: Int) -> Bool {
         let statuses = columns.filter(hasJobStatus)
         let open = rows.filter { ForeignTime.isBlank($0[end]) }.map { row in
             statuses.map { row[$0] }
         }
         return open.contains { $0.contains(where: StatusWords.isGood) }
-            && open.allSatisfy { $0.contains { !$0.isEmpty } }
+            && open.allSatisfy { $0.contains(where: StatusWords.isStatus) }
     }
 
     func isFlag(_ column: Int) -> Bool {

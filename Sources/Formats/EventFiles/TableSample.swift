@@ -33,7 +33,7 @@ struct TableSample {
         read(separator, limit: limit).rows
     }
 
-    /// Why the first line that is no row cannot be read, by the separator of the first row.
+    /// Why a line below the first row cannot be read, if any cannot.
     var firstFault: String? {
         let widest = separators.max { width(by: $0) < width(by: $1) } ?? separators[0]
         return read(widest, limit: Self.headerRows).fault
@@ -57,7 +57,9 @@ struct TableSample {
                 found.append(
                     Row(cells: reading.cells.map { TableRows.text($0, text.bytes) }, end: end))
             case .broken(let reason):
-                fault = fault ?? "Line \(text.line(at: offset)): \(reason)"
+                if fault == nil, !found.isEmpty {
+                    fault = "Line \(text.line(at: offset)): \(reason)"
+                }
                 // A title may have a single quote.
                 guard let end: Int = text.endOfLine(from: offset) else { return (found, fault) }
                 offset = end

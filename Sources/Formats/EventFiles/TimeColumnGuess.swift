@@ -27,8 +27,6 @@ struct TimeColumnGuess {
             let hint = hints[source[0]]
             if source[0] == statedStart { return 0 }
             if hint.isStart { return hint.isBookkeeping ? 2 : 1 }
-            // A time that some runs lack is that of a step which they did not reach.
-            if rows.contains(where: { text(source, $0).isEmpty }) { return 6 }
             return hint.isStop || hint.isModification ? 5 : hint.isBookkeeping ? 4 : 3
         }
         // Dates alone are more likely those of the data that a run has handled.

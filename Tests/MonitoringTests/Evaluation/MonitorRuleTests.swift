@@ -1,6 +1,7 @@
 import PeerWire
 import Records
 import Testing
+import Times
 
 @testable import Ledger
 @testable import Monitoring

@@ -231,7 +231,7 @@ class TestFirstAttempts:
 def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
     starts = [(datetime.now(UTC) - timedelta(days=days)).isoformat() for days in range(25, 2, -1)]
     runs = [event(start, script_name="Stopped", start_time=start, stop_time=start) for start in starts]
-    visit.server.run("append", "-", "--no-alerts", "--application", "planox2", input=json_lines(runs))
+    visit.server.run("append", "-", "--no-alerts", "--application", "planox2", input=json_lines(runs).decode())
     visit.server.run("monitor", "create", "all", "--all-scripts", "--notify", "ops@example.com", "--from", "a@example.com")
     with visit.page(visit.server.admin_token, "#/monitors") as page:
         page.get_by_role("link", name="the Scripts page shows 1 problem").click()

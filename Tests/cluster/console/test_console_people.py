@@ -76,7 +76,7 @@ class TestColleague:
             expect(own.get_by_role("heading", name="Your session is over")).to_be_visible()
             log_in(own, EMAIL, password)
             expect(own.locator("#user")).to_have_text(EMAIL)
-            expect(own.locator("main")).to_contain_text("Your access does not include people")
+            expect(own.locator("main")).to_contain_text("Your access does not include this page")
             expect(own.locator("body")).not_to_contain_text("root@example.com")
 
     def test_access_is_changed_taken_away_and_given_again(self, visit, page, password):

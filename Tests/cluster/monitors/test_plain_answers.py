@@ -1,6 +1,5 @@
 """What one administrator is told of a job that has stopped, and of a single server."""
 
-import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -24,13 +23,6 @@ def test_a_daily_job_with_one_gap_in_its_history_is_daily_and_overdue(server, pa
     post_runs(server, script, [last - timedelta(days=day) for day in days])
     text = server.run("scripts", "show", script, code=None).stdout
     assert "overdue" in text and "daily at 03:00" in text, text
-
-
-@pytest.mark.parametrize(("flags", "hours"), [((), 2), (("--grace", "1h", "--misses", "2"), 25)])
-def test_a_new_monitor_says_by_when_it_expects_a_late_job(server, flags, hours):
-    text = server.run("monitor", "create", f"m{hours}", "--query", "script:x", "--every", "1d", *flags).stdout
-    expected = datetime.fromisoformat(re.search(r"the next is expected by (.+?)\. No", text)[1])
-    assert abs(expected - datetime.now(UTC) - timedelta(hours=hours)) < timedelta(minutes=5)
 
 
 def test_doctor_names_no_node_address_or_cluster_service_under_serve(start_cluster):

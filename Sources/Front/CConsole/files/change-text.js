@@ -61,7 +61,7 @@ const EXPORT_FORMATS = { csv: "A spreadsheet", tar: "A signed archive", json: "A
 const RULE_FIELDS = ["observed_schedule", "cron", "time_zone", "interval_seconds", "grace_seconds", "max_duration_seconds", "per", "failures", "misses", "hung", "slower"];
 
 /** Members that name nothing which a row does not show by name, or only repeat its action. */
-const UNSHOWN = ["id", "made_by", "key_id", "held", "dismissed"];
+const UNSHOWN = ["id", "made_by", "key_id", "held", "dismissed", "quiet_time"];
 /** @type {Record<string, string>} */
 const FIELDS = { reach: "applies to", until_time: "before", recorded_until: "recorded before", q: "search" };
 const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
@@ -148,7 +148,7 @@ export function changeTexts({ action, details }, roleName) {
  */
 function fieldTexts(action, details) {
   /** @type {[string, Row][]} */
-  const changes = Object.entries(details?.changes ?? {}).filter(([name]) => !UNSHOWN.includes(name));
+  const changes = Object.entries(details?.changes ?? {}).filter(([name, change]) => !UNSHOWN.includes(name) && !(change.old === null && change.new === 0));
   const gains = (details?.gains ?? []).map(gainText);
   const [side, absent, word] = /\/create(_sso)?$/.test(action) ? ["new", "old", "set"] : ["old", "new", "removed"];
   if (/\/(create|create_sso|delete)$/.test(action) && changes.every(([, change]) => change.changed || change[absent] === null)) {
@@ -199,12 +199,12 @@ function refusals({ reason, newcomer, count, first_at: first, last_at: last }, i
  * A complete archive has only a period of recording, which for imported events may be shorter than a second.
  * @param {Row} details
  */
-function exportText({ format, complete, revisions, since, until_time: until, recorded_since: first, recorded_until: last, ...others }) {
+function exportText({ format, complete, revisions, columns, ...conditions }) {
+  const { since, until_time: until, recorded_since: first, recorded_until: last, ...others } = conditions;
   const isPlain = [since, until, first, last].every((time) => !time || TIME.test(time));
-  const period = !isPlain ? "" : since || until ? ` of events ${periodText(since, until)}` : first || last ? ` of events that Daybook received ${periodText(first, last)}` : "";
-  const times = isPlain ? {} : { since, until_time: until, recorded_since: first, recorded_until: last };
-  return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${period}${revisions === "history" ? ", with earlier versions" : ""}`,
-    facts({ ...times, ...others, columns: "" })].filter(Boolean).join(" · ");
+  const periods = isPlain ? [periodText(since, until), (first || last) && `that Daybook received ${periodText(first, last)}`].filter(Boolean).join(" ") : "";
+  return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${periods && ` of events ${periods}`}${revisions === "history" ? ", with earlier versions" : ""}`,
+    facts({ ...isPlain ? others : conditions, "extra columns": columns !== "outcome,reason" && columns })].filter(Boolean).join(" · ");
 }
 
 /**
@@ -226,19 +226,19 @@ function alterations({ node, count, differences = [] }, isRepaired) {
  * A removal record in words. Its digests are of use only to verifiers.
  * @param {Row} details
  */
-function removal({ cause, time_bound: bound, ranges = [] }) {
+function removal({ cause, time_bound: bound, applications = {}, ranges = [] }) {
   if (!ranges.length) return "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
-    latest: "Deleted any earlier versions of events",
-    "newer-than": `Deleted the content of any events recorded before ${bound && whole(bound)}`,
-    expire: `Deleted any events recorded before ${bound && whole(bound)}`,
+    latest: "Deleted earlier versions of events, if there were any",
+    "newer-than": `Deleted the content of events recorded before ${bound && whole(bound)}, if there were any`,
+    expire: `Deleted events recorded before ${bound && whole(bound)}, if there were any`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",
     "outputs-lost": "Recorded removals again after clean-ups were undone",
   };
-  return `${causes[cause] ?? `Removed events (${cause})`}.`;
+  return `${causes[cause] ?? `Removed events (${cause})`}.${Object.entries(applications).map(([slug, time]) => ` For ${slug}, the limit was ${whole(time)}.`).join("")}`;
 }
 
 /**

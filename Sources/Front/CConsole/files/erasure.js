@@ -47,7 +47,7 @@ export function erase(linked, signal) {
   const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
     notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
-      "Event IDs are not searched. To include them, write your search like this: `berg OR id:*berg*`",
+      "To also find a name that is only part of an event ID, write your search like this: `berg OR id:*berg*`",
       "Other spellings of a name are not found, so search for each of them."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },
     { value: "query", title: "By search", hint: "Erase all events that contain the words you enter, such as a person's name." }], linked.query ? "query" : "ids");
@@ -87,7 +87,7 @@ async function preview(given, report, signal) {
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. Later changes to an erased event are not recorded either.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
-    query ? "Events that arrive after this preview are not erased." : "To erase a person's name everywhere in Daybook, go back and choose “By search”.",
+    query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. To erase those too, go back and choose “By search”.",
     OTHER_COPIES], "soft")] };
 }
 

@@ -48,11 +48,14 @@ export function ruleText(monitor) {
  * Which missed runs a monitor cannot notice now, or could not by its preview.
  * @param {Row} monitor
  */
-export function coverageText({ watches }) {
+export function coverageText(monitor) {
+  const { watches } = monitor;
   if (!watches?.summary || (watches.scheduled && !watches.unscheduled)) return false;
   const { scheduled, unscheduled } = watches;
+  const scripts = plural(unscheduled, "script");
+  const cause = statedText(monitor) ? `${scripts} stopped running long before this monitor was saved` : `Daybook has found no regular schedule for ${scripts}`;
   return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
-    ? `Daybook has found no regular schedule for ${plural(unscheduled, "script")}, so you get no alert if ${unscheduled === 1 ? "that script does" : "those scripts do"} not run.`
+    ? `${cause}, so you get no alert if ${unscheduled === 1 ? "that script does" : "those scripts do"} not run.`
     : "This monitor has no script to watch yet, so it cannot report a missed run.");
 }
 
@@ -103,16 +106,16 @@ export function failureWarnings(targets, available) {
 }
 
 /**
- * The next time of a cron expression, and how often a rule would have alerted. The preview's due times of an interval ignore the last run.
+ * The next time of a cron expression, and how often a rule would have alerted.
  * @param {Row} preview @param {Row} rule @param {boolean} isChanged
  */
-export function previewParts(preview, { cron }, isChanged) {
+export function previewParts(preview, rule, isChanged) {
   const total = Object.values(preview.incidents).reduce((sum, count) => sum + count, 0);
   const days = plural(preview.days, "day");
   return [
-    Boolean(cron) && preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `Next scheduled start: ${whole(preview.next_due[0])} (${currentZone()})`),
-    Boolean(cron) && isChanged && make("p", null, "Runs that have already been missed do not raise an alert."),
-    preview.watches?.unscheduled > 0 && !preview.next_due?.length && make("p", null, coverageText(preview)),
+    preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `Next scheduled start: ${whole(preview.next_due[0])} (${currentZone()})`),
+    Boolean(rule.cron) && isChanged && make("p", null, "Runs that have already been missed do not raise an alert."),
+    preview.watches?.unscheduled > 0 && !statedText(rule) && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), preview.scripts > 1 ? `. It covers ${plural(preview.scripts, "script")}.` : "."),
     !preview.complete && make("p", { class: "warn" }, "Not all runs could be read, so these numbers may be wrong."),

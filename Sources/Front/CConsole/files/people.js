@@ -47,7 +47,7 @@ const note = (text) => make("p", { class: "people-note" }, text);
 /** @param {AbortSignal} signal */
 export async function showPeople(signal) {
   const [seesUsers, seesTokens, seesRoles] = ["users", "tokens", "roles"].map((resource) => may(`${resource}/index`));
-  if (!seesUsers && !seesTokens && !seesRoles) throw new Refusal(403, "", "Your access does not include people and tokens.");
+  if (!seesUsers && !seesTokens && !seesRoles) throw new Refusal(403, "", "Your access does not include this page.");
   const [users, allTokens, roles, applications, authority, provider] = await Promise.all([
     listAll("users", signal), listAll("tokens", signal), listAll("roles", signal), readApplications(signal), readAuthority(signal), readProvider()]);
   users.sort((a, b) => a.email.localeCompare(b.email));

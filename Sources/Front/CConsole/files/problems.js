@@ -65,7 +65,7 @@ export async function dismissDetails(script, details) {
  */
 export function dismissalEffect(details) {
   const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
-  if (retired.length) return `Daybook stops reporting missed runs of this script on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. If you entered its schedule in a monitor, you still get alerts.`;
+  if (retired.length) return `Daybook stops reporting missed runs of this script on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A monitor in which you typed the expected times yourself still sends alerts.`;
   const [{ problem }] = details;
   return problem === "slower" ? "The problem stays hidden for 28 days." : problem === "overdue" ? "The problem is shown again if another run is missed." : "The problem is shown again if it happens in a later run.";
 }

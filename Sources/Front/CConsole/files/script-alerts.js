@@ -108,7 +108,8 @@ function gapText({ schedule, details }, monitors, hasOwn) {
   if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice}`;
   // A learned schedule raises no alert for runs that were missing when its history was imported.
   const isUntold = details.some((/** @type {Row} */ detail) => detail.problem === "overdue" && !detail.incidents?.length);
-  return isUntold ? `No alert has been raised for the missing runs. ${advice}` : "";
+  const mayFollow = told.some((monitor) => monitor.watches?.waits_until || monitor.misses > 1 || monitor.grace_seconds);
+  return isUntold ? `No alert has been raised for the missing runs${mayFollow ? " yet." : `. ${advice}`}` : "";
 }
 
 /**

@@ -90,8 +90,9 @@ package struct MonitorRehearsal: Sendable {
 
     package var heldBytes: Int { loader?.heldBytes ?? runBytes + (part?.steps.count ?? 0) * 24 }
 
-    /// The first due times of a monitor that is made now. An interval counts from now.
+    /// The first due times of a monitor that is made now. Those of an interval differ for each job, and are left out.
     package func dueTimes(count: Int) -> [Timestamp] {
+        guard case .cron = plan.rule.schedule else { return [] }
         var times: [Timestamp] = []
         var missed: MissedRuns? = plan.statedSchedule.flatMap {
             MissedRuns(stated: $0, lastStart: nil, since: now)

@@ -1,5 +1,5 @@
 import PeerWire
-package import Records
+import Records
 import Times
 
 /// Why runs of a job are expected.
@@ -119,13 +119,6 @@ struct JobSchedule: Sendable {
                 after: run.startedAt.advanced(byMicroseconds: -grace - 1), in: zone)
             return met.map { run.startedAt.microseconds(until: $0) <= earliness } ?? false
         }
-    }
-}
-
-extension MonitorRule {
-    /// The grace of an interval, if the monitor states none.
-    package static func defaultGraceSeconds(interval: Int) -> Int {
-        PatternFit.grace(period: interval)
     }
 }
 
