@@ -92,13 +92,13 @@ struct ColumnGuess {
         let last = head.last?.cells.prefix(columnLimit) ?? []
         let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
         guard isIrregular || head.last?.cells.count == width else { return head.last }
-        // One known name may be chance.
+        // The last row with two known names wins. One may be chance.
         func score(_ row: TableSample.Row) -> (Int, Int) {
             let known: Int = row.cells.prefix(columnLimit).map { ColumnHints($0) }.count {
-                $0.isTime || $0.decidesOutcome || $0.durationTarget != nil
+                $0.isTime || $0.decidesOutcome || $0.isError || $0.durationTarget != nil
                     || JobColumnGuess.namesJob($0)
             }
-            return (max(known, 1), row.end)
+            return (known > 1 ? 1 : 0, row.end)
         }
         return head.filter { $0.cells.count == width }.max { score($0) < score($1) }
             ?? head.last
@@ -163,8 +163,7 @@ struct ColumnGuess {
                 let value = name == "script_name" ? logName : nil
                 return try? EventConstant("\(name)=\(value ?? "unknown")")
             }
-        let end: Int? =
-            (sources.first { RunDuration.isTarget($0.key) }?.value ?? sources["stop_time"])?.last
+        let end: Int? = Self.end(in: sources)
         if end.map(outcomes.hasFinishedRuns(without:)) ?? !times.hasUnusedEnds(besides: sources),
             options.constant("duration") == nil, options.constant("stop_time") == nil
         {
@@ -173,6 +172,11 @@ struct ColumnGuess {
         completed.derivesID = isLacking(EventParameter.uniqueID)
         completed.keepsOtherColumns = Set(sources.values.joined()).count < width
         return completed
+    }
+
+    /// The column that says how long a run took, or when it stopped.
+    private static func end(in sources: [String: [Int]]) -> Int? {
+        (sources.first { RunDuration.isTarget($0.key) }?.value ?? sources["stop_time"])?.last
     }
 
     private var logName: String? {
@@ -355,6 +359,9 @@ struct ColumnGuess {
         if flags.dropLast().last == "--from-line", let line = flags.last {
             doubts.append(
                 "The lines above line \(line) are not imported. Check that they have no runs.")
+        }
+        if flags.contains("duration=0s"), let sources = sources(), Self.end(in: sources) != nil {
+            doubts.append("Finished runs without an end or a duration are recorded as taking 0 s.")
         }
         if flags.contains("--derive-id"), flags.contains("--set") {
             doubts.append(

@@ -132,5 +132,10 @@ struct MonitorEngineTests {
         #expect(rehearsal.examples.map(\.problem) == [.failing, .overdue, .failing, .hung])
         #expect(
             rehearsal.dueTimes(count: 2) == [MonitorBench.time(7_200), MonitorBench.time(93_600)])
+        rule.schedule = .interval(seconds: 60)
+        let plan = try MonitorPlan(rule, MonitorBench.environment)
+        #expect(
+            MonitorRehearsal(plan, MonitorBench.environment, now: bench.wall).dueTimes(count: 2)
+                .isEmpty)
     }
 }

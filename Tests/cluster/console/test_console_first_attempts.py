@@ -235,5 +235,5 @@ def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
     visit.server.run("monitor", "create", "all", "--all-scripts", "--notify", "ops@example.com", "--from", "a@example.com")
     with visit.page(visit.server.admin_token, "#/monitors") as page:
         page.get_by_role("link", name="the Scripts page shows 1 problem").click()
-        page.get_by_role("link", name="Stopped").first.click()
+        page.get_by_role("link", name="Stopped", exact=True).first.click()
         expect(page.locator("#alerts")).to_contain_text("No alert has been raised for the missing runs.")

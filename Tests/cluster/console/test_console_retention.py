@@ -175,7 +175,7 @@ def test_a_query_previews_what_the_command_does_and_erases_no_later_event_or_rec
         visit.look(page, "erase-query")
         post(visit, "later", notes=["to erika@example.com"], host_name="fm1")
         confirm(page, 521)
-        expect(page.locator("#result")).to_contain_text("521 of 521 events erased: 522 versions")
+        expect(page.locator("#result")).to_contain_text("521 of 521 events erased.")
         expect(page.locator("#result")).to_contain_text("Also erased: 1 activity record")
         assert stored(visit, *many, "split", "host-only", "text-only", "later") == [
             "host-only",

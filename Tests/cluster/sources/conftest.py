@@ -16,3 +16,15 @@ def box():
 def gateway(server):
     """`server` with the users and the token of a FileMaker file."""
     return prepare(server)
+
+
+@pytest.fixture
+def append(server, tmp_path):
+    """Imports a text from a file called `backup`."""
+
+    def append(text, *flags, code=0):
+        path = tmp_path / "backup"
+        path.write_bytes(text if isinstance(text, bytes) else text.encode())
+        return server.run("append", path, "--application", "planox2", *flags, code=code)
+
+    return append

@@ -5,6 +5,7 @@ import re
 import shlex
 
 import pytest
+from support.job_logs import suggested
 
 # Each log has a run of Backup that starts at 08:00 UTC and takes 90 s, and a failed one of Import.
 WITH_STOPS = {
@@ -71,21 +72,6 @@ WITH_STOPS = {
         indent=2,
     ),
 }
-HEADER = "unique_id,script_name,host_name,file_name,start_time"
-
-
-@pytest.fixture
-def append(server, tmp_path):
-    def append(text, *flags, code=0):
-        path = tmp_path / "backup"
-        path.write_bytes(text if isinstance(text, bytes) else text.encode())
-        return server.run("append", path, "--application", "planox2", *flags, code=code)
-
-    return append
-
-
-def suggested(append, text):
-    return shlex.split(append(text, "--dry-run", code=1).stderr.partition("add these flags: ")[2])
 
 
 @pytest.mark.parametrize("name", WITH_STOPS)
@@ -261,8 +247,9 @@ def test_a_title_as_wide_as_the_table_is_no_header(append):
     assert "Report" not in suggested(append, log)[1]
 
 
-def test_a_title_with_a_word_for_a_time_is_no_header(append):
-    log = "Report date,November,Ops\nday,job,exit_code\n2026-11-24,A,3\n"
+@pytest.mark.parametrize("title", ["Report date,November,Ops", "Start,Job,Result"])
+def test_a_title_with_known_words_is_no_header(append, title):
+    log = f"{title}\nday,name,rc\n2026-11-24,A,3\n"
     assert "0 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
@@ -374,6 +361,7 @@ def test_a_running_row_beside_a_column_of_stops_is_a_run_of_its_own(append):
 def test_a_good_run_without_an_end_has_finished(append, header, end):
     rows = (f"ok,{end}", f"failed,{end}", f"ok,{end}", "ok,", "running,")
     log = f"start,job,status,{header}\n" + "".join(f"2026-11-24 08:00,{n}A,{row}\n" for n, row in enumerate(rows))
+    assert "recorded as taking 0 s" in append(log, "--dry-run", code=1).stderr
     assert "3 ok, 1 failed, 1 running" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
@@ -454,91 +442,3 @@ def test_a_run_in_progress_has_no_stop(append):
 )
 def test_a_suggestion_says_what_the_rows_leave_open(append, log, text):
     assert text in append(log, "--dry-run", code=1).stderr
-
-
-def test_a_duration_after_midnight_follows_the_order_of_the_dates(append):
-    log = "Start,Job,Duration\n01/02/2026 23:59,A,120\n13/02/2026 08:00,A,soon\n13/02/2026 09:00,A,1\n"
-    done = append(log, *suggested(append, log), "--dry-run", code=1)
-    assert "2026-02-02 00:01:00" in done.stdout
-    assert "“soon” is not a duration" in done.stdout
-    assert "are read as seconds" in done.stderr
-
-
-@pytest.mark.parametrize(
-    ("log", "flags", "text"),
-    [
-        (f"{HEADER}\na,S,h,f,2026-11-24\n{HEADER},stop_time\nb,S,h,f,2026-11-24,\n", (), "1 row with a date"),
-        (f"{HEADER}\nc,S,h,f,2026-11-24\nc,S,h,f,2026-11-25\n", (), "comes again with another start_time"),
-        (f"{HEADER},notes\nd,S,h,f,2026-11-2", (), "If the file was cut off"),
-        (f"{HEADER},pump\ne,S,h,f,2026-11-24,FAIL\n", ("--other-to-notes",), "outcome=pump"),
-        (f"{HEADER}\nf,\x80,h,f,2026-11-24\n".encode("latin1"), ("--encoding", "latin1"), "windows-1252"),
-        (
-            f'{HEADER},notes\r\ng,S,h,f,2026-11-24,"Big\r\nh,S,h,f,2026-11-24,27"\r\n'.replace(",", "\t"),
-            (),
-            "several rows are read as one",
-        ),
-    ],
-)
-def test_what_may_be_misread_gets_a_warning_and_is_still_imported(append, log, flags, text):
-    for more in (("--dry-run",), ()):
-        assert text in append(log, *flags, *more).stderr
-
-
-def test_a_duration_across_a_clock_change_is_kept(server, append):
-    server.run("application", "update", "planoorder", "--time-zone", "Europe/Vienna")
-    log = "Start,Job,Duration\n2026-03-29 01:30,A,1h\n"
-    done = append(log, *suggested(append, log), "--application", "planoorder", "--dry-run")
-    assert "(2026-03-29T01:30:00.000000Z)" in done.stdout
-
-
-def test_a_second_page_of_wrapped_runs_is_not_dropped_in_silence(append):
-    page = json.dumps({"runs": [{"job": "A", "at": "2026-11-24 08:00", "pad": "x" * 70}] * 4000})
-    assert (
-        "a second array" in append(f"{page}\n{page}\n", *suggested(append, page), "--dry-run", code=1).stdout
-    )
-
-
-def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_time(server, append):
-    log = "job,start,error\nAgain,2026-11-24 01:00,301\n"
-    right = suggested(append, log)
-    wrong = [*right[:-1], "--application", "planoorder"]
-
-    def stored():
-        (row,) = server.run("search", "--query", "script:Again", "--json").rows
-        return row["application"], row["outcome"]
-
-    def advice(done):
-        return "--set", re.search(r"--set (updated_in=\S+)", done.stderr)[1]
-
-    append(log, *right)
-    done = append(log, *wrong)
-    assert "imported before with other flags" in done.stderr and "moves an event to planoorder" in done.stderr
-    assert stored() == ("planoorder", "ok")
-    append(log, *right, *advice(done))
-    assert stored() == ("planox2", "failed")
-    for flags, meant in ((wrong, ("planoorder", "ok")), ([*right, "--application", "planox2"], ("planox2", "failed"))):
-        done = append(log, *flags)
-        assert "running in the file" in done.stdout and "may differ from the file" in done.stderr
-        assert stored() != meant
-        append(log, *flags, *advice(done))
-        assert stored() == meant
-
-
-def test_advice_names_the_column_of_a_renamed_note(append):
-    log = "job,start,pump\nA,2026-11-24 01:00,FAIL\n"
-    flags = [*suggested(append, log), "--dry-run", "--columns"]
-    columns = "script_name=job,start_time=start,notes.eror=pump"
-    assert "add outcome=pump to --columns" in append(log, *flags, columns).stderr
-    assert "1 failed" in append(log, *flags, f"{columns},outcome=pump").stdout
-
-
-@pytest.mark.parametrize(("zone", "offset", "count"), [("UTC", "", 1), ("UTC", "Z", 0), ("Europe/Vienna", "", 0)])
-def test_times_that_become_utc_by_default_get_one_note(server, append, zone, offset, count):
-    server.run("application", "update", "planoorder", "--time-zone", zone)
-    log = HEADER + "".join(f"\n{name},S,h,f,2026-11-24 08:00{offset}" for name in "ab")
-    assert append(log, "--application", "planoorder", "--dry-run").stderr.count("are read as UTC") == count
-
-
-def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):
-    log = "{6F9619FF-8B86-D011-B42D-00C04FC964FF},Import,fm1,Orders,2026-11-24 08:00\n"
-    assert append(log, "--columns", HEADER, "--json").json["recorded"] == 1

@@ -258,7 +258,6 @@ struct RowTally {
             Warnings.print(
                 "warning: \(Counted.text(replacedCount, "row has", "rows have")) replaced an event "
                     + "with the same unique_id. `daybook history ID` shows what it was before")
-            return
         }
         guard replacedCount > 0, hasOtherFlags || application != nil && isWatched else { return }
         let advice: String? = renewal.map {

@@ -54,8 +54,9 @@ export function coverageText(monitor) {
   const { scheduled, unscheduled } = watches;
   const scripts = plural(unscheduled, "script");
   const cause = statedText(monitor) ? `${scripts} stopped running long before this monitor was saved` : `Daybook has found no regular schedule for ${scripts}`;
+  const effect = statedText(monitor) && !scheduled ? "one alert without a script's name" : "no alert";
   return make("small", { class: scheduled ? "watches" : "watches warn" }, unscheduled
-    ? `${cause}, so you get no alert if ${unscheduled === 1 ? "that script does" : "those scripts do"} not run.`
+    ? `${cause}, so you get ${effect} if ${unscheduled === 1 ? "that script does" : "those scripts do"} not run.`
     : "This monitor has no script to watch yet, so it cannot report a missed run.");
 }
 

@@ -108,7 +108,7 @@ function gapText({ schedule, details }, monitors, hasOwn) {
   if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice}`;
   // A learned schedule raises no alert for runs that were missing when its history was imported.
   const isUntold = details.some((/** @type {Row} */ detail) => detail.problem === "overdue" && !detail.incidents?.length);
-  const mayFollow = told.some((monitor) => monitor.watches?.waits_until || monitor.misses > 1 || monitor.grace_seconds);
+  const mayFollow = told.some((monitor) => monitor.watches?.waits_until);
   return isUntold ? `No alert has been raised for the missing runs${mayFollow ? " yet." : `. ${advice}`}` : "";
 }
 

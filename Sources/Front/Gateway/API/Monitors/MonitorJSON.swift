@@ -124,6 +124,9 @@ struct MonitorJSON {
                 "whether \(Counted.text(watched, "job runs", "jobs run")) on time"
                 + (others > 0 ? "; it has not learned yet when \(unlearned)" : "")
             object.member("summary", summary, to: &output)
+        } else if others > 0, rule.schedule != .observed {
+            let summary: String = "only whether any job runs, because all had stopped long before"
+            object.member("summary", summary, to: &output)
         } else if rule.schedule != .none {
             let cause: String =
                 others > 0
