@@ -237,3 +237,11 @@ def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
         page.get_by_role("link", name="the Scripts page shows 1 problem").click()
         page.get_by_role("link", name="Stopped", exact=True).first.click()
         expect(page.locator("#alerts")).to_contain_text("No alert has been raised for the missing runs.")
+
+
+@pytest.mark.parametrize("word", ["deleted", "Deletions"])
+def test_a_word_that_finds_nothing_leads_to_its_other_forms(visit, word):
+    visit.server.append([event("gone", script_name="Delete customer")])
+    with visit.page(visit.server.admin_token, f"#/events?query={word}") as page:
+        page.get_by_role("link", name="Look for other forms").click()
+        expect(page.locator('tr[data-id="gone"]')).to_be_visible()

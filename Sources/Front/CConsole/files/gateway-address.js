@@ -31,7 +31,7 @@ export function parseAddress(text) {
     apiURL: `${scheme}://${host}${port ? `:${port}` : ""}${base}/api/v1/`,
     // Without a port, `--to` would mean 7400.
     to: `${scheme}://${host}:${port ?? (scheme === "https" ? 443 : 80)}${base}`,
-    warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. If your server or job is on another machine, enter Daybook's network address instead." : unencrypted,
+    warning: LOCAL.test(name) ? "This address works only on Daybook's own machine. For a job on another machine, ask whoever installed Daybook which address to enter here." : unencrypted,
   };
 }
 

@@ -185,10 +185,13 @@ function noMatch(query) {
   const member = /^notes\.(\w+:\S+)$/.exec(query.text)?.[1];
   // A word matches only a whole ID, so "48213" does not find the event "order-48213".
   const isPlain = /^[\p{L}\p{N}][\p{L}\p{N}\s_.-]*$/u.test(query.text);
+  // Words match in part, so "delet" finds "Delete" where "deleted" does not.
+  const stem = /^(\p{L}{4,}?)(?:ed|ing|ions?|e?s)$/iu.exec(query.text)?.[1];
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
     (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, "The search looks only at the newest version of each event."),
     edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
     make("p", { class: "actions" }, member && link(`Look for the text “${member}”`, { ...query, text: quote(member) }),
+      stem && link(`Look for other forms of “${query.text}”`, { ...query, text: stem }),
       isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
     make("p", null, make("a", { href: "#/events" }, "Show all events")));

@@ -73,7 +73,7 @@ enum MuteRoutes {
             quiet.hostName.isEmpty ? "" : " on the host \"\(quiet.hostName)\"",
         ].joined()
         let warning =
-            "No run\(names) was found. The quiet time is stored, but names must match exactly, "
+            "No run\(names) was found. This was saved, but mutes nothing unless the name matches exactly, "
             + "including upper and lower case."
         let plans = [nil, warning].map { (warning: String?) -> RequestPlan in
             .command(
