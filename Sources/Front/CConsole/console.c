@@ -270,6 +270,9 @@ static const unsigned char session_js[] = {
 static const unsigned char settling_js[] = {
 #embed "files/settling.js"
 };
+static const unsigned char similar_matches_js[] = {
+#embed "files/similar-matches.js"
+};
 static const unsigned char slow_reports_js[] = {
 #embed "files/slow-reports.js"
 };
@@ -399,6 +402,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(searchbox_js, "searchbox.js"),
     FILE_OF(session_js, "session.js"),
     FILE_OF(settling_js, "settling.js"),
+    FILE_OF(similar_matches_js, "similar-matches.js"),
     FILE_OF(slow_reports_js, "slow-reports.js"),
     FILE_OF(space_js, "space.js"),
     FILE_OF(style_css, "style.css"),

@@ -239,9 +239,43 @@ def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
         expect(page.locator("#alerts")).to_contain_text("No alert has been raised for the missing runs.")
 
 
-@pytest.mark.parametrize("word", ["deleted", "Deletions"])
-def test_a_word_that_finds_nothing_leads_to_its_other_forms(visit, word):
-    visit.server.append([event("gone", script_name="Delete customer")])
-    with visit.page(visit.server.admin_token, f"#/events?query={word}") as page:
-        page.get_by_role("link", name="Look for other forms").click()
+@pytest.mark.parametrize("words", ["deleted", "Deletions", "deleted records", "Who deleted customers?"])
+def test_words_that_find_nothing_show_similar_events(visit, words):
+    visit.server.append([event("gone", script_name="Delete customer", notes=[{"user": "<b>dora"}])])
+    with visit.page(visit.server.admin_token, "#/events") as page:
+        look_for(page, words)
+        similar = page.locator(".similar", has_text="Delete customer: gone")
+        expect(similar).to_contain_text("user: <b>dora")
+        expect(page.locator(".empty")).to_contain_text("Nothing matches exactly")
+        visit.look_twice(page, "similar-matches")
+        similar.get_by_role("link", name="Show all").click()
         expect(page.locator('tr[data-id="gone"]')).to_be_visible()
+
+
+def test_a_script_is_muted_on_its_page_in_every_monitor(visit):
+    now = datetime.now(UTC).isoformat()
+    visit.server.append([event(name, script_name=name, start_time=now, stop_time=now) for name in ("Loud", "Other")])
+    names = ("first", "second")
+    for name in names:
+        visit.server.run("monitor", "create", name, "--all-scripts", "--notify", "ops@example.com", "--from", "a@example.com")
+
+    def muted(name):
+        return [quiet["script_name"] for quiet in visit.server.call("GET", f"/v1/monitors/{name}").get("quiet_times", [])]
+
+    with visit.page(visit.server.admin_token, "#/monitors") as page:
+        press(page, "Mute first")
+        page.get_by_role("dialog").get_by_label("Script").select_option("Other")
+        press(page.get_by_role("dialog"), "Mute")
+        expect(page.locator("#said")).to_contain_text("Other is muted until")
+        page.goto(visit.address("#/scripts"))
+        page.get_by_role("link", name="Loud", exact=True).click()
+        press(page.locator("#alerts"), "Mute")
+        visit.look_twice(page, "mute-script")
+        press(page.get_by_role("dialog"), "Mute")
+        expect(page.locator("#alerts")).to_contain_text("Script Loud is muted until")
+        expect(page.locator("#alerts")).not_to_contain_text("Other")
+        visit.look_twice(page, "muted-script")
+        assert [muted(name) for name in names] == [["Other", "Loud"], ["Loud"]]
+        press(page, "Unmute")
+        expect(page.locator("#alerts")).not_to_contain_text("is muted")
+        assert [muted(name) for name in names] == [["Other"], []]

@@ -111,7 +111,7 @@ def test_a_member_becomes_a_filter_and_a_column_that_the_address_keeps(scene):
 def test_a_number_that_is_only_in_an_id_is_one_click_away(scene):
     scene.server.append([order("invoice-90210", price=1)])
     scene.open(query="invoice 90210")
-    scene.page.get_by_role("link", name="in event IDs").click()
+    scene.page.locator(".similar", has_text="in their ID").get_by_role("link", name="Show all").click()
     scene.shows("invoice-90210")
 
 

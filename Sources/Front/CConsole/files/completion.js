@@ -35,9 +35,12 @@ const EXAMPLES = {
 /** @type {{ token: string, until: number, values: Promise<Record<string, Row[]>[]> } | null} */
 let cache = null;
 
-/** A count that runs out of time has seen only the oldest events, so the last day is counted too. */
-async function countValues() {
-  const count = (/** @type {string[]} */ filters) => call("audit_events_fmp/counts", { by: Object.keys(FACETS), filters, "page.size": VALUES, "page.seconds": 2 });
+/**
+ * A count that runs out of time has seen only the oldest events, so the last day is counted too.
+ * @param {string} [q] @param {string[]} [filters] @returns {Promise<Record<string, Row[]>[]>}
+ */
+export async function countValues(q, filters = []) {
+  const count = (/** @type {string[]} */ more) => call("audit_events_fmp/counts", { by: Object.keys(FACETS), q, filters: [...filters, ...more], "page.size": VALUES, "page.seconds": 2 });
   const all = await count([]);
   return all.searched ? [(await count([`recorded_since:${new Date(Date.now() - 86400000).toISOString()}`])).values, all.values] : [all.values];
 }
@@ -47,8 +50,11 @@ async function knownValues(attribute) {
   if (!cache || cache.token !== session.token || cache.until < Date.now()) {
     cache = { token: session.token, until: Date.now() + CACHE_MILLISECONDS, values: countValues().catch(() => []) };
   }
-  return [...new Set((await cache.values).flatMap((values) => values[attribute].map((row) => row.value)))].filter(Boolean);
+  return valuesOf(await cache.values, attribute);
 }
+
+/** @param {Record<string, Row[]>[]} counts @param {string} attribute @returns {string[]} */
+export function valuesOf(counts, attribute) { return [...new Set(counts.flatMap((values) => values[attribute].map((row) => row.value)))].filter(Boolean); }
 
 /**
  * @param {string} text @param {number} caret

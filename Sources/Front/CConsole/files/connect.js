@@ -79,7 +79,7 @@ const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} 
 function collectorWay(address) {
   return foldedWay("collector", "Read FileMaker Server's logs", "Records the scripts that FileMaker Server runs on a schedule, and their errors. You do not have to change any script.",
     commandBlock(`daybook collect filemaker ${shellQuoted(LOG_FOLDER)} --follow --state collect.state ${connection(address)}`, "Collector command", "collector-command"),
-    notes(["If FileMaker Server runs on Linux, install the daybook program on that machine, and run this command there.", "If it runs on macOS or Windows, copy its Logs folder to the Daybook server every few minutes. Run the command there, with the path of that copy.",
+    notes(["If FileMaker Server runs on Linux, install Daybook on that machine too, as you did on this server. Then run this command there.", "If it runs on macOS or Windows, copy its Logs folder to the Daybook server every few minutes. Run the command there, with the path of that copy.",
       "Under Settings > People, make a token for “Collect logs”, and save it in the file `/etc/daybook/token`.",
       "The command saves its progress in the file `collect.state`, so start it in the same folder each time."]));
 }

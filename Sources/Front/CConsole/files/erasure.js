@@ -87,7 +87,7 @@ async function preview(given, report, signal) {
   return { action: confirmation(plan, texts), parts: [...parts, notes([
     "Erasing cannot be undone. Later changes to an erased event are not recorded either.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
-    query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. Erasing “By search” removes those too, and every event with that name.",
+    query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. Erasing “By search” removes those too, and every event with that name that is not on hold.",
     OTHER_COPIES], "soft")] };
 }
 

@@ -7,7 +7,7 @@ import { addReasons, incidentTable } from "./incidents.js";
 import { agreed } from "./lists.js";
 import { ALL_SCRIPTS, createMonitor, editMonitor, monitorOfScript, monitorPath, readTargets, testMonitor } from "./monitor-form.js";
 import { NOT_EVALUATED, coverageText, recipients, ruleText, waitText } from "./monitor-text.js";
-import { mute, quietText, removeQuietTime, unmute } from "./mute.js";
+import { muteMonitor, quietText, removeQuietTime, unmute } from "./mute.js";
 import { problemCount } from "./problem-count.js";
 import { timeElement } from "./problems.js";
 import { address } from "./query.js";
@@ -92,10 +92,10 @@ function primary(button) {
   return button;
 }
 
-/** A problem has no alert if no monitor watches its script, or if it is older than the monitor. */
 function noAlerts() {
   const count = problemCount();
-  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`), "."] : "No alert is open.");
+  return make("p", { class: "empty" }, count ? ["No alert is open, but ", make("a", { href: "#/scripts" }, `the Scripts page shows ${plural(count, "problem")}`),
+    ". Usually that is because the runs were imported, or because no monitor watches the script."] : "No alert is open.");
 }
 
 function introduction() {
@@ -129,7 +129,7 @@ function monitorRow(monitor, available, button) {
       monitor.error && make("p", { class: "bad" }, `This monitor may not work: ${monitor.error}.`)),
     make("td", { class: "targets" }, recipients(monitor, available)),
     make("td", { class: "act" }, button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
-      isMuted ? button("monitors/mute", "Unmute", () => unmute(monitor), monitor) : button("monitors/mute", "Mute", () => mute(monitor), monitor),
+      isMuted ? button("monitors/mute", "Unmute", () => unmute(monitor), monitor) : button("monitors/mute", "Mute", () => muteMonitor(monitor), monitor),
       monitor.targets.length > 0 && button("monitors/update", "Test", () => testMonitor(monitor), monitor), button("monitors/delete", "Delete", () => remove(monitor), monitor)));
 }
 

@@ -1,8 +1,9 @@
 // Muting a monitor, and its quiet times.
 
 import { ask } from "./api.js";
+import { countValues, valuesOf } from "./completion.js";
 import { make, say } from "./dom.js";
-import { checkbox, field, formDialog, inform, showFields } from "./forms.js";
+import { checkbox, field, formDialog, select, showFields } from "./forms.js";
 import { monitorPath } from "./monitor-form.js";
 import { cronText } from "./monitor-schedule.js";
 import { currentZone, fromField, lengthText, moment, toField } from "./time.js";
@@ -14,9 +15,26 @@ const HOUR = 3600000;
 /** @param {HTMLElement} label */
 const inputOf = (label) => /** @type {HTMLInputElement} */ (label.querySelector("input"));
 
-/** @param {Row} monitor @returns {Promise<boolean>} */
-export async function mute(monitor) {
-  const plain = { autocomplete: "off", spellcheck: "false" };
+/** @param {string} name @param {string} label @param {string} all the text of the empty choice @param {string[]} names */
+const nameChoice = (name, label, all, names) => select(name, label, [["", all], ...names.sort((one, other) => one.localeCompare(other)).map((text) => /** @type {[string, string]} */ ([text, text]))]);
+
+/**
+ * Names are chosen and not typed, because a mute with a wrong name does nothing.
+ * @param {Row} monitor
+ */
+export async function muteMonitor(monitor) {
+  const counts = await countValues(monitor.query || undefined, monitor.application ? [`application:${monitor.application}`] : []).catch(() => []);
+  await askForMute(monitor.name, [monitor], make("div", { class: "fields-pair" },
+    nameChoice("script_name", "Script", "All scripts", valuesOf(counts, "script_name")), nameChoice("host_name", "Host", "All hosts", valuesOf(counts, "host_name"))));
+}
+
+/** @param {Row} script @param {Row[]} monitors all that watch it @param {string[]} hosts */
+export async function muteScript({ script_name: name }, monitors, hosts) {
+  await askForMute(name, monitors, make("div", null, make("input", { type: "hidden", name: "script_name", value: name }), hosts.length > 1 && nameChoice("host_name", "Host", "All hosts", hosts)));
+}
+
+/** @param {string} subject @param {Row[]} monitors @param {HTMLElement} names the fields that say what is muted */
+function askForMute(subject, monitors, names) {
   const from = field("from", "From (empty means right away)", "", { type: "datetime-local" });
   const after = (/** @type {number} */ hours) => {
     const start = inputOf(from).value ? Date.parse(fromField(inputOf(from).value)) : Date.now();
@@ -29,25 +47,20 @@ export async function mute(monitor) {
   const once = make("div", null, make("div", { class: "fields-pair" }, from, until),
     make("div", { class: "actions presets" }, preset("1 hour", 1), preset("1 day", 24), preset("1 week", 168)));
   const repeated = make("div", { class: "fields-pair" },
-    field("cron", `Begins at (a cron expression, ${currentZone()})`, "", { ...plain, required: true, placeholder: "0 2 * * 0", class: "mono" }),
+    field("cron", `Begins at (a cron expression, ${currentZone()})`, "", { autocomplete: "off", spellcheck: "false", required: true, placeholder: "0 2 * * 0", class: "mono" }),
     field("minutes", "Lasts (minutes)", "60", { type: "number", min: 1, required: true }));
-  const names = make("div", { class: "fields-pair" },
-    field("host_name", "Only this host", "", { ...plain, placeholder: "all hosts" }), field("script_name", "Only this script", "", { ...plain, placeholder: "all scripts" }));
-  const more = make("details", null, make("summary", null, "More options"), names, checkbox("repeats", "Repeat on a schedule"));
+  const more = make("details", null, make("summary", null, "More options"), checkbox("repeats", "Repeat on a schedule"));
   const describe = (/** @type {FormData} */ given) => {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
     const part = [given.get("script_name") && "this script", given.get("host_name") && "this host"].filter(Boolean).join(" on ");
     return `No new alerts${part && ` about ${part}`} are sent during that time. Afterwards, you get an alert for each problem that is still there.`;
   };
-  let warning = "";
-  const isDone = await formDialog(`Mute ${monitor.name}`, "Mute", [once, repeated, more], describe, async (given) => {
+  return formDialog(`Mute ${subject}`, "Mute", [names, once, repeated, more], describe, async (given) => {
     const body = readFields(given);
-    ({ warning } = await ask(`${monitorPath(monitor)}/mute`, { body }));
-    say(Object.keys(body).length > 1 ? `The mute was added to ${monitor.name}` : `${monitor.name} is muted until ${moment(body.until)}`);
+    for (const monitor of monitors) await ask(`${monitorPath(monitor)}/mute`, { body });
+    say(body.from || body.cron ? "The mute is saved" : `${body.script_name ?? subject} is muted${body.host_name ? ` on ${body.host_name}` : ""} until ${moment(body.until)}`);
   });
-  if (warning) await inform("Check the name", [warning]);
-  return isDone;
 }
 
 /**

@@ -11,6 +11,7 @@ import { adding, address, bodyParameters, isByStart, removing, words } from "./q
 import { eventRow, eventTable } from "./rows.js";
 import { queryRemark } from "./searchbox.js";
 import { may, who } from "./session.js";
+import { similarMatches } from "./similar-matches.js";
 import { quote } from "./syntax.js";
 import { whole } from "./time.js";
 import { currentVisit } from "./visits.js";
@@ -129,7 +130,9 @@ export class Results {
       && earlierMatches(query, ids, this.#signal).then((part) => this.#earlier.replaceChildren(part ?? ""));
     if (ids.size) return;
     await searching;
-    if (!this.#earlier.querySelector("a")) this.#drawEmpty();
+    if (this.#earlier.querySelector("a")) return;
+    const verdict = this.#drawEmpty().querySelector("p");
+    similarMatches(query, this.#signal).then((parts) => parts.length && verdict?.replaceWith(make("p", null, "Nothing matches exactly, but these events are similar."), ...parts));
   }
 
   /** @param {Row[]} rows */
@@ -170,7 +173,9 @@ export class Results {
 
   #drawEmpty() {
     const query = this.#query;
-    this.body.append(make("tr", null, make("td", { colspan: 7 + (query.columns?.length ?? 0) }, query.text || query.filters.length ? noMatch(query) : noEvents())));
+    const message = query.text || query.filters.length ? noMatch(query) : noEvents();
+    this.body.append(make("tr", null, make("td", { colspan: 7 + (query.columns?.length ?? 0) }, message)));
+    return message;
   }
 }
 
@@ -183,16 +188,11 @@ function noMatch(query) {
   const link = (/** @type {string} */ text, /** @type {Query} */ wider) => make("a", { class: "button", href: address(wider) }, text);
   // The page reads "error:timeout" as a member of the notes, but it may be pasted text.
   const member = /^notes\.(\w+:\S+)$/.exec(query.text)?.[1];
-  // A word matches only a whole ID, so "48213" does not find the event "order-48213".
-  const isPlain = /^[\p{L}\p{N}][\p{L}\p{N}\s_.-]*$/u.test(query.text);
-  // Words match in part, so "delet" finds "Delete" where "deleted" does not.
-  const stem = /^(\p{L}{4,}?)(?:ed|ing|ions?|e?s)$/iu.exec(query.text)?.[1];
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
     (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, "The search looks only at the newest version of each event."),
     edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
     make("p", { class: "actions" }, member && link(`Look for the text “${member}”`, { ...query, text: quote(member) }),
-      stem && link(`Look for other forms of “${query.text}”`, { ...query, text: stem }),
-      isPlain && link(`Look for “${query.text}” in event IDs`, { ...query, text: `id:*${query.text.split(/\s+/).map(quote).join("*")}*` }), query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
+      query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),
     make("p", null, make("a", { href: "#/events" }, "Show all events")));
 }

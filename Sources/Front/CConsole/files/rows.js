@@ -42,7 +42,7 @@ export function isLost(row) {
  * Notes in one line, after the reason of a failure. A long line is shown from its match on.
  * @param {Row} row @param {Member[]} members @param {Record<string, string[]>} wanted
  */
-function notesLine(row, members, wanted) {
+export function notesLine(row, members, wanted) {
   const reason = failureReason(row);
   const isTold = (/** @type {Member} */ { name, note }) => note === row.outcome_note
     && ((name === "outcome" && row.outcome_rule === "stated") || (reason !== "" && (typeof row.notes[note] === "string" || isPartOfReason(name))));

@@ -5,7 +5,7 @@ import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
 import { createMonitor, editMonitor, monitorOfScript, readTargets, testMonitor } from "./monitor-form.js";
 import { NOT_EVALUATED, recipients, ruleText, statedText, waitText } from "./monitor-text.js";
-import { quietText } from "./mute.js";
+import { muteScript, quietText, removeQuietTime } from "./mute.js";
 import { timeElement } from "./problems.js";
 import { replayParameters } from "./query.js";
 import { nameOf, scheduleText } from "./script-data.js";
@@ -82,16 +82,23 @@ export function alertSection(report, alerts, reload) {
   const { monitors, unknown } = alerts;
   /** @param {string} permission @param {string} text @param {() => Promise<unknown>} act @param {Row} [monitor] */
   const button = (permission, text, act, monitor) => may(permission) && make("button", {
-    class: monitor ? null : "main", "aria-label": monitor && `${text} (${monitor.name})`, "data-key": `${text} ${monitor?.name}`, onclick: async () => { await act(); await reload(); },
+    class: permission === "monitors/create" ? "main" : null, "aria-label": monitor && `${text} (${monitor.name})`, "data-key": `${text} ${monitor?.name}`, onclick: async () => { await act(); await reload(); },
   }, text);
   const hasOwn = monitors.some((monitor) => names(monitor, script));
   const shown = monitors.filter((monitor) => monitor.targets.length > 0 || names(monitor, script));
+  // Repeated mutes, and those that cover other scripts too, are removed under Alerts.
+  const ownMutes = monitors.flatMap((monitor) => (monitor.quiet_times ?? [])
+    .filter((/** @type {Row} */ quiet) => quiet.script_name === script.script_name && !quiet.cron).map((/** @type {Row} */ quiet) => ({ monitor, quiet })));
+  const unmute = async () => { for (const { monitor, quiet } of ownMutes) await removeQuietTime(monitor, quiet); };
   const warning = unknown || (monitors.length > 0 && !alerts.evaluated ? NOT_EVALUATED : gapText(script, monitors, hasOwn));
   return make("section", { id: "alerts", class: "script-alerts" },
-    make("div", { class: "title" }, make("h2", null, "Alerts"), !hasOwn && button("monitors/create", "Monitor this script", () => createMonitor(monitorOfScript(script)))),
+    make("div", { class: "title" }, make("h2", null, "Alerts"), make("span", { class: "actions" },
+      ownMutes.length > 0 && button("monitors/mute", "Unmute", unmute),
+      shown.length > 0 && Boolean(script.script_name) && button("monitors/mute", "Mute", () => muteScript(script, monitors, report.hosts.map((/** @type {Row} */ host) => host.host_name).filter(Boolean))),
+      !hasOwn && button("monitors/create", "Monitor this script", () => createMonitor(monitorOfScript(script))))),
     Boolean(warning) && make("p", { class: "warn" }, warning),
     make("dl", null, fact("Expected", expectations(report, monitors)), ...shown.map((monitor) => fact("Who is told",
-      recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor),
+      recipients(monitor, alerts.available, alerts.notifications), lastAlert(monitor, alerts.incidents), waitText(monitor), silences(monitor, report),
       make("small", null, "Monitor: ", make("a", { href: "#/monitors" }, monitor.name), ". ", ruleText(monitor)),
       make("div", { class: "actions" }, names(monitor, script) && button("monitors/update", "Edit", () => editMonitor(monitor), monitor),
         monitor.targets.length > 0 && button("monitors/update", "Send a test", () => testMonitor(monitor), monitor))))));
@@ -108,7 +115,7 @@ function gapText({ schedule, details }, monitors, hasOwn) {
   if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice}`;
   // A learned schedule raises no alert for runs that were missing when its history was imported.
   const isUntold = details.some((/** @type {Row} */ detail) => detail.problem === "overdue" && !detail.incidents?.length);
-  const mayFollow = told.some((monitor) => monitor.watches?.waits_until);
+  const mayFollow = told.some((monitor) => monitor.watches?.waits_until || monitor.misses > 1 || monitor.grace_seconds > 0);
   return isUntold ? `No alert has been raised for the missing runs${mayFollow ? " yet." : `. ${advice}`}` : "";
 }
 
@@ -140,9 +147,11 @@ function lastAlert(monitor, incidents) {
   return time && make("small", null, "The last message about this script is from ", timeElement(time), ".");
 }
 
-/** @param {Row} monitor */
-function silences({ muted_until: until, quiet_times: times = [], error }) {
-  return [Date.parse(until) > Date.now() && make("div", { class: "warn" }, "Muted until ", timeElement(until), "."),
-    ...times.filter((/** @type {Row} */ quiet) => quiet.active).map((/** @type {Row} */ quiet) => make("div", { class: "warn" }, quietText(quiet))),
+/** @param {Row} monitor @param {Row} report */
+function silences({ muted_until: until, quiet_times: times = [], error }, { script, hosts }) {
+  const mayRunOn = (/** @type {string} */ name) => hosts.length < script.host_count || hosts.some((/** @type {Row} */ host) => host.host_name === name);
+  const applies = (/** @type {Row} */ quiet) => (!quiet.script_name || quiet.script_name === script.script_name) && (!quiet.host_name || mayRunOn(quiet.host_name));
+  return [Date.parse(until) > Date.now() && make("div", { class: "warn" }, "This monitor is muted until ", timeElement(until), "."),
+    ...times.filter(applies).map((/** @type {Row} */ quiet) => make("div", { class: quiet.active ? "warn" : null }, quietText(quiet))),
     Boolean(error) && make("div", { class: "bad" }, `This monitor may not work: ${error}.`)];
 }

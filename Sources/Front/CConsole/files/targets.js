@@ -14,7 +14,7 @@ export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slac
 export const TARGET_MEANING = "A target is a place that receives alerts, such as a Slack channel, a Teams channel or your phone.";
 /** @type {Record<string, string>} */
 const HINTS = {
-  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Then enter https://ntfy.sh/ here, followed by that name. If you have an ntfy account and a private topic, paste your ntfy access token on a second line.",
+  ntfy: "ntfy is an app that shows messages on your phone. In the app, tap + and make up a topic name that is hard to guess. Enter the server and that name here, as in https://ntfy.sh/my-topic. With your own ntfy server, use its address in place of https://ntfy.sh. If you have an ntfy account and a private topic, paste your ntfy access token on a second line.",
   pagerduty: "In PagerDuty, add an Events API v2 integration to a service, and paste its key. If your account is in the EU, paste the integration's URL on a second line.",
   slack: "In Slack, create an Incoming Webhook for your channel. Paste its URL here.",
   teams: "In Teams, create a workflow that starts with “When a Teams webhook request is received” and posts to your channel. Paste the workflow's URL here.",
