@@ -68,9 +68,7 @@ struct ColumnGuess {
         let above: TableSample.Row? = Self.header(
             among: best.all[..<best.dated[0]], width: best.width)
         // A row with a mistake in its date is no header, and must not be skipped.
-        let isData: Bool =
-            above?.cells.count == best.width
-            && zip(above?.cells ?? [], rows[0]).contains { !$0.isEmpty && $0 == $1 }
+        let isData: Bool = above?.cells.count == best.width && Self.isRun(above?.cells ?? [], rows)
         let header: TableSample.Row? = above?.cells.count == best.width && !isData ? above : nil
         self.header = header
         firstRowStart = above?.end ?? sample.start
@@ -82,6 +80,16 @@ struct ColumnGuess {
         let isQualified = keys.count { $0 == "name" } > 1
         hints = zip(names, keys).prefix(Self.columnLimit + 2).map {
             ColumnHints($0, isQualified: isQualified && $1 == "name")
+        }
+    }
+
+    /// Whether a row has a value of the rows below. A name such as `error` can be a later value by chance.
+    private static func isRun(_ cells: [String], _ rows: [[String]]) -> Bool {
+        let namesTime: Bool = zip(cells, rows[0]).prefix(columnLimit).contains {
+            CellTime.time($1) != nil && ColumnHints($0).isTime
+        }
+        return rows.prefix(namesTime ? 1 : rows.count).contains { row in
+            zip(cells, row).contains { !$0.isEmpty && $0 == $1 }
         }
     }
 

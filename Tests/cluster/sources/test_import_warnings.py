@@ -95,3 +95,9 @@ def test_times_that_become_utc_by_default_get_one_note(server, append, zone, off
 def test_a_list_of_columns_reads_a_table_that_begins_with_a_brace(append):
     log = "{6F9619FF-8B86-D011-B42D-00C04FC964FF},Import,fm1,Orders,2026-11-24 08:00\n"
     assert append(log, "--columns", HEADER, "--json").json["recorded"] == 1
+
+
+def test_a_first_run_without_its_date_is_not_taken_for_the_header(append):
+    log = "never,backup,timeout\n2026-11-24 08:00,sync,ok\n2026-11-24 10:00,backup,failed\n"
+    flags = append(log, "--dry-run", code=1).stderr.partition("add these flags: ")[2]
+    assert "start_time,script_name,outcome" in flags and "--from-line" not in flags
