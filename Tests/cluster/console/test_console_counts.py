@@ -169,7 +169,7 @@ def test_the_total_counts_events_and_not_revisions(scene):
     scene.open()
     expect_figures(scene.page, RUNS)
     scene.page.get_by_role("button", name="Show more", exact=True).click()
-    expect(scene.page.locator(".bar")).to_contain_text(f"250 events of {len(RUNS):,}, newest first")
+    expect(scene.page.locator(".bar")).to_contain_text(f"250 events of {len(RUNS):,}, last recorded first")
     scene.page.evaluate("scrollTo(0, 0)")
     scene.take("totals")
 

@@ -76,7 +76,7 @@ class TestSearching:
         expect(page.get_by_text("Nothing matches")).to_have_count(0)
         console.take(page, "partial")
         page.get_by_role("button", name="Search further").click()
-        expect(page.locator(".bar")).to_contain_text("12 events, newest first")
+        expect(page.locator(".bar")).to_contain_text("12 events, last recorded first")
         assert cursors == [None, *"12345"]
 
     def test_a_missing_permission_is_named_with_who_gives_it(self, page, console):

@@ -2,7 +2,7 @@
 
 import { ask, session, settings } from "./api.js";
 import { find, make, plural, say } from "./dom.js";
-import { withCode } from "./forms.js";
+import { commandBlock, withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
 import { may } from "./session.js";
@@ -13,6 +13,10 @@ import { size, spaceSection } from "./space.js";
 /** The pages with details of the findings whose names begin so. */
 const PAGES = [{ prefix: "sink-", permission: "sinks/index", href: "#/sinks" },
   ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
+
+const NIGHTLY_BACKUP = `daybook token create --kind admin --name backup --permission cluster/backup --out /etc/daybook/backup-token --token-file /var/lib/daybook/admin-token
+systemctl enable --now daybook-backup.timer
+systemctl start daybook-backup`;
 
 /**
  * Shows a warning in the header, or takes it away if the text is empty.
@@ -49,11 +53,21 @@ export async function showCluster(signal) {
       summary.replaceChildren(...summaryParts(cluster));
       facts.replaceChildren(`Version ${cluster.version}. `, upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
       space.update(cluster);
-      if (!summary.isConnected) find("main").replaceChildren(summary, make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
+      if (!summary.isConnected) find("main").replaceChildren(summary, backupSection(), make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
       showHealth(cluster);
     }
     await new Promise((done) => { setTimeout(done, 5000); });
   }
+}
+
+/** A backup is made by a client, so the server cannot tell when the last one was. */
+function backupSection() {
+  return may("cluster/backup") ? make("section", { id: "backups", class: "admin" }, make("h2", null, "Backups"),
+    make("p", null, "Daybook makes no backups until you turn them on, and this page cannot see them. To check the nightly backup, run this on the server:"),
+    commandBlock("sudo daybook doctor /var/backups/daybook", "Command that checks the backup", "check-backup"),
+    make("details", null, make("summary", null, "Turn on nightly backups"),
+      make("p", null, "If you installed Daybook's package on a single server, run these commands there as root. They keep 14 nightly backups in /var/backups/daybook. Copy that folder to another machine too."),
+      commandBlock(NIGHTLY_BACKUP, "Commands that turn on backups", "start-backup"))) : "";
 }
 
 /** @param {Row} cluster */

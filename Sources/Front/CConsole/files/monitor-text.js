@@ -28,6 +28,9 @@ export function statedText(monitor) {
  */
 export function ruleText(monitor) {
   const stated = statedText(monitor);
+  const period = monitor.interval_seconds || (readDailyTime(monitor.cron) ? 86400 : 0);
+  // The default grace is that of `PatternFit.grace`.
+  const grace = monitor.grace_seconds || (period && Math.min(Math.max(Math.floor(period / 720) * 60, 300), 7200));
   const inARow = (/** @type {number} */ count) => (count > 1 ? ` ${count} times in a row` : "");
   const parts = [
     monitor.failures > 0 && `fails${inARow(monitor.failures)}`, (stated || monitor.observed_schedule) && `does not run${inARow(monitor.misses)}`,
@@ -38,8 +41,7 @@ export function ruleText(monitor) {
   return [
     `Sends an alert when a script ${new Intl.ListFormat("en-GB", { type: "disjunction" }).format(parts)}.`,
     stated ? `A run is expected ${stated}.` : monitor.observed_schedule && "Daybook learns each script's schedule from its earlier runs.",
-    monitor.grace_seconds > 0 ? `A run counts as missed once it is ${lengthText(monitor.grace_seconds)} late.`
-      : stated && `A run counts as missed once it is ${readDailyTime(monitor.cron) ? "2 hours late" : "5 minutes to 2 hours late, depending on how often it runs"}.`,
+    (grace || stated) && `A run counts as missed once it is ${grace ? `${lengthText(grace)} late` : "late by 5 minutes for a frequent job, or by 2 hours for a daily one"}.`,
     monitor.per === "host" ? "You get a separate alert for each host." : monitor.per === "all" && "A good run of any matching script closes the alert.",
   ].filter(Boolean).join(" ");
 }

@@ -15,7 +15,7 @@ const SECTIONS = [
   { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "See who changed settings, and who exported or erased events." },
   { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "See which other systems, such as Splunk, get a copy of new events." },
   { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "See warnings from Daybook itself, such as an alert that could not be delivered." },
-  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, and how much disk space is left." },
+  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, how much disk space is left, and how to back it up." },
 ];
 
 /** Of two entries with one title, the first that the user may see is the tab. @type {Entry[]} */

@@ -7,7 +7,7 @@ import { earlierMatches, searchesEarlierVersions } from "./earlier-matches.js";
 import { readOneNode } from "./outage.js";
 import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodWords } from "./period.js";
-import { adding, address, bodyParameters, isByStart, removing, words } from "./query.js";
+import { adding, address, bodyParameters, removing, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
 import { queryRemark } from "./searchbox.js";
 import { may, who } from "./session.js";
@@ -22,6 +22,8 @@ import { currentVisit } from "./visits.js";
 const [FIRST_PAGE, NEXT_PAGE, LARGEST_PAGE] = [50, 200, 1000];
 /** A search that ran out of time is continued so often, while it has found fewer than `FEW_ROWS`. */
 const [CONTINUATIONS, FEW_ROWS] = [5, 20];
+/** Rows are not sorted by the start times that they show. */
+const ORDER = ", last recorded first";
 
 export class Results {
   /** The rows of the previous search stay, dimmed, until the first page arrives. */
@@ -86,7 +88,7 @@ export class Results {
     this.#append(results);
     this.body.removeAttribute("aria-busy");
     const shown = this.body.children.length;
-    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), next === undefined ? "" : " and more", this.#order));
+    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), next === undefined ? "" : " and more", ORDER));
     if (next === undefined) this.#more.replaceChildren(); else this.#offerMore("Show more", () => this.loadFromOneNode(seen, next));
     if (!shown && next === undefined) this.#drawEmpty();
     return results;
@@ -151,15 +153,12 @@ export class Results {
     const shown = this.body.children.length;
     const progress = searched ? `, searched ${Math.floor((searched.events / searched.of) * 100)}% of all events` : "";
     this.#drawTotal();
-    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), this.#total, progress, this.#order),
+    this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), this.#total, progress, ORDER),
       make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
       make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
     else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age.`) : "");
   }
-
-  /** Rows that show their start times are not sorted by them. */
-  get #order() { return isByStart(this.#query) ? ", last recorded first" : ", newest first"; }
 
   #drawTotal() {
     const { count = 0, isExact = false } = this.#counted ?? {};
