@@ -59,8 +59,8 @@ struct TableFileTests {
         for (row, reason) in [
             (
                 "x,s,h,f,t,n,m",
-                "7 cells in 6 columns: text that holds the separator needs quotes, and rows with "
-                    + "further columns need a file with their own header"
+                "7 cells in 6 columns: text that holds the separator needs quotes, and "
+                    + "further columns need names in the header"
             ),
             ("x,\"s\"s,h,f,t,n", "unexpected text after a closing quote"),
             ("x,\"s,h,f,t", "missing closing quote"),

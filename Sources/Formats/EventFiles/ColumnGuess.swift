@@ -6,10 +6,6 @@ import Records
 
 /// Guesses from the first rows of a table which flags would read it.
 struct ColumnGuess {
-    /// Rows that are looked at.
-    private static let sampleRows: Int = 200
-    /// Columns that are considered for a parameter. Further ones can only go into notes.
-    private static let columnLimit: Int = 256
     private static let names: [String] = ["script_name", "host_name", "file_name"]
     /// In the order in which they are suggested.
     private static let parameters: [String] =
@@ -20,96 +16,31 @@ struct ColumnGuess {
 
     /// Columns that change with each export, and must not be part of a derived id.
     private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
-    private static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
+    static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
 
     private let sample: TableSample
     private let options: EventFile.Options
-    let separator: UInt8
-    let header: TableSample.Row?
-    /// The offset after the rows above the first one with a date; nil if there are none.
-    private let bodyStart: Int?
-    /// The offset at which the first row with a date can begin.
-    private let firstRowStart: Int
-    private let rows: [[String]]
+    private let table: TableShape
     private let keys: [String]
     private let hints: [ColumnHints]
+    var separator: UInt8 { table.separator }
+    var header: TableSample.Row? { table.header }
+    private var rows: [[String]] { table.rows }
     private var width: Int { rows[0].count }
-    private var columns: Range<Int> { 0..<min(width, Self.columnLimit) }
+    private var columns: Range<Int> { 0..<min(width, TableShape.columnLimit) }
 
     /// nil if no rows have a date.
     init?(_ sample: TableSample, _ options: EventFile.Options) {
-        var best: (separator: UInt8, all: [TableSample.Row], dated: [Int], width: Int)?
-        var bestScore = (0, 0, 0)
-        for allowsNumbers in [false, true] where best == nil {
-            for separator in sample.separators {
-                let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
-                let dated: [Int] = all.indices.filter { index in
-                    all[index].cells.prefix(Self.columnLimit).contains {
-                        CellTime.time($0) != nil && (allowsNumbers || !CellTime.isNumber($0))
-                    }
-                }
-                for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count }) {
-                    // A header counts for more than many rows: later ones may have gained a cell.
-                    let hasHeader =
-                        width > 2 && rows[0] == 1 && dated[0] == 1 && all[0].cells.count == width
-                    let score = (hasHeader ? 1 : 0, rows.count, width)
-                    if score > bestScore {
-                        (best, bestScore) = ((separator, all, rows, width), score)
-                    }
-                }
-            }
-        }
-        guard let best else { return nil }
-        self.sample = sample
-        self.options = options
-        separator = best.separator
-        let rows: [[String]] = best.dated.map { best.all[$0].cells }
-        self.rows = rows
-        let above: TableSample.Row? = Self.header(
-            among: best.all[..<best.dated[0]], width: best.width)
-        // A row with a mistake in its date is no header, and must not be skipped.
-        let isData: Bool = above?.cells.count == best.width && Self.isRun(above?.cells ?? [], rows)
-        let header: TableSample.Row? = above?.cells.count == best.width && !isData ? above : nil
-        self.header = header
-        firstRowStart = above?.end ?? sample.start
-        bodyStart = isData ? nil : above?.end
-        let names = header?.cells ?? Array(repeating: "", count: best.width)
+        guard let table = TableShape(sample) else { return nil }
+        (self.sample, self.options, self.table) = (sample, options, table)
+        let names = table.header?.cells ?? Array(repeating: "", count: table.rows[0].count)
         let keys = names.map { ColumnKey($0).text }
         self.keys = keys
         // `Hosts::Name` differs from `Scripts::Name` only by its table.
         let isQualified = keys.count { $0 == "name" } > 1
-        hints = zip(names, keys).prefix(Self.columnLimit + 2).map {
+        hints = zip(names, keys).prefix(TableShape.columnLimit + 2).map {
             ColumnHints($0, isQualified: isQualified && $1 == "name")
         }
-    }
-
-    /// Whether a row has a value of the rows below. A name such as `error` can be a later value by chance.
-    private static func isRun(_ cells: [String], _ rows: [[String]]) -> Bool {
-        let namesTime: Bool = zip(cells, rows[0]).prefix(columnLimit).contains {
-            CellTime.time($1) != nil && ColumnHints($0).isTime
-        }
-        return rows.prefix(namesTime ? 1 : rows.count).contains { row in
-            zip(cells, row).contains { !$0.isEmpty && $0 == $1 }
-        }
-    }
-
-    /// Titles may stand above the header. Units, comments and rows with a cell more or less may follow it.
-    private static func header(
-        among head: ArraySlice<TableSample.Row>, width: Int
-    ) -> TableSample.Row? {
-        let last = head.last?.cells.prefix(columnLimit) ?? []
-        let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
-        guard isIrregular || head.last?.cells.count == width else { return head.last }
-        // The last row with two known names wins. One may be chance.
-        func score(_ row: TableSample.Row) -> (Int, Int) {
-            let known: Int = row.cells.prefix(columnLimit).map { ColumnHints($0) }.count {
-                $0.isTime || $0.decidesOutcome || $0.isError || $0.durationTarget != nil
-                    || JobColumnGuess.namesJob($0)
-            }
-            return (known > 1 ? 1 : 0, row.end)
-        }
-        return head.filter { $0.cells.count == width }.max { score($0) < score($1) }
-            ?? head.last
     }
 
     /// The words of a command line; nil if no guess works.
@@ -127,7 +58,7 @@ struct ColumnGuess {
             guard trial.columns != nil,
                 let columns: TableColumns = try? TableColumns.find(sample, trial),
                 columns.separator == separator, columns.layout.width == width,
-                columns.start <= firstRowStart,
+                columns.start <= table.firstRowStart,
                 !isExport(columns.names)
             else { return nil }
             // A column may get a parameter by its name alone.
@@ -147,7 +78,9 @@ struct ColumnGuess {
         }
         let names: String = inOrder(sources)
         guard let start: Int = found(names)?.start else { return nil }
-        guard let bodyStart, start < bodyStart else { return Self.words(names, trial) }
+        guard let bodyStart = table.bodyStart, start < bodyStart else {
+            return Self.words(names, trial)
+        }
         return Self.words(names, trial) + ["--from-line", "\(sample.text.line(at: bodyStart))"]
     }
 
@@ -251,7 +184,18 @@ struct ColumnGuess {
             keys[column] == "application"
                 && rows.contains { $0[column].contains { $0.isUppercase || " .".contains($0) } }
         }
-        return outcomes.uses(among: free)
+        let uses = outcomes.uses(among: free)
+        let statuses: [Int] = uses.filter { $0.target == "outcome" }.map(\.column)
+        // As outcomes, several statuses all get the name `status`. A further column is read only if it is named.
+        let named: [Int] =
+            statuses.filter { statuses.count > 1 && !hints[$0].decidesOutcome }
+            + table.further.suffix(1).filter { last in
+                free.contains(last) && !uses.contains { $0.column == last }
+            }
+        return uses
+            + named.compactMap { column in
+                header.flatMap { name(of: column, $0) }.map { ("notes." + $0, column) }
+            }
             + [("notes.Application", application), ("", rowNumber)]
             .compactMap { target, column in column.map { (target, $0) } }
     }
@@ -327,8 +271,10 @@ struct ColumnGuess {
                     "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
                 )
             } else if name != stated("script_name") {
+                let count: Int = Set(rows.map { $0[name] }).count
+                let spread = count > 1 ? " The first \(rows.count) rows have \(count) names." : ""
                 doubts.append(
-                    "\(shown(name)) is taken as the job's name.\(choice) If all rows are one job, use --set script_name=NAME instead."
+                    "\(shown(name)) is taken as the job's name.\(choice)\(spread) If all rows are one job, use --set script_name=NAME instead, before the first import."
                 )
             }
             let blanks: Int = rows.count { $0[name].isEmpty }
@@ -349,8 +295,8 @@ struct ColumnGuess {
             }
             doubts.append("\(shown(column)) is taken as the \(noun).")
         }
-        return doubts + times.doubts(sources, shown) + outcomes.doubts(among: free, shown)
-            + cautions(start: sources["start_time"])
+        return doubts + times.doubts(sources, shown) + times.lostDurations(sources, shown)
+            + outcomes.doubts(among: free, shown) + cautions(start: sources["start_time"])
     }
 
     /// What is hard to correct once the rows are recorded.
@@ -361,6 +307,11 @@ struct ColumnGuess {
         {
             doubts.append(
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
+            )
+        }
+        if let first: Int = table.further.first {
+            doubts.append(
+                "Later rows have more cells than the header has names. These are taken as new columns at the end, from \(FurtherColumns.name(at: first)) on."
             )
         }
         let flags: [String] = flags() ?? []

@@ -13,6 +13,8 @@ struct JSONSample {
     private var objects: [[String: String]] = []
     /// The paths of deeper members that describe a run, such as `stats.duration`.
     private var nested: [Role: Set<String>] = [:]
+    /// The path of the first nested member that is named like a secret. No flag can leave it out.
+    private var secret: String?
 
     /// Whether the text begins as JSON does, and not as `[Start],[End]` or `{6F9619FF-…}`.
     static func isJSON(_ text: ArraySlice<UInt8>) -> Bool {
@@ -55,6 +57,8 @@ struct JSONSample {
                     continue
                 } else if path.isEmpty {
                     cells[name] = text(value)
+                } else if ColumnGuess.secretKeys.contains(ColumnKey(name).text) {
+                    secret = secret ?? column
                 } else if let role = Self.role(of: name), !name.contains(".") {
                     nested[role, default: []].insert(column)
                     cells[column] = text(value)
@@ -96,7 +100,10 @@ struct JSONSample {
         else { return nil }
         return UnreadableFile(
             "has objects without \(lacking.joined(separator: ", "))", suggestion: flags,
-            doubts: guess.doubts())
+            doubts: guess.doubts()
+                + [secret].compactMap(\.self).map {
+                    "\($0.abbreviated) looks like a secret, and would be recorded. Remove it from the file first."
+                })
     }
 
     /// The nested members that describe the whole run, or else the statuses of parts that have failed.

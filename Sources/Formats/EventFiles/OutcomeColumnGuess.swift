@@ -60,7 +60,7 @@ struct OutcomeColumnGuess {
         let uses = uses(among: free)
         if let status = announcement {
             doubts.append(
-                "Rows with “\(status.abbreviated)” become runs that never end. If other rows end them, remove them first."
+                "Rows with “\(status.abbreviated)” become runs of their own. If other rows end them, remove them first."
             )
         } else if deciding.isEmpty, uses.isEmpty {
             doubts.append(
@@ -182,9 +182,18 @@ struct OutcomeColumnGuess {
 
     /// The status of rows that only announce a run, if there are about as many as others.
     var announcement: String? {
-        columns.lazy.filter(isStatus).compactMap { column in
-            let begun = rows.map { $0[column] }.filter { $0.lowercased().hasPrefix("start") }
-            return 3 * begun.count > rows.count && begun.count < rows.count ? begun.first : nil
+        func cells(_ column: Int, with words: Set<Substring>) -> [String] {
+            rows.map { $0[column] }.filter {
+                !words.isDisjoint(with: $0.prefix(40).lowercased().split { !$0.isLetter })
+            }
+        }
+        return columns.lazy.compactMap { column in
+            let begun = cells(column, with: ["start", "started", "starting"])
+            guard 4 * begun.count > rows.count, begun.count < rows.count else { return nil }
+            let ends: Set<Substring> = [
+                "end", "ended", "complete", "completed", "finished", "done",
+            ]
+            return isStatus(column) || !cells(column, with: ends).isEmpty ? begun.first : nil
         }.first
     }
 }

@@ -205,7 +205,7 @@ struct TableEvents {
         if hasSurplusCells {
             return
                 "\(count) cells in \(wanted) columns: text that holds the separator needs quotes, "
-                + "and rows with further columns need a file with their own header"
+                + "and further columns need names in the header"
         }
         guard count < wanted, text.endOfLine(from: text.offset) != end else { return nil }
         return "\(count) cells in \(wanted) columns, over several lines: is a quote missing?"

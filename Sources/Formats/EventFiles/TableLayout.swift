@@ -32,6 +32,7 @@ struct TableLayout {
 
     /// By the names in a header.
     init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
+        let header: [String] = FurtherColumns.header(header, for: options.assignments)
         width = header.count
         let keys: [ColumnKey] = header.map { ColumnKey($0) }
         var uses: [(target: ColumnTarget, column: Int)] = []

@@ -97,6 +97,19 @@ struct TimeColumnGuess {
         ]
     }
 
+    /// A sentence for each unused column with the duration of runs that would have none.
+    func lostDurations(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
+        guard let used = sources.first(where: { RunDuration.isTarget($0.key) })?.value.first
+        else { return [] }
+        let lacking: [[String]] = rows.filter { ForeignTime.isBlank($0[used]) }
+        return columns.filter { column in
+            hints[column].durationTarget != nil
+                && lacking.contains { !ForeignTime.isBlank($0[column]) }
+        }.map {
+            "Some runs have their duration in \(shown($0)) instead of \(shown(used)), and will have none. Give both one name in the file first."
+        }
+    }
+
     /// Two times whose difference stands in a third column. The first 20 rows and 8 times count.
     private func measuredPair(among times: [[Int]]) -> (start: [Int], stop: [Int])? {
         let (rows, times) = (rows.prefix(20), times.prefix(8))

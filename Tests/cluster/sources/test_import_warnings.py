@@ -101,3 +101,41 @@ def test_a_first_run_without_its_date_is_not_taken_for_the_header(append):
     log = "never,backup,timeout\n2026-11-24 08:00,sync,ok\n2026-11-24 10:00,backup,failed\n"
     flags = append(log, "--dry-run", code=1).stderr.partition("add these flags: ")[2]
     assert "start_time,script_name,outcome" in flags and "--from-line" not in flags
+
+
+OLD_ROWS = "at,job,status\n2026-11-24 08:00,Grown,ok\n2026-11-24 09:00,Grown,failed\n"
+
+
+def test_rows_that_gained_columns_at_their_end_are_imported_once(append):
+    append(OLD_ROWS, *suggested(append, OLD_ROWS))
+    log = OLD_ROWS + "2026-11-24 10:00,Grown,failed,17\n2026-11-24 11:00,Grown,ok,18,eu\n"
+    assert "new columns at the end, from column_4 on" in append(log, code=1).stderr
+    flags = suggested(append, log)
+    shown = append(log, *flags, "--dry-run").stdout
+    assert '"column_4":"18"' in shown and '"column_5":"eu"' in shown and "2 ok, 2 failed" in shown
+    assert "2 recorded, 2 already there" in append(log, *flags).stdout
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        ("Grown,eu,failed", "Grown,us,ok"),
+        ("Grown,nightly,failed", "Grown,ok,17"),
+        ("Grown,failed,17", "Grown,ok", "Grown,ok,18"),
+    ],
+)
+def test_longer_rows_whose_cells_may_have_moved_are_refused(append, rows):
+    log = OLD_ROWS + "".join(f"2026-11-24 1{hour}:00,{row}\n" for hour, row in enumerate(rows))
+    assert "2 would be refused" in append(log, *suggested(append, log), "--dry-run", code=1).stdout
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "at,pool_status,sky_status\n2026-11-24 08:00,ok,failed\n2026-11-24 09:00,ok,ok\n",
+        json.dumps([{"at": "2026-11-24 08:00", "pool_status": "ok", "sky_status": sky} for sky in ("failed", "ok")]),
+    ],
+)
+def test_several_statuses_keep_their_names(append, log):
+    done = append(log, *suggested(append, log), "--dry-run")
+    assert '"sky_status":"failed"' in done.stdout and "1 ok, 1 failed" in done.stdout and "warning" not in done.stderr

@@ -437,7 +437,11 @@ def test_a_run_in_progress_has_no_stop(append):
         ('{"at":"2026-11-24 08:00","job":"A","errors":["late"]}\n', "errors (“[\"late\"]”) fails a run"),
         ("day,time,job,took\n2026-11-24,08:00,A,5s\n", "with time (“08:00”) is taken as the end of a run that took took"),
         ("at,job,rows\n2026-11-24 08:00,A,5\n", "none counts as failed"),
-        ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs that never end"),
+        ("at,job,status\n2026-11-24 08:00,A,STARTED\n2026-11-24 08:01,A,OK\n", "runs of their own"),
+        ("at,what\n2026-11-24 08:00,sync_started\n2026-11-24 08:01,sync_completed\n", "“sync_started” become runs of their own"),
+        ("at,took,elapsed_s\n2026-11-24 08:00,5,\n2026-11-24 09:00,,7\n", "their duration in elapsed_s (“7”) instead of took"),
+        ("at,job\n2026-11-24 08:00,A\n2026-11-24 09:00,B\n", "The first 2 rows have 2 names"),
+        ('{"at":"2026-11-24 08:00","job":"A","with":{"Password":"x"}}\n', "with.Password looks like a secret"),
     ],
 )
 def test_a_suggestion_says_what_the_rows_leave_open(append, log, text):

@@ -142,7 +142,8 @@ struct RowTally {
                     statusAdvice =
                         ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
                 }
-                let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)"
+                let cause = outcome == .failed ? " for the error beside it" : ""
+                let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)

@@ -1,0 +1,96 @@
+/// Guesses the separator of a table, its header and its first rows of runs, by where the dates are.
+struct TableShape {
+    /// Rows that are looked at.
+    private static let sampleRows: Int = 200
+    /// Columns that are considered for a parameter. Further ones can only go into notes.
+    static let columnLimit: Int = 256
+
+    let separator: UInt8
+    /// With names for the further columns.
+    let header: TableSample.Row?
+    /// The offset after the rows above the first one with a date; nil if there are none.
+    let bodyStart: Int?
+    /// The offset at which the first row with a date can begin.
+    let firstRowStart: Int
+    /// Those with a date. They have the same number of cells, and there is at least one.
+    let rows: [[String]]
+    /// The columns that later rows have beyond those in the file's header.
+    let further: Range<Int>
+
+    /// nil if no rows have a date.
+    init?(_ sample: TableSample) {
+        var best: (separator: UInt8, all: [TableSample.Row], dated: [Int], width: Int)?
+        var bestScore = (0, 0, 0)
+        for allowsNumbers in [false, true] where best == nil {
+            for separator in sample.separators {
+                let all: [TableSample.Row] = sample.rows(separator, limit: Self.sampleRows)
+                let dated: [Int] = all.indices.filter { index in
+                    all[index].cells.prefix(Self.columnLimit).contains {
+                        CellTime.time($0) != nil && (allowsNumbers || !CellTime.isNumber($0))
+                    }
+                }
+                for (width, rows) in Dictionary(grouping: dated, by: { all[$0].cells.count }) {
+                    // A header counts for more than many rows: later ones may have gained a cell.
+                    let hasHeader =
+                        width > 2 && rows[0] == 1 && dated[0] == 1 && all[0].cells.count == width
+                    let score = (hasHeader ? 1 : 0, rows.count, width)
+                    if score > bestScore {
+                        (best, bestScore) = ((separator, all, rows, width), score)
+                    }
+                }
+            }
+        }
+        guard let best else { return nil }
+        separator = best.separator
+        let dated: [[String]] = best.dated.map { best.all[$0].cells }
+        let above: TableSample.Row? = Self.header(
+            among: best.all[..<best.dated[0]], width: best.width)
+        // A row with a mistake in its date is no header, and must not be skipped.
+        let isData: Bool = above?.cells.count == best.width && Self.isRun(above?.cells ?? [], dated)
+        firstRowStart = above?.end ?? sample.start
+        bodyStart = isData ? nil : above?.end
+        guard let above, above.cells.count == best.width, !isData else {
+            (header, rows, further) = (nil, dated, best.width..<best.width)
+            return
+        }
+        let body: [[String]] = best.all.indices[best.dated[0]...].filter {
+            best.dated.contains($0) || best.all[$0].cells.count > best.width
+        }.map { best.all[$0].cells }
+        let width: Int = FurtherColumns.width(of: body, under: best.width)
+        further = best.width..<width
+        header = TableSample.Row(
+            cells: above.cells + further.map(FurtherColumns.name), end: above.end)
+        rows =
+            further.isEmpty
+            ? dated : body.map { Array(($0 + Array(repeating: "", count: width)).prefix(width)) }
+    }
+
+    /// Whether a row has a value of the rows below. A name such as `error` can be a later value by chance.
+    private static func isRun(_ cells: [String], _ rows: [[String]]) -> Bool {
+        let namesTime: Bool = zip(cells, rows[0]).prefix(columnLimit).contains {
+            CellTime.time($1) != nil && ColumnHints($0).isTime
+        }
+        return rows.prefix(namesTime ? 1 : rows.count).contains { row in
+            zip(cells, row).contains { !$0.isEmpty && $0 == $1 }
+        }
+    }
+
+    /// Titles may stand above the header. Units, comments and rows with a cell more or less may follow it.
+    private static func header(
+        among head: ArraySlice<TableSample.Row>, width: Int
+    ) -> TableSample.Row? {
+        let last = head.last?.cells.prefix(columnLimit) ?? []
+        let isIrregular = last.count < 3 || last.contains { CellTime.time($0) != nil }
+        guard isIrregular || head.last?.cells.count == width else { return head.last }
+        // The last row with two known names wins. One may be chance.
+        func score(_ row: TableSample.Row) -> (Int, Int) {
+            let known: Int = row.cells.prefix(columnLimit).map { ColumnHints($0) }.count {
+                $0.isTime || $0.decidesOutcome || $0.isError || $0.durationTarget != nil
+                    || JobColumnGuess.namesJob($0)
+            }
+            return (known > 1 ? 1 : 0, row.end)
+        }
+        return head.filter { $0.cells.count == width }.max { score($0) < score($1) }
+            ?? head.last
+    }
+}
