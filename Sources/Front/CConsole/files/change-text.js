@@ -202,7 +202,7 @@ function refusals({ reason, newcomer, count, first_at: first, last_at: last }, i
 function exportText({ format, complete, revisions, columns, ...conditions }) {
   const { since, until_time: until, recorded_since: first, recorded_until: last, ...others } = conditions;
   const isPlain = [since, until, first, last].every((time) => !time || TIME.test(time));
-  const periods = isPlain ? [periodText(since, until), (first || last) && `that Daybook received ${periodText(first, last)}`].filter(Boolean).join(" ") : "";
+  const periods = isPlain ? [periodText(since, until), (first || last) && `that were sent to Daybook or imported ${periodText(first, last)}`].filter(Boolean).join(" ") : "";
   return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${periods && ` of events ${periods}`}${revisions === "history" ? ", with earlier versions" : ""}`,
     facts({ ...isPlain ? others : conditions, "extra columns": columns !== "outcome,reason" && columns })].filter(Boolean).join(" · ");
 }

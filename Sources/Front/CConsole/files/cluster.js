@@ -2,7 +2,7 @@
 
 import { ask, session, settings } from "./api.js";
 import { find, make, plural, say } from "./dom.js";
-import { commandBlock, withCode } from "./forms.js";
+import { copyBlock, withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
 import { may } from "./session.js";
@@ -64,10 +64,10 @@ export async function showCluster(signal) {
 function backupSection() {
   return may("cluster/backup") ? make("section", { id: "backups", class: "admin" }, make("h2", null, "Backups"),
     make("p", null, "Daybook makes no backups until you turn them on, and this page cannot see them. To check the nightly backup, run this on the server:"),
-    commandBlock("sudo daybook doctor /var/backups/daybook", "Command that checks the backup", "check-backup"),
+    copyBlock("sudo daybook doctor /var/backups/daybook", "Command that checks the backup", "check-backup"),
     make("details", null, make("summary", null, "Turn on nightly backups"),
       make("p", null, "If you installed Daybook's package on a single server, run these commands there as root. They keep 14 nightly backups in /var/backups/daybook. Copy that folder to another machine too."),
-      commandBlock(NIGHTLY_BACKUP, "Commands that turn on backups", "start-backup"))) : "";
+      copyBlock(NIGHTLY_BACKUP, "Commands that turn on backups", "start-backup"))) : "";
 }
 
 /** @param {Row} cluster */

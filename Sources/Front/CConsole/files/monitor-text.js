@@ -4,6 +4,7 @@ import { make, plural } from "./dom.js";
 import { withCode } from "./forms.js";
 import { isChatTarget } from "./monitor-fields.js";
 import { cronText, readDailyTime } from "./monitor-schedule.js";
+import { problemCount } from "./problem-count.js";
 import { timeElement } from "./problems.js";
 import { deliveryText, targetName } from "./targets.js";
 import { currentZone, intervalText, lengthText, shownClock, whole } from "./time.js";
@@ -118,6 +119,7 @@ export function previewParts(preview, rule, isChanged) {
   return [
     preview.next_due?.length > 0 && make("p", { id: "preview-due" }, `Next scheduled start: ${whole(preview.next_due[0])} (${currentZone()})`),
     Boolean(rule.cron) && isChanged && make("p", null, "Runs that have already been missed do not raise an alert."),
+    Boolean(rule.observed_schedule) && isChanged && problemCount() > 0 && make("p", null, "Problems that the Scripts page shows already may raise no alert, for example if their runs were imported."),
     preview.watches?.unscheduled > 0 && !statedText(rule) && make("p", null, coverageText(preview)),
     preview.complete && !preview.runs ? make("p", { class: "warn" }, `No run of the last ${days} matches “Runs to watch”.`)
       : make("p", { id: "preview-count" }, `In the last ${days} this monitor would have raised `, make("b", null, plural(total, "alert")), preview.scripts > 1 ? `. It covers ${plural(preview.scripts, "script")}.` : "."),

@@ -69,5 +69,5 @@ export async function showSettings() {
   document.title = "Settings – Daybook";
   find("main").replaceChildren(make("h1", null, "Settings"), make("ul", { class: "cards sections" }, offered(SECTIONS).map(({ name, title, purpose }) => (
     make("li", { class: "card" }, make("h2", null, make("a", { href: `#/${name}` }, title)), make("p", { class: "soft" }, purpose))))),
-  may("tokens/create") ? make("p", { class: "lead" }, "To set the time zone of your events, or to record your first run, open ", make("a", { href: "#/welcome" }, "First steps"), ".") : "");
+  may("tokens/create") ? make("p", { class: "lead" }, "To record your first run, or to tell Daybook which time zone your servers use, open ", make("a", { href: "#/welcome" }, "First steps"), ".") : "");
 }

@@ -110,13 +110,15 @@ export function alertSection(report, alerts, reload) {
  */
 function gapText({ schedule, details }, monitors, hasOwn) {
   const told = monitors.filter((monitor) => monitor.targets.length > 0);
-  const advice = may(hasOwn ? "monitors/update" : "monitors/create") ? `Click “${hasOwn ? "Edit" : "Monitor this script"}” to set up an alert.` : "An administrator can change that.";
+  const advice = (/** @type {string} */ aim) => (may(hasOwn ? "monitors/update" : "monitors/create") ? `Click “${hasOwn ? "Edit" : "Monitor this script"}” ${aim}.` : "An administrator can change that.");
   if (told.some(statedText)) return "";
-  if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice}`;
+  if (!schedule || schedule.retired || !told.some((monitor) => monitor.observed_schedule)) return `Nobody is told if this script does not run. ${advice("to set up an alert")}`;
   // A learned schedule raises no alert for runs that were missing when its history was imported.
   const isUntold = details.some((/** @type {Row} */ detail) => detail.problem === "overdue" && !detail.incidents?.length);
   const mayFollow = told.some((monitor) => monitor.watches?.waits_until || monitor.misses > 1 || monitor.grace_seconds > 0);
-  return isUntold ? `No alert has been raised for the missing runs${mayFollow ? " yet." : `. ${advice}`}` : "";
+  if (!isUntold) return "";
+  return mayFollow ? "No alert has been raised for the missing runs yet."
+    : `No alert has been raised for the missing runs. If the script stopped before its runs were imported, or over a week ago, none will follow. ${advice("to be told of the next missed run")}`;
 }
 
 /**
