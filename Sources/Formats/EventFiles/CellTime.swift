@@ -24,12 +24,16 @@ enum CellTime {
         else { return [] }
         let native = ForeignTime.native(text)
         // A zone that is not known is refused later, by its name.
+        return Array(native.utf8.dropLast(unknownZone(of: native)?.utf8.count ?? 0))
+    }
+
+    /// The name of a zone that `ForeignTime.native` has left at the end of a time.
+    static func unknownZone(of native: String) -> Substring? {
         let zone = native.split(separator: " ").dropFirst(2).last ?? ""
         let hasZone =
             (2...5).contains(zone.count) && zone.allSatisfy(\.isUppercase)
             || zone.contains("/") && zone.first?.isUppercase == true
-        return Array(
-            native.utf8.dropLast(hasZone && !ForeignTime.isNative(native) ? zone.utf8.count : 0))
+        return hasZone && !ForeignTime.isNative(native) ? zone : nil
     }
 
     static func isOvernight(_ start: String, _ stop: String) -> Bool {

@@ -302,9 +302,13 @@ struct ColumnGuess {
     /// What is hard to correct once the rows are recorded.
     private func cautions(start: [Int]?) -> [String] {
         var doubts: [String] = []
-        if let start, let row = rows.first,
-            CellTime.time(start.map { row[$0] }.joined(separator: " "))?.namesZone == false
-        {
+        let written: String = (start ?? []).map { rows[0][$0] }.joined(separator: " ")
+        let time: String = ForeignTime.native(written, zones: options.zones)
+        if let zone = CellTime.unknownZone(of: time) {
+            doubts.append(
+                "Daybook cannot tell which zone \(zone) is, so it will refuse these rows. Replace it in the file with an offset such as +05:30."
+            )
+        } else if CellTime.time(time)?.namesZone == false {
             doubts.append(
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
             )
@@ -356,7 +360,7 @@ struct ColumnGuess {
             }
             let column: Int? = free.first { column in
                 (header == nil ? mayName(column, name) : hints[column].names(name))
-                    && isJobName(column)
+                    && isJobName(column) && !(name == "file_name" && hasDataFiles(column))
                     && 2 * rows.count { ForeignTime.isBlank($0[column]) } <= rows.count
             }
             take(name, column)
@@ -410,6 +414,14 @@ struct ColumnGuess {
     private func mayName(_ column: Int, _ parameter: String) -> Bool {
         let isShort = rows.allSatisfy { $0[column].count { $0 == " " } < 3 }
         return (parameter == "script_name" || isShort) && !isIdentifier(column)
+    }
+
+    /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
+    private func hasDataFiles(_ column: Int) -> Bool {
+        let files = Set(rows.map { $0[column].lowercased() }).filter {
+            $0.contains(".") && !$0.hasSuffix(".fmp12") && !$0.hasSuffix(".fp7")
+        }
+        return files.count > 1
     }
 
     private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }

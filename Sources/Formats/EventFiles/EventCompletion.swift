@@ -287,7 +287,10 @@ struct EventCompletion {
                 target.isOutcome && ColumnKey(name) != key && nodes[ColumnKey(name)] != nil
                     ? name + " (2)" : name
             }
-            if let name = member, json.first == 0x22 {
+            // As in a table, 0 is no success.
+            if let name = member,
+                json.first == 0x22 || json == [0x30] && ["success", "ok"].contains(name)
+            {
                 others.add(
                     NotesObject.Member(name, isOutcome: target.isOutcome), text: Array(text.utf8))
             } else if let name = member {

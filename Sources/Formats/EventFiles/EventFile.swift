@@ -55,9 +55,13 @@ package struct EventFile {
         /// How to give `target` the column from which a member of the notes comes.
         package func advice(toUse note: String, as target: String) -> String {
             if case .inOrder? = columns { return "call its column \(target) in --columns" }
-            let column: String = assignments.first { $0.target?.member == note }?.column ?? note
             // Punctuation does not count in a name, and a comma would end it.
-            return "add \(target)=\(column.filter { $0 != "," }) to --columns"
+            return "add \(target)=\(column(of: note).filter { $0 != "," }) to --columns"
+        }
+
+        /// The column from which a member of the notes comes.
+        package func column(of note: String) -> String {
+            assignments.first { $0.target?.member == note }?.column ?? note
         }
 
         /// The required parameters that no flag supplies.

@@ -95,9 +95,13 @@ struct JSONSample {
         // An object with nothing but parameters is a faulty event.
         let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
         guard isForeign, lacking.count >= 2, let guess = ColumnGuess(table, options),
-            let flags = guess.flags(),
+            var flags = guess.flags(),
             flags[1].contains("=")
         else { return nil }
+        // The outcome's rules know `false`, but 0 may be a count.
+        for name in ["success", "ok"] where Set(objects.compactMap { $0[name] }) == ["0", "1"] {
+            flags[1] += ",notes.\(name)=\(name)"
+        }
         return UnreadableFile(
             "has objects without \(lacking.joined(separator: ", "))", suggestion: flags,
             doubts: guess.doubts()

@@ -4,6 +4,8 @@ import Bytes
 struct TableEvents {
     private let separator: UInt8
     private let width: Int
+    /// Empty if the file has none.
+    private let header: [String]
     private var conversion: RowConversion
     /// nil unless Daybook exported the table.
     private(set) var export: ExportRows?
@@ -27,6 +29,7 @@ struct TableEvents {
     init(_ columns: TableColumns, _ options: EventFile.Options, lineEnd: UInt8, isResumed: Bool) {
         separator = columns.separator
         width = columns.layout.width
+        header = columns.names
         mayGrow = options.mayGrow
         let export: ExportRows? = ExportRows(header: columns.names, isResumed: isResumed)
         self.export = export
@@ -83,7 +86,7 @@ struct TableEvents {
                 guard let end = text.endOfLine(from: start) else { return try wait(text) }
                 return fault(&text, reason, to: end)
             case .row(let end, let isEnded):
-                if rows.isBlank(text.bytes) {
+                if rows.isBlank(text.bytes) || export == nil && repeatsHeader(text) {
                     text.read(to: end)
                     continue
                 }
@@ -139,6 +142,12 @@ struct TableEvents {
         let next = rows.read(text.bytes, from: text.offset, isAtEnd: text.isAtEnd)
         guard case .row = next, rows.cells.count == width else { return nil }
         return next
+    }
+
+    private func repeatsHeader(_ text: TextWindow) -> Bool {
+        rows.cells.elementsEqual(header) {
+            $0.range.count <= $1.utf8.count + 2 && TableRows.text($0, text.bytes) == $1
+        }
     }
 
     private var hasSurplusCells: Bool {

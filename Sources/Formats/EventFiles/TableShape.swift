@@ -90,7 +90,8 @@ struct TableShape {
             }
             return (known > 1 ? 1 : 0, row.end)
         }
-        return head.filter { $0.cells.count == width }.max { score($0) < score($1) }
-            ?? head.last
+        let best = head.filter { $0.cells.count == width }.max { score($0) < score($1) }
+        // A job may write the header each time that it starts.
+        return head.first { $0.cells == best?.cells } ?? head.last
     }
 }

@@ -139,3 +139,31 @@ def test_longer_rows_whose_cells_may_have_moved_are_refused(append, rows):
 def test_several_statuses_keep_their_names(append, log):
     done = append(log, *suggested(append, log), "--dry-run")
     assert '"sky_status":"failed"' in done.stdout and "1 ok, 1 failed" in done.stdout and "warning" not in done.stderr
+
+
+def test_a_success_of_0_in_json_is_a_failure(append):
+    log = json.dumps([{"at": f"2026-11-24 08:0{n}", "job": "A", "success": min(n, 1)} for n in range(3)])
+    flags = suggested(append, log)
+    assert "2 ok, 1 failed" in append(log, *flags, "--dry-run").stdout
+    flags[1] = flags[1].replace("notes.success=", "outcome=")
+    advice = append(log, *flags, "--dry-run").stderr
+    assert "notes.success=success" in advice and "exit_code" not in advice
+
+
+def test_a_repeated_header_is_no_run(append):
+    log = "at,job\nat,job\n2026-11-24 08:00,A\nat,job\n2026-11-24 09:00,B\n"
+    flags = suggested(append, log)
+    assert flags[1] == "script_name=job,start_time=at"
+    assert "2 events read" in append(log, *flags, "--dry-run").stdout
+
+
+@pytest.mark.parametrize(("files", "is_named"), [(("a.csv", "b.csv"), False), (("A.fmp12", "B.fmp12"), True)])
+def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, files, is_named):
+    log = "at,job,file\n" + "".join(f"2026-11-24 08:0{n},A,{file}\n" for n, file in enumerate(files))
+    assert ("file_name=file" in suggested(append, log)[1]) == is_named
+
+
+@pytest.mark.parametrize(("zone", "is_unknown"), [("IST", True), ("CET", False), ("Europe/Vienna", False), ("ET", False)])
+def test_a_suggestion_says_if_the_zone_is_unknown(append, zone, is_unknown):
+    notes = append(f"at,job\n2026-11-24 08:00:00 {zone},A\n", code=1).stderr
+    assert (f"cannot tell which zone {zone} is" in notes) == is_unknown and "name no zone" not in notes

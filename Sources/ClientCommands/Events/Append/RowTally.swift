@@ -131,10 +131,12 @@ struct RowTally {
                     ? isTrue || StatusWords.isGood(text) : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                if kind == .status, Int(text) != nil {
+                // As an exit code, the 1 of a success would be a failure.
+                let isFlag = self.kind(of: options.column(of: name)) == .success
+                if kind == .status, !isFlag, Int(text) != nil {
                     statusAdvice =
                         ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
-                } else if kind == .success, outcome == .ok {
+                } else if kind == .success || isFlag, outcome == .ok {
                     statusAdvice =
                         ". If it says whether a run worked, "
                         + options.advice(toUse: name, as: "notes.success")
