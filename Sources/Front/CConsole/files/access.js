@@ -8,7 +8,7 @@ import { applicationName } from "./directory.js";
 export const LEVELS = [
   { value: "viewer", title: "Viewer", hint: "Can look at the scripts and events of one application, but cannot change anything." },
   { value: "editor", title: "Editor", hint: "Like a Viewer, but can also add and correct events." },
-  { value: "administrator", title: "Administrator", hint: "Like an Editor, but can also erase those events, and let other people see them." },
+  { value: "administrator", title: "Administrator", hint: "Like an Editor, but can also erase the application's events, and let other people see them." },
 ];
 export const EVERYTHING = { value: "everything", title: "Full access", hint: "Can do everything in Daybook, including adding people and setting up alerts." };
 export const NONE = { value: "none", title: "No access", hint: "Can no longer log in. Daybook still shows what this person did." };

@@ -20,7 +20,7 @@ const KINDS = {
   holds: ["Holds", "holds/*", "case_holds/*"],
   monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "notifications/*"],
   sinks: ["Forwarding and subscriptions", "sinks/*", "subscriptions/*"],
-  exports: ["Exports", "events/export", "cluster/backup"],
+  exports: ["Exports and recorded backups", "events/export", "cluster/backup"],
   cluster: ["Server and cluster", "cluster/*", "members/*", "nodes/*"],
 };
 

@@ -60,7 +60,7 @@ export async function showCluster(signal) {
   }
 }
 
-/** A backup is made by a client, so the server cannot tell when the last one was. */
+/** A backup is made by a client, and leaves no record unless reads are recorded. */
 function backupSection() {
   return may("cluster/backup") ? make("section", { id: "backups", class: "admin" }, make("h2", null, "Backups"),
     make("p", null, "Daybook makes no backups until you turn them on, and this page cannot see them. To check the nightly backup, run this on the server:"),

@@ -23,8 +23,8 @@ const nameChoice = (name, label, all, names) => select(name, label, [["", all], 
  * @param {Row} monitor
  */
 export async function muteMonitor(monitor) {
-  const counts = await countValues(monitor.query || undefined, monitor.application ? [`application:${monitor.application}`] : []).catch(() => []);
-  await askForMute(monitor.name, [monitor], make("div", { class: "fields-pair" },
+  const counts = await countValues(monitor.query || undefined, monitor.application ? [`application:${monitor.application}`] : []).catch(() => null);
+  await askForMute(monitor.name, [monitor], !counts ? make("p", { class: "warn" }, "The names of scripts and hosts could not be read, so you can only mute the whole monitor.") : make("div", { class: "fields-pair" },
     nameChoice("script_name", "Script", "All scripts", valuesOf(counts, "script_name")), nameChoice("host_name", "Host", "All hosts", valuesOf(counts, "host_name"))));
 }
 
@@ -53,7 +53,7 @@ function askForMute(subject, monitors, names) {
   const describe = (/** @type {FormData} */ given) => {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
-    const part = [given.get("script_name") && "this script", given.get("host_name") && "this host"].filter(Boolean).join(" on ");
+    const part = [given.get("script_name") && "scripts with this name", given.get("host_name") && "this host"].filter(Boolean).join(" on ");
     return `No new alerts${part && ` about ${part}`} are sent during that time. Afterwards, you get an alert for each problem that is still there.`;
   };
   return formDialog(`Mute ${subject}`, "Mute", [names, once, repeated, more], describe, async (given) => {
