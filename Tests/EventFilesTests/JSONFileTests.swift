@@ -95,6 +95,25 @@ struct JSONFileTests {
         #expect(reason.contains("under \(member):") && reason.contains("jq -c '\(path)'"))
     }
 
+    @Test func `events under keys are read one by one, also after a broken one`() throws {
+        let run = #"{"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24"}"#
+        let head = "{\n\"a\": \(run),\n\"b\\\"\" : \(run)"
+        func check(_ text: String, _ lines: [String]) throws {
+            #expect(try ReadFile(text).lines == lines)
+        }
+        let lines = ["2 \(run)", "3 \(run)"]
+        try check(head + "\n}\n", lines)
+        try check(
+            head + ",\n\"c\": {\"x\":NaN},\n\"n\": 4,\n\"d\": \(run)}",
+            lines + [
+                "4 ! invalid JSON at “N” (column 11)",
+                "5 ! expected a JSON object, found “\"n\": 4,”", "6 \(run)",
+            ])
+        try check(
+            head + ",\n",
+            lines + ["1 ! the object that begins here is not closed: is the file truncated?"])
+    }
+
     @Test func `an event with objects in its notes is no wrapping`() throws {
         let text = "{\"notes\":[{\"unique_id\":\"x\"}],\"unique_id\":\"a\"}"
         #expect(try ReadFile(text).lines == ["1 \(text)"])

@@ -43,6 +43,10 @@ struct RandomFileTests {
 
     private static let event =
         "{\"unique_id\":\"é1\",\n \"notes\":[{\"a\":[1,\"\\u00e9\"]}]},\r\n"
+    private static let keyedRun = """
+        "é\\"1": {"script_name":"s","host_name":"h","file_name":"f",
+         "start_time":"2026-11-24"},\r\n
+        """
     private static let row = "é1,\"s, \"\"t\"\"\nu\",h,f,2026\r\n"
 
     /// Some bytes of a good file are changed, gone or doubled.
@@ -59,10 +63,11 @@ struct RandomFileTests {
         return bytes
     }
 
-    @Test(arguments: ["", names.joined(separator: ",") + "\n"])
-    func `damaged files are read alike in any pieces and from any place`(_ header: String) throws {
+    @Test(arguments: [("", event), ("{\n", keyedRun), (names.joined(separator: ",") + "\n", row)])
+    func `damaged files are read alike in any pieces and from any place`(
+        _ header: String, _ good: String
+    ) throws {
         var random = RandomSource(seed: 2)
-        let good = header.isEmpty ? Self.event : Self.row
         // So much that the file is judged by what is whole.
         let head =
             header + String(repeating: good, count: EventFile.headBytes / good.utf8.count + 1)
@@ -87,7 +92,12 @@ struct RandomFileTests {
             let place = random.below(found[2].count + 1)
             guard place < found[2].count, round.isMultiple(of: 10) else { continue }
             let rest = try ReadFile(Array(head.utf8) + bytes, from: found[2][place].next)
-            #expect(rest.events == Array(found[2][(place + 1)...]), "round \(round), \(place)")
+            // That a file ends too early is said again for an event, but not for what encloses it.
+            func whole(_ events: some Sequence<FileEvent>) -> [FileEvent] {
+                events.filter { $0.line > 1 && $0.content != .fault(EventFile.unfinished) }
+            }
+            #expect(
+                whole(rest.events) == whole(found[2][(place + 1)...]), "round \(round), \(place)")
         }
     }
 }

@@ -16,6 +16,10 @@ struct ColumnGuess {
 
     /// Columns that change with each export, and must not be part of a derived id.
     private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
+    private static let dataExtensions: Set<Substring> = [
+        "csv", "tsv", "txt", "json", "jsonl", "xml", "xls", "xlsx", "parquet", "sql", "pdf", "html",
+        "zip", "gz", "bak", "jpg", "png", "mp3", "mp4",
+    ]
     static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
 
     private let sample: TableSample
@@ -196,7 +200,10 @@ struct ColumnGuess {
             + named.compactMap { column in
                 header.flatMap { name(of: column, $0) }.map { ("notes." + $0, column) }
             }
-            + [("notes.Application", application), ("", rowNumber)]
+            + [
+                ("notes.Application", application), ("notes.filename", dataFileColumn),
+                ("", rowNumber),
+            ]
             .compactMap { target, column in column.map { (target, $0) } }
     }
 
@@ -345,7 +352,8 @@ struct ColumnGuess {
             sources[parameter] = [column]
             free.removeAll { $0 == column }
         }
-        for name in [EventParameter.uniqueID] + Self.names {
+        for name in [EventParameter.uniqueID] + Self.names
+        where name != "file_name" || dataFileColumn == nil {
             take(name, stated(name).flatMap { !timed.contains($0) && suits($0, name) ? $0 : nil })
         }
         if !options.derivesID { take(EventParameter.uniqueID, id(among: free)) }
@@ -418,10 +426,16 @@ struct ColumnGuess {
 
     /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
     private func hasDataFiles(_ column: Int) -> Bool {
-        let files = Set(rows.map { $0[column].lowercased() }).filter {
-            $0.contains(".") && !$0.hasSuffix(".fmp12") && !$0.hasSuffix(".fp7")
+        rows.contains { row in
+            row[column].lowercased().split(separator: ".").dropFirst().contains(
+                where: Self.dataExtensions.contains)
         }
-        return files.count > 1
+    }
+
+    /// Such a column that only by chance is called `file_name`, in a header that is not meant for Daybook.
+    private var dataFileColumn: Int? {
+        guard options.columns == nil, !keys.contains("scriptname") else { return nil }
+        return keys.firstIndex(of: "filename").flatMap { hasDataFiles($0) ? $0 : nil }
     }
 
     private func isIdentifier(_ column: Int) -> Bool { rows.count > 10 && isNumbered(column) }

@@ -8,7 +8,8 @@ package struct ColumnHints {
         "file_name": ["file", "database", "datei", "fichier"],
     ]
     private static let starts: [String] = [
-        "start", "begin", "began", "anfang", "début", "debut", "inicio", "início", "inizio",
+        "start", "begin", "began", "triggered", "launched", "anfang", "début", "debut", "inicio",
+        "início", "inizio",
     ]
     private static let stops: [String] = [
         "stop", "end", "fin", "fim", "complet", "termin", "término",
@@ -139,6 +140,12 @@ package struct ColumnHints {
     /// Whether the outcome's rules know it.
     var decidesOutcome: Bool {
         NotesObject.decidesOutcome(key) || OutcomeDecision.statusNames.contains(key)
+    }
+
+    /// Whether the name is typical of a log's header.
+    var isKnown: Bool {
+        isTime || decidesOutcome || isError || durationTarget != nil
+            || JobColumnGuess.namesJob(self)
     }
 
     /// Whether numbers in it would be the length of a run, as in `build_time`.

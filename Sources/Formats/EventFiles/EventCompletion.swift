@@ -289,7 +289,7 @@ struct EventCompletion {
             }
             // As in a table, 0 is no success.
             if let name = member,
-                json.first == 0x22 || json == [0x30] && ["success", "ok"].contains(name)
+                json.first == 0x22 || json == [0x30] && NotesObject.Member(name).isSuccess
             {
                 others.add(
                     NotesObject.Member(name, isOutcome: target.isOutcome), text: Array(text.utf8))

@@ -328,6 +328,14 @@ package struct EventFile {
     private mutating func json() throws(UnreadableFile) -> JSONEvents {
         let wrapped = WrappedEvents(text.bytes, options)
         let member = wrapped?.path.dropFirst().filter { $0 != "[" && $0 != "]" }.abbreviated
+        if wrapped?.path == ".[]", let brace = text.bytes.firstIndex(of: UInt8(ascii: "{")),
+            case let sample = JSONSample(text.bytes, from: brace + 1, isKeyed: true),
+            sample.hasTimes
+        {
+            if let error = sample.error(options) { throw error }
+            text.read(to: brace + 1)
+            return JSONEvents(options, isKeyed: true)
+        }
         if let wrapped, let member, wrapped.arrayStart == nil {
             throw UnreadableFile(
                 "has its events under \(member.isEmpty ? "keys" : member): extract them with "

@@ -1,7 +1,5 @@
 /// Columns that a log gained after its header was written. `--columns` names them as `column_8`.
 enum FurtherColumns {
-    private enum Kind { case time, number, status, text }
-
     /// Columns beyond the header that can be named.
     private static let limit: Int = 64
 
@@ -9,36 +7,41 @@ enum FurtherColumns {
 
     /// The header, with names for the further columns up to the last one in `assignments`.
     static func header(_ header: [String], for assignments: [ColumnAssignment]) -> [String] {
-        let named = Set(assignments.map { ColumnKey($0.column) })
-            .subtracting(header.map { ColumnKey($0) })
+        let keys = Set(header.map { ColumnKey($0) })
         let further: [String] = (header.count..<header.count + limit).map(name)
-        let last: Int? = further.lastIndex { named.contains(ColumnKey($0)) }
+        let last: Int? = further.lastIndex { name in
+            assignments.contains { $0.column == name } && !keys.contains(ColumnKey(name))
+        }
         return header + further.prefix(last.map { $0 + 1 } ?? 0)
     }
 
-    /// The width of the widest row if the longer rows only have more at their end; otherwise `width`.
-    /// A separator in a text, or a column in the middle, moves cells to columns that have other values.
-    static func width(of rows: [[String]], under width: Int) -> Int {
+    /// The width of the widest row, if reading the longer rows can change no run; otherwise that of the header.
+    /// A separator in a text, or a new column in the middle, would have moved the cells after it.
+    static func width(of rows: [[String]], under header: [String]) -> Int {
+        let width: Int = header.count
         let fitting: [[String]] = rows.filter { $0.count == width }
         let longer: [[String]] = rows.filter { $0.dropFirst(width).contains { !$0.isEmpty } }
         // Once a log has gained a column, it keeps it.
         let later = rows.drop { $0.count <= width }
         guard let widest: Int = longer.map(\.count).max(), widest <= width + limit,
-            longer.count > 1, !later.contains(where: { $0.count == width }),
-            !rows.joined().contains(where: { $0.contains(where: \.isNewline) })
+            longer.count > 1, !later.contains(where: { $0.count == width })
         else { return width }
-        let areInPlace: Bool = (0..<width).allSatisfy { column in
-            let usual = Set(fitting.compactMap { kind(of: $0[column]) })
-            return usual.isEmpty || usual.isSuperset(of: longer.compactMap { kind(of: $0[column]) })
+        func isInPlace(_ column: Int) -> Bool {
+            let usual = Set(fitting.map { $0[column] })
+            return longer.map { $0[column] }.allSatisfy { cell in
+                !cell.isEmpty && Double(cell) == nil && Bool(cell.lowercased()) == nil
+                    && (usual.contains(cell)
+                        || CellTime.time(cell) != nil && usual.contains { CellTime.time($0) != nil }
+                        || StatusWords.isStatus(cell)
+                            && usual.contains(where: StatusWords.isStatus))
+            }
         }
-        return areInPlace ? widest : width
-    }
-
-    /// nil for an empty cell.
-    private static func kind(of cell: String) -> Kind? {
-        if ForeignTime.isBlank(cell) { return nil }
-        if Double(cell) != nil { return .number }
-        if CellTime.time(cell) != nil { return .time }
-        return StatusWords.isStatus(cell) ? .status : .text
+        // Only figures that go into the notes may stand after the last cell that is known to be in place.
+        let doubtful = (0..<width).reversed().prefix { !isInPlace($0) }
+        let areFigures: Bool = doubtful.allSatisfy { column in
+            !ColumnHints(header[column]).isKnown
+                && rows.allSatisfy { $0[column].isEmpty || Double($0[column]) != nil }
+        }
+        return areFigures ? widest : width
     }
 }

@@ -1,8 +1,8 @@
 import Bytes
 import JSON
 
-/// Events of JSON text: objects one after the other, each on one line or over several, alone or in
-/// arrays.
+/// Events of JSON text: objects one after the other, each on one line or over several, alone, in
+/// arrays or under keys.
 ///
 /// An object that is too long or not well-formed is reported with its line, and reading continues
 /// after it (`SkippedText`).
@@ -31,12 +31,14 @@ struct JSONEvents {
     private let renamesMembers: Bool
     /// Whether the array is a member of an object, whose rest is skipped.
     private let isWrapped: Bool
+    /// Whether the file is one object, with an event under each key.
+    private let isKeyed: Bool
     /// The last byte after that array that is no white space; nil before its end.
     private var lastTrailingByte: UInt8?
     private(set) var completion: EventCompletion
 
-    init(_ options: EventFile.Options, isWrapped: Bool = false) {
-        self.isWrapped = isWrapped
+    init(_ options: EventFile.Options, isWrapped: Bool = false, isKeyed: Bool = false) {
+        (self.isWrapped, self.isKeyed) = (isWrapped, isKeyed)
         renamesMembers = !options.assignments.isEmpty
         names = ParameterNames(options.parameters, assignments: options.assignments)
         keepsOtherMembers = options.keepsOtherColumns
@@ -67,7 +69,13 @@ struct JSONEvents {
             case .other where isWrapped && depth == 0:
                 lastTrailingByte = 0
                 continue
-            case .other: skipOther(&text)
+            case .other:
+                if isKeyed, let keyed = KeyedRun(text.bytes, at: offset) {
+                    if let event = object(&text, keyed) { return event }
+                    if text.offset > offset { continue }
+                } else if !isKeyed || text.isAtEnd || text.bytes.count - offset >= KeyedRun.limit {
+                    skipOther(&text)
+                }
             }
             guard skip != nil else { return nil }
         }
@@ -124,6 +132,7 @@ struct JSONEvents {
                 if depth == 0 { arrayOffset = offset }
                 depth += 1
             case UInt8(ascii: "]"): depth = max(depth - 1, 0)
+            case UInt8(ascii: "}") where isKeyed: depth = 0
             // The last one separates records in RFC 7464.
             case 0x20, 0x09, 0x0A, 0x0D, UInt8(ascii: ","), 0x1E: break
             default: return .other
@@ -137,8 +146,9 @@ struct JSONEvents {
     // MARK: One object
 
     /// nil if more text is needed, or if the object is skipped.
-    private mutating func object(_ text: inout TextWindow) -> FileEvent? {
-        let (start, count) = (text.offset, text.bytes.count)
+    private mutating func object(_ text: inout TextWindow, _ keyed: KeyedRun? = nil) -> FileEvent? {
+        let (start, count) = (keyed?.start ?? text.offset, text.bytes.count)
+        if keyed != nil { (depth, arrayLine) = (1, 1) }
         do throws(JSONDefect) {
             let end = try document.parseFirst(text.bytes.span, in: start..<count)
             let before = (depth, arrayLine)
@@ -152,7 +162,7 @@ struct JSONEvents {
                 text.read(to: next)
                 return nil
             }
-            return event(&text, start..<end, next: next)
+            return event(&text, start..<end, keyed, next: next)
         } catch {
             // A character or an escape may be cut anywhere in its 12 bytes.
             let mayGoOn = error.offset + 12 > count && !text.isAtEnd
@@ -163,11 +173,14 @@ struct JSONEvents {
     }
 
     private mutating func event(
-        _ text: inout TextWindow, _ range: Range<Int>, next: Int
+        _ text: inout TextWindow, _ range: Range<Int>, _ keyed: KeyedRun?, next: Int
     ) -> FileEvent {
         let line = text.place.line
         if !keepsOtherMembers { names.check(document, text.bytes.span, line: line) }
         var content = Self.onOneLine(text.bytes[range])
+        if let keyed, keepsOtherMembers || renamesMembers {
+            content = keyed.adding(to: content, from: text.bytes)
+        }
         if content.count <= EventFile.eventBytes,
             completion.isRequested || renamesMembers || isForeignTime("start_time", text.bytes)
                 || isForeignTime("stop_time", text.bytes)
@@ -308,7 +321,9 @@ struct JSONEvents {
         depth = 0
         return FileEvent(
             line: arrayLine,
-            .fault("the array that begins here is not closed: is the file truncated?"),
+            .fault(
+                "the \(isKeyed ? "object" : "array") that begins here is not closed: is the file truncated?"
+            ),
             next: text.place, nextLine: text.place.line)
     }
 }

@@ -25,18 +25,21 @@ struct JSONSample {
         return next.map { "\"}]/#".utf8.contains($0) } ?? true
     }
 
-    /// Reads from `start` to the first thing that is no object.
-    init(_ bytes: [UInt8], from start: Int) {
+    /// Reads from `start` to the first thing that is no object. `isKeyed`: each has a key before it.
+    init(_ bytes: [UInt8], from start: Int, isKeyed: Bool = false) {
         var (document, offset) = (JSONDocument(), start)
         while objects.count < Self.objectLimit,
             let first = bytes[offset...].firstIndex(where: { $0 > 0x20 && !"[,".utf8.contains($0) }
             ),
-            bytes[first] == UInt8(ascii: "{"),
-            let end = try? document.parseFirst(bytes.span, in: first..<bytes.count)
+            let brace = isKeyed ? KeyedRun(bytes, at: first)?.start : first,
+            bytes[brace] == UInt8(ascii: "{"),
+            let end = try? document.parseFirst(bytes.span, in: brace..<bytes.count)
         {
             objects.append(cells(of: document, bytes))
             offset = end
         }
+        // The empty column makes the suggestion keep the keys in the notes.
+        if isKeyed { names.append(KeyedRun.member) }
     }
 
     private mutating func cells(of document: JSONDocument, _ bytes: [UInt8]) -> [String: String] {
@@ -58,7 +61,8 @@ struct JSONSample {
                 } else if path.isEmpty {
                     cells[name] = text(value)
                 } else if ColumnGuess.secretKeys.contains(ColumnKey(name).text) {
-                    secret = secret ?? column
+                    let isOmitted = ColumnGuess.secretKeys.contains(ColumnKey(path[0]).text)
+                    secret = secret ?? (isOmitted ? nil : column)
                 } else if let role = Self.role(of: name), !name.contains(".") {
                     nested[role, default: []].insert(column)
                     cells[column] = text(value)
@@ -98,16 +102,25 @@ struct JSONSample {
             var flags = guess.flags(),
             flags[1].contains("=")
         else { return nil }
-        // The outcome's rules know `false`, but 0 may be a count.
-        for name in ["success", "ok"] where Set(objects.compactMap { $0[name] }) == ["0", "1"] {
-            flags[1] += ",notes.\(name)=\(name)"
+        var doubts: [String] = guess.doubts()
+        // Unlike a table's cell, the number 0 fails a run only if --columns names it.
+        for name in names where NotesObject.Member(name).isSuccess {
+            let values = Set(objects.compactMap { $0[name] })
+            guard values.contains("0"), values.isSubset(of: ["0", "1"]) else { continue }
+            let target = "notes.\(ColumnKey(name).text)"
+            flags[1] += ",\(target)=\(ColumnKey(name).text)"
+            doubts.append(
+                "\(name.abbreviated) fails a run if it is 0. If it only counts items, leave out \(target)."
+            )
+        }
+        if let secret {
+            doubts.append(
+                "\(secret.abbreviated) looks like a secret, and would be recorded. Remove it from the file first."
+            )
         }
         return UnreadableFile(
             "has objects without \(lacking.joined(separator: ", "))", suggestion: flags,
-            doubts: guess.doubts()
-                + [secret].compactMap(\.self).map {
-                    "\($0.abbreviated) looks like a secret, and would be recorded. Remove it from the file first."
-                })
+            doubts: doubts)
     }
 
     /// The nested members that describe the whole run, or else the statuses of parts that have failed.

@@ -11,7 +11,7 @@ struct NotesObject {
     struct Member {
         fileprivate let name: String
         fileprivate let isAboutErrors: Bool
-        fileprivate let isSuccess: Bool
+        let isSuccess: Bool
         fileprivate let isStatus: Bool
         fileprivate let isOutcome: Bool
         fileprivate let statesOutcome: Bool

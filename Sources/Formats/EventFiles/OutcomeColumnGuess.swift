@@ -188,7 +188,10 @@ struct OutcomeColumnGuess {
             }
         }
         return columns.lazy.compactMap { column in
-            let begun = cells(column, with: ["start", "started", "starting"])
+            // `Start of day` is a job, and `Failed to start` has ended.
+            let begun = cells(column, with: ["start", "started", "starting"]).filter {
+                StatusWords.outcome(ofJob: $0) != .failed && !$0.lowercased().hasPrefix("start ")
+            }
             guard 4 * begun.count > rows.count, begun.count < rows.count else { return nil }
             let ends: Set<Substring> = [
                 "end", "ended", "complete", "completed", "finished", "done",

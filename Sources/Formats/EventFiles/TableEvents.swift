@@ -216,7 +216,9 @@ struct TableEvents {
                 "\(count) cells in \(wanted) columns: text that holds the separator needs quotes, "
                 + "and further columns need names in the header"
         }
-        guard count < wanted, text.endOfLine(from: text.offset) != end else { return nil }
+        guard count < wanted, count != header.count, text.endOfLine(from: text.offset) != end else {
+            return nil
+        }
         return "\(count) cells in \(wanted) columns, over several lines: is a quote missing?"
     }
 }

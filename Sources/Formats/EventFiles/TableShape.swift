@@ -56,7 +56,7 @@ struct TableShape {
         let body: [[String]] = best.all.indices[best.dated[0]...].filter {
             best.dated.contains($0) || best.all[$0].cells.count > best.width
         }.map { best.all[$0].cells }
-        let width: Int = FurtherColumns.width(of: body, under: best.width)
+        let width: Int = FurtherColumns.width(of: body, under: above.cells)
         further = best.width..<width
         header = TableSample.Row(
             cells: above.cells + further.map(FurtherColumns.name), end: above.end)
@@ -70,8 +70,11 @@ struct TableShape {
         let namesTime: Bool = zip(cells, rows[0]).prefix(columnLimit).contains {
             CellTime.time($1) != nil && ColumnHints($0).isTime
         }
-        return rows.prefix(namesTime ? 1 : rows.count).contains { row in
-            zip(cells, row).contains { !$0.isEmpty && $0 == $1 }
+        return cells.indices.contains { column in
+            let isName: Bool =
+                namesTime || column >= columnLimit || ColumnHints(cells[column]).isKnown
+            return !cells[column].isEmpty
+                && rows.prefix(isName ? 1 : rows.count).contains { $0[column] == cells[column] }
         }
     }
 
@@ -84,10 +87,7 @@ struct TableShape {
         guard isIrregular || head.last?.cells.count == width else { return head.last }
         // The last row with two known names wins. One may be chance.
         func score(_ row: TableSample.Row) -> (Int, Int) {
-            let known: Int = row.cells.prefix(columnLimit).map { ColumnHints($0) }.count {
-                $0.isTime || $0.decidesOutcome || $0.isError || $0.durationTarget != nil
-                    || JobColumnGuess.namesJob($0)
-            }
+            let known: Int = row.cells.prefix(columnLimit).count { ColumnHints($0).isKnown }
             return (known > 1 ? 1 : 0, row.end)
         }
         let best = head.filter { $0.cells.count == width }.max { score($0) < score($1) }

@@ -130,6 +130,33 @@ def test_longer_rows_whose_cells_may_have_moved_are_refused(append, rows):
 
 
 @pytest.mark.parametrize(
+    ("names", "old", "new"),
+    [("job,status", "A,ok", "A,True,failed"), ("took,exit_code", "5,0", "5,1200,0"), ("job,host", "A,web1", "prod,A,web1"), ("job,message", "A,hi", "A,5 files, 2 failed")],
+)
+def test_longer_rows_are_refused_if_a_column_that_matters_may_have_moved(append, names, old, new):
+    log = f"at,{names}\n" + "".join(f"2026-11-24 1{hour}:00,{row}\n" for hour, row in enumerate((old, new, new)))
+    assert "2 would be refused" in append(log, *suggested(append, log), "--dry-run", code=1).stdout
+
+
+def test_a_further_column_changes_nothing_for_the_earlier_rows(append):
+    log = 'at,job,Column3\n2026-11-24 08:00,A,"two\nlines"\n'
+    flags = [*suggested(append, log), "--dry-run", "--columns"]
+    assert "1 ok" in append(log, *flags, "start_time=at,script_name=job,notes.n=column_4").stdout
+    assert "no column Column4" in append(log, *flags, "start_time=at,script_name=job,outcome=Column4", code=1).stderr
+
+
+def test_a_header_may_have_a_name_that_is_also_a_later_value(append):
+    log = "ran,task,error\n2026-11-24 08:00,A,\n2026-11-24 09:00,B,error\n"
+    assert "1 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize(("name", "cells"), [("status", ("ok", "Failed to start")), ("job", ("Start of day", "End of day"))])
+def test_not_every_row_with_the_word_start_only_announces_a_run(append, name, cells):
+    log = f"at,{name}\n" + "".join(f"2026-11-24 1{hour}:00,{cell}\n" for hour, cell in enumerate(cells))
+    assert "remove them first" not in append(log, code=1).stderr
+
+
+@pytest.mark.parametrize(
     "log",
     [
         "at,pool_status,sky_status\n2026-11-24 08:00,ok,failed\n2026-11-24 09:00,ok,ok\n",
@@ -157,10 +184,12 @@ def test_a_repeated_header_is_no_run(append):
     assert "2 events read" in append(log, *flags, "--dry-run").stdout
 
 
-@pytest.mark.parametrize(("files", "is_named"), [(("a.csv", "b.csv"), False), (("A.fmp12", "B.fmp12"), True)])
-def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, files, is_named):
-    log = "at,job,file\n" + "".join(f"2026-11-24 08:0{n},A,{file}\n" for n, file in enumerate(files))
-    assert ("file_name=file" in suggested(append, log)[1]) == is_named
+@pytest.mark.parametrize(("files", "is_named"), [(("a.csv",), False), (("Orders v1.2", "B.fmp12"), True)])
+@pytest.mark.parametrize("name", ["file", "file_name"])
+def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, name, files, is_named):
+    log = f"at,job,{name}\n" + "".join(f"2026-11-24 08:0{n},A,{file}\n" for n, file in enumerate(files))
+    event = json.loads(append(log, *suggested(append, log), "--dry-run", "--json").stdout.splitlines()[0])["event"]
+    assert event["file_name"] == (files[0] if is_named else "unknown") and files[0] in json.dumps(event)
 
 
 @pytest.mark.parametrize(("zone", "is_unknown"), [("IST", True), ("CET", False), ("Europe/Vienna", False), ("ET", False)])

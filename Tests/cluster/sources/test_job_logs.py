@@ -280,9 +280,12 @@ def test_a_part_that_fails_only_in_later_rows_is_named_with_advice_that_works(ap
 
 
 @pytest.mark.parametrize("member", ["start_time", "at"])
-def test_the_advice_for_runs_under_keys_extracts_all_of_them(append, member):
-    log = json.dumps({name: {member: "2026-11-24 08:00"} for name in ("copy", "sync", "mail")})
-    assert "jq -c '.[]' FILE" in append(log, "--dry-run", code=1).stderr
+def test_runs_under_keys_are_read_with_their_keys(append, member):
+    runs = {name: {member: "2026-11-24 08:00"} for name in ("copy", "sync", 'ma"il')}
+    log = json.dumps(runs, indent=1)
+    shown = append(log, *suggested(append, log), "--dry-run").stdout
+    assert "3 events read" in shown and '"run_key":"ma\\"il"' in shown
+    assert "jq -c '.runs[]' FILE" in append(json.dumps({"runs": runs}), "--dry-run", code=1).stderr
 
 
 def test_no_advice_promises_to_pass_a_run_that_its_error_fails(append):
