@@ -95,23 +95,23 @@ struct JSONFileTests {
         #expect(reason.contains("under \(member):") && reason.contains("jq -c '\(path)'"))
     }
 
-    @Test func `events under keys are read one by one, also after a broken one`() throws {
-        let run = #"{"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24"}"#
-        let head = "{\n\"a\": \(run),\n\"b\\\"\" : \(run)"
-        func check(_ text: String, _ lines: [String]) throws {
-            #expect(try ReadFile(text).lines == lines)
+    @Test func `events under keys get their keys, and damage stops the reading`() throws {
+        let run = #"{"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24""#
+        let own = run + #","run_key":1,"errors":[{"at":"2026-11-23"}]}"#
+        let head = "{\n\"notes\": \(own),\n\"b\\\"}\" : \(run)}"
+        let lines = ["2 \(own)", "3 \(run),\"run_key\":\"b\\\"}\"}"]
+        #expect(try ReadFile(head + "\n}\n").lines == lines)
+        #expect(
+            try ReadFile(head + ",\n").lines.last?.contains("a closing brace is missing") == true)
+        for rest in [#""c": {"x":NaN}}"#, #""c"#, #""c": {"x":"#] {
+            let reason = refusal(Array((head + ",\n" + rest).utf8)) ?? ""
+            #expect(reason.contains("cannot be read from line 4 on"), "\(rest)")
         }
-        let lines = ["2 \(run)", "3 \(run)"]
-        try check(head + "\n}\n", lines)
-        try check(
-            head + ",\n\"c\": {\"x\":NaN},\n\"n\": 4,\n\"d\": \(run)}",
-            lines + [
-                "4 ! invalid JSON at “N” (column 11)",
-                "5 ! expected a JSON object, found “\"n\": 4,”", "6 \(run)",
-            ])
-        try check(
-            head + ",\n",
-            lines + ["1 ! the object that begins here is not closed: is the file truncated?"])
+    }
+
+    @Test func `an event may begin with members that have times`() throws {
+        let event = #"{"a":{"at":"2026-11-24"},"b":{"at":"2026-11-25"},"unique_id":"x"}"#
+        #expect(try ReadFile(event).lines == ["1 \(event)"])
     }
 
     @Test func `an event with objects in its notes is no wrapping`() throws {

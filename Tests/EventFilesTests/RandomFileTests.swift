@@ -43,11 +43,35 @@ struct RandomFileTests {
 
     private static let event =
         "{\"unique_id\":\"é1\",\n \"notes\":[{\"a\":[1,\"\\u00e9\"]}]},\r\n"
-    private static let keyedRun = """
-        "é\\"1": {"script_name":"s","host_name":"h","file_name":"f",
-         "start_time":"2026-11-24"},\r\n
-        """
     private static let row = "é1,\"s, \"\"t\"\"\nu\",h,f,2026\r\n"
+
+    @Test func `no run under a key is lost silently, whatever the damage and the pieces`() {
+        var random = RandomSource(seed: 3)
+        let run =
+            #""é\"1": {"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24"},"#
+        let head = Array(("{" + String(repeating: run, count: 3)).utf8)
+        for round in 0..<200 {
+            let rest = damaged(run, &random) + "}".utf8
+            let found = [1, 5, 1_000].map { step -> [FileEvent]? in
+                var file = EventFile(EventFile.Options(parameters: parameters))
+                var events: [FileEvent] = []
+                do {
+                    file.append(head)
+                    while let event = try file.next(judgesNow: true) { events.append(event) }
+                    for place in stride(from: 0, to: rest.count, by: step) {
+                        file.append(Array(rest[place..<min(place + step, rest.count)]))
+                        while let event = try file.next() { events.append(event) }
+                    }
+                    file.end()
+                    while let event = try file.next() { events.append(event) }
+                } catch { return nil }
+                return events
+            }
+            #expect(found[0] == found[2] && found[1] == found[2], "round \(round)")
+            let hasFault = found[2]?.contains { $0.byteCount == 0 } ?? true
+            #expect(hasFault || found[2]?.count == 7, "round \(round)")
+        }
+    }
 
     /// Some bytes of a good file are changed, gone or doubled.
     private func damaged(_ good: String, _ random: inout RandomSource) -> [UInt8] {
@@ -63,11 +87,10 @@ struct RandomFileTests {
         return bytes
     }
 
-    @Test(arguments: [("", event), ("{\n", keyedRun), (names.joined(separator: ",") + "\n", row)])
-    func `damaged files are read alike in any pieces and from any place`(
-        _ header: String, _ good: String
-    ) throws {
+    @Test(arguments: ["", names.joined(separator: ",") + "\n"])
+    func `damaged files are read alike in any pieces and from any place`(_ header: String) throws {
         var random = RandomSource(seed: 2)
+        let good = header.isEmpty ? Self.event : Self.row
         // So much that the file is judged by what is whole.
         let head =
             header + String(repeating: good, count: EventFile.headBytes / good.utf8.count + 1)
@@ -92,12 +115,7 @@ struct RandomFileTests {
             let place = random.below(found[2].count + 1)
             guard place < found[2].count, round.isMultiple(of: 10) else { continue }
             let rest = try ReadFile(Array(head.utf8) + bytes, from: found[2][place].next)
-            // That a file ends too early is said again for an event, but not for what encloses it.
-            func whole(_ events: some Sequence<FileEvent>) -> [FileEvent] {
-                events.filter { $0.line > 1 && $0.content != .fault(EventFile.unfinished) }
-            }
-            #expect(
-                whole(rest.events) == whole(found[2][(place + 1)...]), "round \(round), \(place)")
+            #expect(rest.events == Array(found[2][(place + 1)...]), "round \(round), \(place)")
         }
     }
 }

@@ -18,7 +18,7 @@ struct ColumnGuess {
     private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
     private static let dataExtensions: Set<Substring> = [
         "csv", "tsv", "txt", "json", "jsonl", "xml", "xls", "xlsx", "parquet", "sql", "pdf", "html",
-        "zip", "gz", "bak", "jpg", "png", "mp3", "mp4",
+        "log", "dat", "tar", "zip", "gz", "bak", "jpg", "png", "mp3", "mp4",
     ]
     static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
 
@@ -427,8 +427,8 @@ struct ColumnGuess {
     /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
     private func hasDataFiles(_ column: Int) -> Bool {
         rows.contains { row in
-            row[column].lowercased().split(separator: ".").dropFirst().contains(
-                where: Self.dataExtensions.contains)
+            Self.dataExtensions.contains(
+                row[column].lowercased().split(separator: ".").dropFirst().last ?? "")
         }
     }
 

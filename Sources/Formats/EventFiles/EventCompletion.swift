@@ -299,7 +299,7 @@ struct EventCompletion {
                 read(duration: text, as: target.parameter)
             } else if target.parameter == EventParameter.notes {
                 let isArray = json.first == UInt8(ascii: "[")
-                if json.count > 2 {
+                if json.count > 2 || !"\"[{".utf8.contains(json[0]) {
                     Self.add(
                         isArray ? Array(json.dropFirst().dropLast()) : json, toNotesOf: &members)
                 }

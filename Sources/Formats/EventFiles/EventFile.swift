@@ -326,29 +326,25 @@ package struct EventFile {
     }
 
     private mutating func json() throws(UnreadableFile) -> JSONEvents {
-        let wrapped = WrappedEvents(text.bytes, options)
+        let keyedStart =
+            options.constant("start_time") == nil
+            ? JSONSample.startOfKeyedRuns(in: text.bytes) : nil
+        let wrapped = keyedStart == nil ? WrappedEvents(text.bytes, options) : nil
         let member = wrapped?.path.dropFirst().filter { $0 != "[" && $0 != "]" }.abbreviated
-        if wrapped?.path == ".[]", let brace = text.bytes.firstIndex(of: UInt8(ascii: "{")),
-            case let sample = JSONSample(text.bytes, from: brace + 1, isKeyed: true),
-            sample.hasTimes
-        {
-            if let error = sample.error(options) { throw error }
-            text.read(to: brace + 1)
-            return JSONEvents(options, isKeyed: true)
-        }
         if let wrapped, let member, wrapped.arrayStart == nil {
             throw UnreadableFile(
                 "has its events under \(member.isEmpty ? "keys" : member): extract them with "
                     + "jq -c '\(wrapped.path)' FILE | daybook append -")
         }
-        let start = wrapped?.arrayStart ?? 0
-        if let error = JSONSample(text.bytes, from: start).error(options) { throw error }
+        let start = keyedStart ?? wrapped?.arrayStart ?? 0
+        let sample = JSONSample(text.bytes, from: start, isKeyed: keyedStart != nil)
+        if let error = sample.error(options) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
             remarks.append("--columns is ignored: for JSON, write FIELD=MEMBER")
         }
         text.read(to: start)
-        return JSONEvents(options, isWrapped: wrapped != nil)
+        return JSONEvents(options, isWrapped: wrapped != nil, isKeyed: keyedStart != nil)
     }
 
     /// A cell of a table can have such a line too, but JSON in it has its quotes doubled.

@@ -15,7 +15,7 @@ enum FurtherColumns {
         return header + further.prefix(last.map { $0 + 1 } ?? 0)
     }
 
-    /// The width of the widest row, if reading the longer rows can change no run; otherwise that of the header.
+    /// The width of the widest row, if no name, time or outcome of the longer rows can have moved; otherwise that of the header.
     /// A separator in a text, or a new column in the middle, would have moved the cells after it.
     static func width(of rows: [[String]], under header: [String]) -> Int {
         let width: Int = header.count
@@ -39,7 +39,8 @@ enum FurtherColumns {
         // Only figures that go into the notes may stand after the last cell that is known to be in place.
         let doubtful = (0..<width).reversed().prefix { !isInPlace($0) }
         let areFigures: Bool = doubtful.allSatisfy { column in
-            !ColumnHints(header[column]).isKnown
+            let hints = ColumnHints(header[column])
+            return !hints.isKnown && !hints.key.hasSuffix("id") && !hints.key.hasSuffix("name")
                 && rows.allSatisfy { $0[column].isEmpty || Double($0[column]) != nil }
         }
         return areFigures ? widest : width

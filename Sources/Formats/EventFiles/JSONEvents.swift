@@ -77,7 +77,12 @@ struct JSONEvents {
                     skipOther(&text)
                 }
             }
-            guard skip != nil else { return nil }
+            guard let skip else { return nil }
+            // After damage, a key could as well be that of a run's own member.
+            guard !isKeyed else {
+                throw UnreadableFile(
+                    "cannot be read from line \(skip.start.line) on: \(skip.reason)")
+            }
         }
     }
 
@@ -178,7 +183,11 @@ struct JSONEvents {
         let line = text.place.line
         if !keepsOtherMembers { names.check(document, text.bytes.span, line: line) }
         var content = Self.onOneLine(text.bytes[range])
-        if let keyed, keepsOtherMembers || renamesMembers {
+        if let keyed,
+            !document.namedValues(of: document.root, in: text.bytes).contains(where: {
+                $0.0 == KeyedRun.member
+            })
+        {
             content = keyed.adding(to: content, from: text.bytes)
         }
         if content.count <= EventFile.eventBytes,
@@ -322,7 +331,9 @@ struct JSONEvents {
         return FileEvent(
             line: arrayLine,
             .fault(
-                "the \(isKeyed ? "object" : "array") that begins here is not closed: is the file truncated?"
+                isKeyed
+                    ? "a closing brace is missing: the file is truncated, or one run holds the later ones"
+                    : "the array that begins here is not closed: is the file truncated?"
             ),
             next: text.place, nextLine: text.place.line)
     }

@@ -11,6 +11,8 @@ struct JSONSample {
     /// In the order in which they first occur.
     private(set) var names: [String] = []
     private var objects: [[String: String]] = []
+    /// The offset after the last of them.
+    private var end: Int
     /// The paths of deeper members that describe a run, such as `stats.duration`.
     private var nested: [Role: Set<String>] = [:]
     /// The path of the first nested member that is named like a secret. No flag can leave it out.
@@ -25,18 +27,32 @@ struct JSONSample {
         return next.map { "\"}]/#".utf8.contains($0) } ?? true
     }
 
+    /// The offset after the first brace, if the text is one object whose members are runs.
+    static func startOfKeyedRuns(in bytes: [UInt8]) -> Int? {
+        guard let brace = bytes.firstIndex(where: { $0 > 0x20 }), bytes[brace] == UInt8(ascii: "{")
+        else { return nil }
+        let sample = JSONSample(bytes, from: brace + 1, isKeyed: true)
+        let dated: Int = sample.objects.count(where: sample.hasTime)
+        guard dated > 1, 2 * dated > sample.objects.count else { return nil }
+        // One event may begin with dated members too, but other values or events follow them.
+        let rest = bytes[sample.end...].drop { $0 <= 0x20 || $0 == UInt8(ascii: ",") }
+        let isOver: Bool = !rest.contains { ":{".utf8.contains($0) }
+        return isOver || KeyedRun(bytes, at: rest.startIndex) != nil ? brace + 1 : nil
+    }
+
     /// Reads from `start` to the first thing that is no object. `isKeyed`: each has a key before it.
     init(_ bytes: [UInt8], from start: Int, isKeyed: Bool = false) {
-        var (document, offset) = (JSONDocument(), start)
+        var document = JSONDocument()
+        end = start
         while objects.count < Self.objectLimit,
-            let first = bytes[offset...].firstIndex(where: { $0 > 0x20 && !"[,".utf8.contains($0) }
+            let first = bytes[end...].firstIndex(where: { $0 > 0x20 && !"[,".utf8.contains($0) }
             ),
             let brace = isKeyed ? KeyedRun(bytes, at: first)?.start : first,
             bytes[brace] == UInt8(ascii: "{"),
-            let end = try? document.parseFirst(bytes.span, in: brace..<bytes.count)
+            let next = try? document.parseFirst(bytes.span, in: brace..<bytes.count)
         {
             objects.append(cells(of: document, bytes))
-            offset = end
+            end = next
         }
         // The empty column makes the suggestion keep the keys in the notes.
         if isKeyed { names.append(KeyedRun.member) }
@@ -86,8 +102,10 @@ struct JSONSample {
         }
     }
 
-    var hasTimes: Bool {
-        objects.contains { object in names.contains { CellTime.time(object[$0] ?? "") != nil } }
+    var hasTimes: Bool { objects.contains(where: hasTime) }
+
+    private func hasTime(_ object: [String: String]) -> Bool {
+        names.contains { CellTime.time(object[$0] ?? "") != nil }
     }
 
     /// With flags that read it, if no object comes close to an event.
@@ -104,7 +122,8 @@ struct JSONSample {
         else { return nil }
         var doubts: [String] = guess.doubts()
         // Unlike a table's cell, the number 0 fails a run only if --columns names it.
-        for name in names where NotesObject.Member(name).isSuccess {
+        for name in names where NotesObject.Member(name).isSuccess && !flags[1].contains("outcome=")
+        {
             let values = Set(objects.compactMap { $0[name] })
             guard values.contains("0"), values.isSubset(of: ["0", "1"]) else { continue }
             let target = "notes.\(ColumnKey(name).text)"

@@ -131,7 +131,7 @@ def test_longer_rows_whose_cells_may_have_moved_are_refused(append, rows):
 
 @pytest.mark.parametrize(
     ("names", "old", "new"),
-    [("job,status", "A,ok", "A,True,failed"), ("took,exit_code", "5,0", "5,1200,0"), ("job,host", "A,web1", "prod,A,web1"), ("job,message", "A,hi", "A,5 files, 2 failed")],
+    [("job,unique_id", "A,1", "A,5,2"), ("job,status", "A,ok", "A,True,failed"), ("took,exit_code", "5,0", "5,1200,0"), ("job,host", "A,web1", "prod,A,web1"), ("job,message", "A,hi", "A,5 files, 2 failed")],
 )
 def test_longer_rows_are_refused_if_a_column_that_matters_may_have_moved(append, names, old, new):
     log = f"at,{names}\n" + "".join(f"2026-11-24 1{hour}:00,{row}\n" for hour, row in enumerate((old, new, new)))
@@ -196,3 +196,16 @@ def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, name, files,
 def test_a_suggestion_says_if_the_zone_is_unknown(append, zone, is_unknown):
     notes = append(f"at,job\n2026-11-24 08:00:00 {zone},A\n", code=1).stderr
     assert (f"cannot tell which zone {zone} is" in notes) == is_unknown and "name no zone" not in notes
+
+
+def test_a_short_number_in_json_becomes_a_note(append):
+    log = '{"at":"2026-11-24 08:00","job":"A","n":42}\n'
+    flags = [*suggested(append, log), "--columns", "script_name=job,start_time=at,notes=n"]
+    assert "[42]" in append(log, *flags, "--dry-run").stdout
+
+
+def test_a_checkpoint_stays_before_a_key_that_is_half_written(append, tmp_path):
+    log = json.dumps({f"r{n}": {"at": f"2026-11-24 08:0{n}", "job": "Keyed"} for n in range(9)})
+    flags = [*suggested(append, log), "--checkpoint", tmp_path / "checkpoint"]
+    assert "6 recorded" in append(log[: log.index("r6") + 2], *flags, code=1).stdout
+    assert "3 recorded, 0 already there, 0 refused" in append(log, *flags).stdout
