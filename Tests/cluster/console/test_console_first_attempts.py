@@ -179,7 +179,7 @@ class TestFirstAttempts:
             page.get_by_role("radio", name="frees the most disk space").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(dialog).to_contain_text("imported or changed within the last 180 days")
+            expect(dialog).to_contain_text("their 180 days count from then")
             expect(dialog).to_contain_text("it is recorded as new")
             visit.look(page, "retention-imported")
             press(page, "Back")

@@ -46,7 +46,7 @@ export async function keptOldText(policy, signal) {
   const rows = may("events/replay") ? await list(`/v1/events?${kept}`, signal).catch(() => null) : null;
   if (!rows) return "The age of an imported event counts from the day of its import.";
   if (!rows.length) return "";
-  return `Some older events stay for now, because they were imported or changed within the last ${plural(days, "day")}.`;
+  return `Some older events stay for now. They were imported or changed recently, and their ${plural(days, "day")} count from then.`;
 }
 
 /** @param {string} policy @param {AbortSignal} signal */

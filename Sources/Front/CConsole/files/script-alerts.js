@@ -118,7 +118,7 @@ function gapText({ schedule, details }, monitors, hasOwn) {
   const mayFollow = told.some((monitor) => monitor.watches?.waits_until || monitor.misses > 1 || monitor.grace_seconds > 0);
   if (!isUntold) return "";
   return mayFollow ? "No alert has been raised for the missing runs yet."
-    : `No alert has been raised for the missing runs. If the script stopped before its runs were imported, or over a week ago, none will follow. ${advice("to be told of the next missed run")}`;
+    : `No alert has been raised for the missing runs. The monitor below skips a script that stopped before it was imported, or over a week ago. ${advice("to be told of the next missed run")}`;
 }
 
 /**
