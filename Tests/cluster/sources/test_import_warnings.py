@@ -209,3 +209,9 @@ def test_a_checkpoint_stays_before_a_key_that_is_half_written(append, tmp_path):
     flags = [*suggested(append, log), "--checkpoint", tmp_path / "checkpoint"]
     assert "6 recorded" in append(log[: log.index("r6") + 2], *flags, code=1).stdout
     assert "3 recorded, 0 already there, 0 refused" in append(log, *flags).stdout
+
+
+def test_a_failed_result_beside_a_good_status_gets_a_warning(append):
+    log = json.dumps({"at": "2026-11-24 08:00", "status": "completed", "task_result": "Error: " + "no luck " * 40}) + "\n"
+    flags = suggested(append, log)
+    assert "add outcome=task_result to --columns" in append(log, *flags, "--dry-run").stderr

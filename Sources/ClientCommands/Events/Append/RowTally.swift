@@ -149,14 +149,16 @@ struct RowTally {
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
-            } else if hasColumns, text.utf8.count <= 200,
+            } else if hasColumns, text.utf8.count <= 200 || Self.isResult(name),
                 OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
             {
                 failures.append((name, text))
             }
         }
         failures = failures.filter {
-            !isVouched || kind(of: $0.name) == .other && StatusWords.isShort($0.text)
+            !isVouched
+                || kind(of: $0.name) == .other
+                    && (StatusWords.isShort($0.text) || Self.isResult($0.name))
         }
         failures += parts.filter { reportsFailure($0.text, asPart: $0.name) }.map {
             ($0.name, $0.text)
@@ -176,6 +178,9 @@ struct RowTally {
         case .other: false
         }
     }
+
+    /// A failure in `execution_result` is worth a warning even beside the status `completed`.
+    private static func isResult(_ name: String) -> Bool { name.lowercased().hasSuffix("result") }
 
     private static func lastName(of path: String) -> String {
         String(path.split(separator: ".").last ?? "")
