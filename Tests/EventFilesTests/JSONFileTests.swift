@@ -98,12 +98,12 @@ struct JSONFileTests {
     @Test func `events under keys get their keys, and damage stops the reading`() throws {
         let run = #"{"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24""#
         let own = run + #","run_key":1,"errors":[{"at":"2026-11-23"}]}"#
-        let head = "{\n\"notes\": \(own),\n\"b\\\"}\" : \(run)}"
-        let lines = ["2 \(own)", "3 \(run),\"run_key\":\"b\\\"}\"}"]
+        let head = "{\"a\": \(own),\n\"notes\": \(own),\n\"b\\\"}\" : \(run)}"
+        let lines = ["1 \(own)", "2 \(own)", "3 \(run),\"run_key\":\"b\\\"}\"}"]
         #expect(try ReadFile(head + "\n}\n").lines == lines)
         #expect(
             try ReadFile(head + ",\n").lines.last?.contains("a closing brace is missing") == true)
-        for rest in [#""c": {"x":NaN}}"#, #""c"#, #""c": {"x":"#] {
+        for rest in [#""c": {"x":NaN}}"#, #""c"#, #""08:00": "#, #""c": {"x":"#] {
             let reason = refusal(Array((head + ",\n" + rest).utf8)) ?? ""
             #expect(reason.contains("cannot be read from line 4 on"), "\(rest)")
         }

@@ -427,8 +427,8 @@ struct ColumnGuess {
     /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
     private func hasDataFiles(_ column: Int) -> Bool {
         rows.contains { row in
-            Self.dataExtensions.contains(
-                row[column].lowercased().split(separator: ".").dropFirst().last ?? "")
+            let endings = row[column].lowercased().split(separator: ".").dropFirst()
+            return endings.last != "fmp12" && endings.contains(where: Self.dataExtensions.contains)
         }
     }
 

@@ -326,9 +326,7 @@ package struct EventFile {
     }
 
     private mutating func json() throws(UnreadableFile) -> JSONEvents {
-        let keyedStart =
-            options.constant("start_time") == nil
-            ? JSONSample.startOfKeyedRuns(in: text.bytes) : nil
+        let keyedStart = JSONSample.startOfKeyedRuns(in: text.bytes, options)
         let wrapped = keyedStart == nil ? WrappedEvents(text.bytes, options) : nil
         let member = wrapped?.path.dropFirst().filter { $0 != "[" && $0 != "]" }.abbreviated
         if let wrapped, let member, wrapped.arrayStart == nil {

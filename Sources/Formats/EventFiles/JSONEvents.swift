@@ -81,7 +81,8 @@ struct JSONEvents {
             // After damage, a key could as well be that of a run's own member.
             guard !isKeyed else {
                 throw UnreadableFile(
-                    "cannot be read from line \(skip.start.line) on: \(skip.reason)")
+                    "cannot be read from line \(skip.start.line) on: \(skip.reason). Repair that line first"
+                )
             }
         }
     }

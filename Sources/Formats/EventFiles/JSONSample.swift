@@ -28,16 +28,23 @@ struct JSONSample {
     }
 
     /// The offset after the first brace, if the text is one object whose members are runs.
-    static func startOfKeyedRuns(in bytes: [UInt8]) -> Int? {
-        guard let brace = bytes.firstIndex(where: { $0 > 0x20 }), bytes[brace] == UInt8(ascii: "{")
+    static func startOfKeyedRuns(in bytes: [UInt8], _ options: EventFile.Options) -> Int? {
+        guard let brace = bytes.firstIndex(where: { $0 > 0x20 }), bytes[brace] == UInt8(ascii: "{"),
+            options.constant("start_time") == nil
         else { return nil }
         let sample = JSONSample(bytes, from: brace + 1, isKeyed: true)
-        let dated: Int = sample.objects.count(where: sample.hasTime)
-        guard dated > 1, 2 * dated > sample.objects.count else { return nil }
-        // One event may begin with dated members too, but other values or events follow them.
-        let rest = bytes[sample.end...].drop { $0 <= 0x20 || $0 == UInt8(ascii: ",") }
-        let isOver: Bool = !rest.contains { ":{".utf8.contains($0) }
-        return isOver || KeyedRun(bytes, at: rest.startIndex) != nil ? brace + 1 : nil
+        // Runs are alike. The sections of one run, or of a report, are not.
+        let shared: [String] = sample.names.filter { name in
+            2 * sample.objects.count { $0[name] != nil } > sample.objects.count
+        }
+        let dated: Int = sample.objects.count { object in
+            shared.contains { CellTime.time(object[$0] ?? "") != nil }
+        }
+        guard dated > 2, shared.count > 1 else { return nil }
+        // What follows is another run, the closing brace, or a key at which the sample is cut off.
+        let rest = bytes[sample.end...].filter { $0 > 0x20 && $0 != UInt8(ascii: ",") }
+        let isOver: Bool = rest == [UInt8(ascii: "}")] || !rest.contains(where: "{}[".utf8.contains)
+        return isOver || KeyedRun(rest, at: 0) != nil ? brace + 1 : nil
     }
 
     /// Reads from `start` to the first thing that is no object. `isKeyed`: each has a key before it.
@@ -102,10 +109,8 @@ struct JSONSample {
         }
     }
 
-    var hasTimes: Bool { objects.contains(where: hasTime) }
-
-    private func hasTime(_ object: [String: String]) -> Bool {
-        names.contains { CellTime.time(object[$0] ?? "") != nil }
+    var hasTimes: Bool {
+        objects.contains { object in names.contains { CellTime.time(object[$0] ?? "") != nil } }
     }
 
     /// With flags that read it, if no object comes close to an event.

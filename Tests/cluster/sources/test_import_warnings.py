@@ -184,7 +184,7 @@ def test_a_repeated_header_is_no_run(append):
     assert "2 events read" in append(log, *flags, "--dry-run").stdout
 
 
-@pytest.mark.parametrize(("files", "is_named"), [(("a.csv",), False), (("Orders v1.2", "B.fmp12"), True)])
+@pytest.mark.parametrize(("files", "is_named"), [(("a.csv.pgp",), False), (("Orders v1.2", "B.fmp12"), True)])
 @pytest.mark.parametrize("name", ["file", "file_name"])
 def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, name, files, is_named):
     log = f"at,job,{name}\n" + "".join(f"2026-11-24 08:0{n},A,{file}\n" for n, file in enumerate(files))
@@ -215,3 +215,13 @@ def test_a_failed_result_beside_a_good_status_gets_a_warning(append):
     log = json.dumps({"at": "2026-11-24 08:00", "status": "completed", "task_result": "Error: " + "no luck " * 40}) + "\n"
     flags = suggested(append, log)
     assert "add outcome=task_result to --columns" in append(log, *flags, "--dry-run").stderr
+
+
+def test_dated_sections_are_not_taken_for_runs_under_keys(append):
+    at = {"at": "2026-11-25 00:00"}
+    runs = [{"job": "A", "at": f"2026-11-24 0{n}:00", "status": "failed"} for n in range(4)]
+    report = json.dumps({"meta": at, "query": at | {"n": 4}, "data": at | {"runs": runs}})
+    assert "0 ok, 4 failed" in append(report, *suggested(append, report), "--dry-run").stdout
+    steps = json.dumps({step: at | {"rows": 1} for step in ("read", "write")})
+    flags = [*suggested(append, "at\n2026-11-24\n"), "--columns", "start_time=read.at,stop_time=write.at"]
+    assert "1 event read" in append(steps, *flags, "--dry-run").stdout

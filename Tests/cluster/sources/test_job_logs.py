@@ -281,7 +281,7 @@ def test_a_part_that_fails_only_in_later_rows_is_named_with_advice_that_works(ap
 
 @pytest.mark.parametrize("member", ["start_time", "at"])
 def test_runs_under_keys_are_read_with_their_keys(append, member):
-    runs = {name: {member: "2026-11-24 08:00"} for name in ("copy", "sync", 'ma"il')}
+    runs = {name: {member: "2026-11-24 08:00", "n": 1} for name in ("copy", "sync", 'ma"il')}
     log = json.dumps(runs, indent=1)
     shown = append(log, *suggested(append, log), "--dry-run").stdout
     assert "3 events read" in shown and '"run_key":"ma\\"il"' in shown
