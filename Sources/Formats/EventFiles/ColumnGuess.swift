@@ -320,6 +320,13 @@ struct ColumnGuess {
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
             )
         }
+        if let date = CellTime.ambiguous(
+            among: rows.map { row in (start ?? []).map { row[$0] }.joined(separator: " ") })
+        {
+            doubts.append(
+                "The first rows do not show the order of dates such as \(date.abbreviated). State it with --date-order dmy or --date-order mdy."
+            )
+        }
         if let first: Int = table.further.first {
             doubts.append(
                 "Later rows have more cells than the header has names. These are taken as new columns at the end, from \(FurtherColumns.name(at: first)) on."
@@ -330,8 +337,15 @@ struct ColumnGuess {
             doubts.append(
                 "The lines above line \(line) are not imported. Check that they have no runs.")
         }
-        if flags.contains("duration=0s"), let sources = sources(), Self.end(in: sources) != nil {
+        let hasEnd: Bool = sources().flatMap(Self.end) != nil
+        if hasEnd, flags.contains("duration=0s") {
             doubts.append("Finished runs without an end or a duration are recorded as taking 0 s.")
+        } else if !hasEnd,
+            !flags.contains(where: { $0.hasPrefix("duration=") || $0.hasPrefix("stop_time=") })
+        {
+            doubts.append(
+                "A column seems to be the end or duration, but is empty or cannot be read, so runs count as running. If they have finished, add --set duration=0s."
+            )
         }
         if flags.contains("--derive-id"), flags.contains("--set") {
             doubts.append(

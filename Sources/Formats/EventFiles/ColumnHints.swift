@@ -127,6 +127,10 @@ package struct ColumnHints {
     var isStatus: Bool {
         isAboutRun && ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
     }
+    var mayBeHTTPStatus: Bool {
+        words.contains("http") || isStatus
+            || ["statuscode", "responsecode", "responsestatus"].contains(key)
+    }
     var isUTC: Bool { words.contains("utc") || words.contains("gmt") }
     var isExitCodeOrError: Bool { Self.errorKeys.contains(key) }
     /// Whether false is a failure.

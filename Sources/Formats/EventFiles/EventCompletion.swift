@@ -3,9 +3,6 @@ import Crypto
 import JSON
 import Records
 
-// Invariants: a derived id depends only on the row and on the constants that fill its required
-// parameters. Its recipe never changes, because a later import must find the same ids.
-
 /// A value for events that have none, as `--set` takes it.
 package struct EventConstant: Equatable, Sendable {
     /// The parameters that can have one.
@@ -48,9 +45,6 @@ struct EventCompletion {
         let isRequired: Bool
     }
 
-    /// Of SHA-256, in a derived id.
-    private static let idBytes: Int = 16
-
     private let options: EventFile.Options
     private let countsBack: Bool
     /// Of `--set`; may be empty.
@@ -66,6 +60,8 @@ struct EventCompletion {
     /// Of the last event, in microseconds, or why it has none. It is negative if it counts back from the stop.
     private(set) var duration: Int?
     private(set) var durationFault: String?
+    /// Of the last event; nil unless flags have shaped it.
+    private(set) var row: RowIdentity?
     /// The first duration whose unit was assumed.
     private var durationWithoutUnit: String?
     private var points: RunDuration.Points = .init()
@@ -148,6 +144,8 @@ struct EventCompletion {
     ) -> [UInt8] {
         // What cannot be parsed here is refused by the gateway too.
         guard (try? document.parse(event.span)) != nil else { return event }
+        let identity: RowIdentity = row.map { .cells($0) } ?? .object(event)
+        self.row = isRequested || options.columns != nil ? identity : nil
         var others = notes
         if row == nil { read(duration: "", as: "duration") }
         // A table's layout has left out its columns already.
@@ -161,23 +159,11 @@ struct EventCompletion {
         }
         if others.isUnfinished || others.outcome == .running { duration = nil }
         func has(_ name: String) -> Bool { members.contains { $0.name == name } }
-        var identity: [UInt8] = []
-        for constant in constants where !has(constant.name) {
-            members.append((constant.name, constant.json))
-            guard constant.isRequired else { continue }
-            Self.appendPart(Array(constant.name.utf8), to: &identity)
-            Self.appendPart(constant.json, to: &identity)
-        }
+        let added = constants.filter { !has($0.name) }
+        members += added.map { ($0.name, $0.json) }
         if options.derivesID, !has(EventParameter.uniqueID) {
-            var own: [UInt8] = row ?? []
-            if row == nil { document.appendCanonical(document.root, from: event.span, to: &own) }
-            Self.appendPart(own, to: &identity)
-            let digits: String = Hex.encode(Array(hash.hash(identity).prefix(Self.idBytes)))
-            members.append(
-                (
-                    EventParameter.uniqueID,
-                    Array("\"\(EventParameter.derivedIDPrefix)\(digits)\"".utf8)
-                ))
+            let id = identity.id(with: added.filter(\.isRequired).map { ($0.name, $0.json) }, hash)
+            members.append((EventParameter.uniqueID, Array("\"\(id)\"".utf8)))
             if has("stop_time") || duration != nil {
                 hasStopped = true
             } else {
@@ -193,12 +179,6 @@ struct EventCompletion {
         }
         writer.close(to: &output)
         return output
-    }
-
-    /// Appends bytes with their length, so that no two lists of parts give the same bytes.
-    static func appendPart(_ bytes: [UInt8], to output: inout [UInt8]) {
-        output += "\(bytes.count):".utf8
-        output += bytes
     }
 
     /// The members of the parsed event, without omitted ones, and empty ones that flags replace.

@@ -55,8 +55,9 @@ package struct EventFile {
         /// How to give `target` the column from which a member of the notes comes.
         package func advice(toUse note: String, as target: String) -> String {
             if case .inOrder? = columns { return "call its column \(target) in --columns" }
-            // Punctuation does not count in a name, and a comma would end it.
-            return "add \(target)=\(column(of: note).filter { $0 != "," }) to --columns"
+            // Punctuation and spaces do not count in a name, but a shell or a comma would end it.
+            let name = column(of: note).filter { $0.isLetter || $0.isNumber || "_.:-".contains($0) }
+            return "add \(target)=\(name) to --columns"
         }
 
         /// The column from which a member of the notes comes.
@@ -336,7 +337,7 @@ package struct EventFile {
         }
         let start = keyedStart ?? wrapped?.arrayStart ?? 0
         let sample = JSONSample(text.bytes, from: start, isKeyed: keyedStart != nil)
-        if let error = sample.error(options) { throw error }
+        if let error = sample.error(options, under: member) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
             remarks.append("--columns is ignored: for JSON, write FIELD=MEMBER")

@@ -77,6 +77,8 @@ package struct FileEvent: Equatable, Sendable {
     package let nextLine: UInt64
     /// In microseconds, and negative if it counts back from the stop. The other time can be computed only once the order of dates is known.
     package var duration: Int?
+    /// What it was made of; nil unless flags have shaped it.
+    package var row: RowIdentity?
 
     package init(
         line: UInt64, _ content: Content, next: FilePlace = FilePlace(), nextLine: UInt64? = nil
@@ -85,6 +87,13 @@ package struct FileEvent: Equatable, Sendable {
         self.content = content
         self.next = next
         self.nextLine = nextLine ?? line + 1
+    }
+
+    /// The same row with other content, to which its duration no longer applies.
+    package func with(_ content: Content) -> FileEvent {
+        var event = FileEvent(line: line, content, next: next, nextLine: nextLine)
+        event.row = row
+        return event
     }
 
     /// Bytes that are sent for it.

@@ -204,7 +204,7 @@ struct JSONEvents {
         text.read(to: next)
         var event = FileEvent(
             line: line, .event(content), next: text.place, nextLine: text.nextLine)
-        event.duration = completion.duration
+        (event.duration, event.row) = (completion.duration, completion.row)
         return event
     }
 

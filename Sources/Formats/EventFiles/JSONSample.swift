@@ -17,6 +17,8 @@ struct JSONSample {
     private var nested: [Role: Set<String>] = [:]
     /// The path of the first nested member that is named like a secret. No flag can leave it out.
     private var secret: String?
+    /// The first member that lists objects with times, which may be the real runs.
+    private var datedList: String?
 
     /// Whether the text begins as JSON does, and not as `[Start],[End]` or `{6F9619FF-…}`.
     static func isJSON(_ text: ArraySlice<UInt8>) -> Bool {
@@ -70,6 +72,13 @@ struct JSONSample {
             document.string(value, from: bytes.span)
                 ?? String(decoding: bytes[document[value].range].prefix(1_000), as: UTF8.self)
         }
+        func isDated(list: Int) -> Bool {
+            guard let first = document.firstChild(of: list), document.kind(first) == .object
+            else { return false }
+            return document.namedValues(of: first, in: bytes).prefix(Self.nameLimit).contains {
+                ColumnHints($0.0).isTime && CellTime.time(text($0.1)) != nil
+            }
+        }
         var cells: [String: String] = [:]
         func add(_ object: Int, under path: [String]) {
             for (name, value) in document.namedValues(of: object, in: bytes) {
@@ -77,12 +86,17 @@ struct JSONSample {
                 if path.isEmpty, names.count < Self.nameLimit, !names.contains(name) {
                     names.append(name)
                 }
+                let isCompound = kind == .object || kind == .array
+                if path.isEmpty, kind != .null {
+                    // Of a list or an object, the guess needs to know only that it is no time or name.
+                    cells[name] = isCompound && !ColumnHints(name).isError ? "[…]" : text(value)
+                }
                 if kind == .object {
                     if path.count < 2, !name.contains(".") { add(value, under: path + [name]) }
-                } else if kind == .null || kind == .array && !ColumnHints(name).isError {
+                } else if kind == .array {
+                    if path.isEmpty, datedList == nil, isDated(list: value) { datedList = name }
+                } else if kind == .null || path.isEmpty {
                     continue
-                } else if path.isEmpty {
-                    cells[name] = text(value)
                 } else if ColumnGuess.secretKeys.contains(ColumnKey(name).text) {
                     let isOmitted = ColumnGuess.secretKeys.contains(ColumnKey(path[0]).text)
                     secret = secret ?? (isOmitted ? nil : column)
@@ -114,7 +128,8 @@ struct JSONSample {
     }
 
     /// With flags that read it, if no object comes close to an event.
-    func error(_ options: EventFile.Options) -> UnreadableFile? {
+    /// `member`: where the objects are, unless at the top.
+    func error(_ options: EventFile.Options, under member: String?) -> UnreadableFile? {
         let assigned = Set(options.assignments.compactMap { $0.target?.parameter })
         let lacking = options.neededParameters.filter {
             !assigned.contains($0) && !names.contains($0)
@@ -137,13 +152,19 @@ struct JSONSample {
                 "\(name.abbreviated) fails a run if it is 0. If it only counts items, leave out \(target)."
             )
         }
+        if let datedList {
+            doubts.append(
+                "The objects under \(datedList.abbreviated) have times too, but only go into the notes. If they are the runs, extract them first, as with jq."
+            )
+        }
         if let secret {
             doubts.append(
                 "\(secret.abbreviated) looks like a secret, and would be recorded. Remove it from the file first."
             )
         }
         return UnreadableFile(
-            "has objects without \(lacking.joined(separator: ", "))", suggestion: flags,
+            "has objects\(member.map { " under \($0)" } ?? "") without \(lacking.joined(separator: ", "))",
+            suggestion: flags,
             doubts: doubts)
     }
 

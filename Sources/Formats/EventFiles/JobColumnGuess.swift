@@ -77,9 +77,9 @@ struct JobColumnGuess {
         return 3 * close > max(runs.count - 1, 0)
     }
 
-    /// Whether each cell has its own value, with a number in it.
+    /// Whether nearly each cell has its own value, with a number in it.
     static func areNumbered(_ cells: [String]) -> Bool {
-        Set(cells).count == cells.count && cells.allSatisfy { $0.contains(where: \.isNumber) }
+        5 * Set(cells.filter { $0.contains(where: \.isNumber) }).count > 4 * cells.count
     }
 
     /// nil if the header is about something else. Its last word counts: `pipeline_stage` is a stage.
@@ -126,17 +126,18 @@ struct JobColumnGuess {
         cell.hasPrefix("/") || cell.prefix(8).contains(":/") || cell.prefix(3).contains(":\\")
     }
 
-    /// Names are short, and some come again. One value tells no jobs apart, and numbered ones are runs.
+    /// Names are short, stand in every row, and some come again. One value tells no jobs apart, and numbered ones are runs.
     private static func points(_ cells: [String]) -> Int {
         let filled: [String] = cells.filter { !ForeignTime.isBlank($0) }
         let prose: Int = filled.count {
             $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") || isAddress($0)
         }
         let form: Int =
-            (2 * prose > filled.count ? -3 : 0) + (2 * filled.count < cells.count ? -4 : 0)
+            (2 * prose > filled.count ? -3 : 0) + (10 * filled.count < 9 * cells.count ? -5 : 0)
         guard cells.count > 2 else { return form }
         let different = Set(cells).count
         return form
-            + (different == 1 ? -2 : areNumbered(cells) ? -4 : 2 * different <= cells.count ? 1 : 0)
+            + (different == 1
+                ? -2 : areNumbered(cells) ? -plain - 1 : 2 * different <= cells.count ? 1 : 0)
     }
 }

@@ -86,7 +86,9 @@ struct NotesObject {
 
     private mutating func judge(_ member: Member, _ text: [UInt8]) {
         guard member.isOutcome, outcome != .failed,
-            let found = StatusWords.outcome(ofJob: String(decoding: text, as: UTF8.self))
+            case let status = String(decoding: text, as: UTF8.self),
+            let found = StatusWords.outcome(ofJob: status) ?? StatusWords.outcome(ofHTTP: status),
+            found != .ok
         else { return }
         outcome = found
         guard found == .failed else { return }

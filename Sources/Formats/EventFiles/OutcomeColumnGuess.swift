@@ -2,6 +2,10 @@ import Records
 
 /// Guesses which columns of a table tell how a run ended.
 struct OutcomeColumnGuess {
+    /// Names that the outcome's rules ignore, for an error and for a log's own notes.
+    private static let problem: String = "notes.error_message"
+    private static let remark: String = "notes.remark"
+
     let rows: [[String]]
     let columns: Range<Int>
     let hints: [ColumnHints]
@@ -15,10 +19,12 @@ struct OutcomeColumnGuess {
         let hasStatus = deciding.contains { column in
             ["success", "ok"].contains(hints[column].key) && !rows.contains { $0[column].isEmpty }
                 || rows.contains { StatusWords.isGood($0[column]) }
+                    && 2 * rows.count { $0[column].isEmpty } <= rows.count
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
         let unnamed = others.filter { isStatus($0) || isResultOfPart($0) }
-        let statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
+        var statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
+        if statuses.isEmpty, !hasStatus { statuses = free.filter(hasHTTPStatus) }
         let all = others.filter { hints[$0].isSuccess && isRunFlag($0) }
         let flags = all.filter { hints[$0].isAboutRun } + all.filter { !hints[$0].isAboutRun }
         let hasVerdict =
@@ -32,22 +38,28 @@ struct OutcomeColumnGuess {
                 hints[column].isStatus && rows.contains { $0[column].contains(where: \.isLetter) }
             } : []
         return (statuses + unknown).map { ("outcome", $0) } + signs
-            + free.filter { isOverruled($0, by: statuses) }.map { ("notes.error_message", $0) }
+            + free.filter { isOverruled($0, by: statuses) }.map {
+                (hints[$0].key == EventParameter.notes ? Self.remark : Self.problem, $0)
+            }
     }
 
     /// Whether the outcome's rules would fail a run for it, although the log calls that run a success.
     private func isOverruled(_ column: Int, by statuses: [Int]) -> Bool {
-        ["error", "errors"].contains(hints[column].key)
-            && rows.contains { row in
-                reportsError(row[column]) && statuses.contains { StatusWords.isSuccess(row[$0]) }
-            }
-            && !rows.contains { row in
-                reportsError(row[column])
-                    && !statuses.contains {
-                        StatusWords.isSuccess(row[$0])
-                            || StatusWords.outcome(ofJob: row[$0]) == .failed
-                    }
-            }
+        let isText = hints[column].key == EventParameter.notes
+        guard isText || ["error", "errors"].contains(hints[column].key) else { return false }
+        func has(_ row: [String], _ test: (String) -> Bool) -> Bool {
+            statuses.contains { test(row[$0]) }
+        }
+        func isFailure(_ status: String) -> Bool { StatusWords.outcome(ofJob: status) == .failed }
+        // `Completed` calls a run a success only in a log that has another word for a failure.
+        let isSuccess =
+            isText || rows.contains { has($0, isFailure) }
+            ? StatusWords.isGood : StatusWords.isSuccess
+        let reports = rows.filter {
+            OutcomeDecision.reportsFailure(status: $0[column], isError: !isText)
+        }
+        return reports.contains { has($0, isSuccess) }
+            && reports.allSatisfy { isText || has($0, isSuccess) || has($0, isFailure) }
     }
 
     private func reportsError(_ cell: String) -> Bool {
@@ -74,15 +86,23 @@ struct OutcomeColumnGuess {
                 "\(shown(column)) fails a run unless it is empty or zero. If it should not, add notes.problems=errors to --columns."
             )
         }
+        for column in free where hints[column].key == EventParameter.notes && !used.contains(column)
+        {
+            let count = rows.count { OutcomeDecision.reportsFailure(status: $0[column]) }
+            guard count > 0 else { continue }
+            doubts.append(
+                "\(shown(column)) fails a run if its text reports an error, as in \(count) of the first \(rows.count) rows. If it should not, add \(Self.remark)=notes to --columns."
+            )
+        }
         for (target, column) in uses {
             if ["notes.error", "notes.errors"].contains(target), !hints[column].isExitCodeOrError {
                 doubts.append(
                     "\(shown(column)) fails a run unless it is empty, zero or false. If it only counts items, leave out \(target)."
                 )
             }
-            if target == "notes.error_message" {
+            if [Self.problem, Self.remark].contains(target) {
                 doubts.append(
-                    "\(shown(column)) also stands beside successes, so only the status decides. To fail those runs, leave out notes.error_message."
+                    "\(shown(column)) also reports errors beside successes, so only the status decides. To fail those runs, leave out \(target)."
                 )
             }
             // Beside an error, the status is not what fails a run.
@@ -172,6 +192,11 @@ struct OutcomeColumnGuess {
                 StatusWords.isShort($0[column])
                     && OutcomeDecision.reportsFailure(status: $0[column])
             }
+    }
+
+    private func hasHTTPStatus(_ column: Int) -> Bool {
+        hints[column].mayBeHTTPStatus && rows.contains { $0[column] == "200" }
+            && 2 * rows.count { StatusWords.outcome(ofHTTP: $0[column]) != nil } > rows.count
     }
 
     /// Whether it is named as a status, and has a known one.

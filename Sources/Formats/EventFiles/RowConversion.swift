@@ -177,8 +177,8 @@ struct RowConversion {
         for named in identity where named.column < cells.count && !cells[named.column].isEmpty {
             var cell: [UInt8] = []
             TableRows.appendText(cells[named.column], bytes, to: &cell)
-            EventCompletion.appendPart(Array(named.name.utf8), to: &parts)
-            EventCompletion.appendPart(cell, to: &parts)
+            RowIdentity.appendPart(Array(named.name.utf8), to: &parts)
+            RowIdentity.appendPart(cell, to: &parts)
         }
         return parts
     }

@@ -9,6 +9,9 @@ package enum StatusWords {
         "succès", "réussi", "sucesso", "concluído", "concluido", "éxito", "exito", "exitoso",
         "completado", "successo", "geslaagd", "成功", "성공",
     ]
+    /// What a check finds. These count only alone, as `Down for repairs` and `Up to date` show.
+    private static let reachable: Set<String> = ["up", "online", "healthy"]
+    private static let unreachable: Set<String> = ["down", "offline", "unhealthy", "unreachable"]
     private static let unfinished: Set<String> = [
         "running", "started", "start", "starting", "pending", "queued", "in", "inprogress",
         "executing",
@@ -28,14 +31,24 @@ package enum StatusWords {
         let isQualified =
             text.hasPrefix("0 ") || text.contains(" 0 ") || ["no", "not"].contains(words.first)
         let isStopped =
-            words == ["no"]
+            words == ["no"] || unreachable.contains(text.prefix(32).lowercased())
             || !isQualified && !isGood(text) && words.contains { stopped.contains(String($0)) }
         if isStopped || OutcomeDecision.reportsFailure(status: text) { return .failed }
         return isUnfinished(text) ? .running : nil
     }
 
     /// `Success`, or `OK: 12 rows`.
-    package static func isGood(_ text: String) -> Bool { good.contains(firstWord(text)) }
+    package static func isGood(_ text: String) -> Bool {
+        good.contains(firstWord(text)) || reachable.contains(text.prefix(32).lowercased())
+    }
+
+    /// What a status of HTTP says; nil if the text is none.
+    package static func outcome(ofHTTP text: String) -> EventOutcome? {
+        guard text.utf8.count == 3, let code = Int(text), (200..<600).contains(code) else {
+            return nil
+        }
+        return code < 400 ? .ok : .failed
+    }
 
     /// Whether it says more than that a run has ended, as `Completed` does.
     static func isSuccess(_ text: String) -> Bool {

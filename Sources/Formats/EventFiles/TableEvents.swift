@@ -187,7 +187,7 @@ struct TableEvents {
         var event = FileEvent(
             line: start.line, content, next: isEnded ? text.place : start,
             nextLine: isEnded ? text.place.line : start.line)
-        event.duration = conversion.completion.duration
+        (event.duration, event.row) = (conversion.completion.duration, conversion.completion.row)
         return event
     }
 

@@ -195,7 +195,8 @@ class TestApplications:
     ):
         start = {"start_time": "02/11/2026 06:00"}
         path = importer.file(start, start | {"application": ""}, start | {"application": "at"})
-        assert box.run("append", path, "--application", "at").expect(0).output.count("\n") == 2
+        output = box.run("append", path, "--application", "at").expect(0).output
+        assert output.count("\n") == 3 and "are read day first" in output
         found = [(row["application"], row["start_time_utc"]) for row in importer.rows(f"{path.name}.")]
         assert found == [("at", "2026-11-02T05:00:00.000000Z")] * 3
         path = importer.file({})

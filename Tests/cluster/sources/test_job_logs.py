@@ -193,12 +193,6 @@ def test_a_column_gets_a_use_only_if_it_is_about_the_run(append, header, row, co
     assert suggested(append, "\n".join([header, *(row.format(n=n) for n in range(4)), ""]))[1] == columns
 
 
-@pytest.mark.parametrize(("status", "outcomes"), [("ok", "1 ok, 1 failed"), ("completed", "0 ok, 2 failed")])
-def test_only_a_success_overrules_an_error(append, status, outcomes):
-    log = f"at,job,status,error\n2026-11-24 08:00,A,{status},one feed was slow\n2026-11-24 09:00,A,failed,403\n"
-    assert outcomes in append(log, *suggested(append, log), "--dry-run").stdout
-
-
 def test_a_short_first_row_does_not_hide_the_header(append):
     log = "at,job,status,mails\n2026-11-24 07:00,A,crashed\n" + "".join(f"2026-11-24 08:0{n},A,ok,1\n" for n in range(3))
     assert "3 ok, 1 failed" in append(log, *suggested(append, log), "--dry-run").stdout

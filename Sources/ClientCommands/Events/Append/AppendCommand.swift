@@ -87,8 +87,7 @@ package enum AppendCommand {
             StandardStream.output.write(
                 run.totals.json(run.rows, milliseconds: milliseconds, nextLine: run.place.nextLine))
         } else if run.totals.events > 0 || end == nil {
-            StandardStream.output.write(
-                run.rows.text(skipped: run.totals.skipped) + run.totals.text)
+            StandardStream.output.write(run.summary)
         }
         let advice: String =
             arguments.value("checkpoint") != nil && input != "-"
@@ -100,7 +99,10 @@ package enum AppendCommand {
         _ failure: CommandFailure?, _ totals: AppendTotals, advice: String
     ) throws -> ExitCode {
         guard let failure else { return totals.refused > 0 ? .refused : .done }
-        guard totals.events > 0 else { throw failure }
+        // A mistyped flag has stopped nothing that could go on.
+        guard totals.events > (failure.code == .refused ? totals.notRecorded : 0) else {
+            throw failure
+        }
         let reason = failure.description.dropLast(failure.description.hasSuffix(".") ? 1 : 0)
         throw CommandFailure(failure.code, "\(reason); \(advice)")
     }

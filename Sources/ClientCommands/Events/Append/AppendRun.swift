@@ -23,6 +23,7 @@ struct AppendRun: ~Copyable {
     private var held: FileEvent?
     private(set) var totals = AppendTotals()
     private(set) var rows: RowTally
+    private var earlier: EarlierImport = .init()
     /// Everything in front of it is recorded or refused.
     private(set) var place = AppendCheckpoint.Place()
 
@@ -62,6 +63,9 @@ struct AppendRun: ~Copyable {
         totals.skipped = reader.skippedRows
         rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
+        if rows.areAllNew, start.nextLine <= 1, failure == nil {
+            earlier.warn(rows, plan.preview, isDryRun: false)
+        }
         if failure != nil { countRest() }
         do throws(SystemError) {
             try keepCheckpoint(isLast: true)
@@ -69,6 +73,13 @@ struct AppendRun: ~Copyable {
             failure = failure ?? .local(error)
         }
         return failure
+    }
+
+    /// What was done, for people.
+    var summary: String {
+        // Only an order that neither a flag nor the file has given can be a surprise.
+        let dates = plan.dateOrder == nil && totals.recorded > 0 ? plan.dateNote : ""
+        return dates + rows.text(skipped: totals.skipped) + totals.text
     }
 
     private mutating func explainDuplicates(isResumed: Bool) {
@@ -208,9 +219,13 @@ struct AppendRun: ~Copyable {
         let event = window.removeFirst()
         totals.count(answer)
         switch answer {
-        case .refused(let refusal): report(event.line, refusal.description)
+        case .refused(let refusal):
+            report(event.line, refusal.description)
+            rows.add(refused: event)
         case .unreadable(let reason): report(event.line, reason)
-        case .recorded(_, let isRevision): rows.add(event, isRevision: isRevision)
+        case .recorded(_, let isRevision):
+            rows.add(event, isRevision: isRevision)
+            earlier.add(event, order: plan.requestOrder)
         case .duplicate: rows.add(event, isDuplicate: true)
         default: break
         }

@@ -14,6 +14,7 @@ struct DryRun: ~Copyable {
     private var reader: EventReader
     private var plan: ImportPlan
     private var rows: RowTally
+    private var earlier: EarlierImport = .init()
     private var batch: [FileEvent] = []
     private var batchBytes = 0
     private var eventCount: UInt64 = 0
@@ -42,6 +43,7 @@ struct DryRun: ~Copyable {
             throw refused.failure
         }
         rows.printWarnings()
+        earlier.warn(rows, preview, isDryRun: true)
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
     }
@@ -93,7 +95,12 @@ struct DryRun: ~Copyable {
             switch event.content {
             case .fault(let reason): show(event.line, .refused(reason, coded: reason))
             case .event:
-                if case .event? = results.first { rows.add(event) }
+                if case .event? = results.first {
+                    rows.add(event)
+                    earlier.add(event, order: plan.requestOrder)
+                } else {
+                    rows.add(refused: event)
+                }
                 show(event.line, results.removeFirst())
             }
         }
@@ -115,11 +122,7 @@ struct DryRun: ~Copyable {
     }
 
     private var conclusion: String {
-        var text = "\n"
-        if let (sample, order) = plan.ambiguousDate {
-            text += Printable.text("Dates such as \(sample) are read \(order.phrase).") + "\n"
-        }
-        text += rows.text(skipped: reader.skippedRows)
+        var text = "\n" + plan.dateNote + rows.text(skipped: reader.skippedRows)
         text += "\(Counted.text(eventCount, "event")) read, none recorded."
         guard refusedCount > 0 else { return text + "\n" }
         let limit = AppendRun.reportLimit

@@ -69,8 +69,7 @@ struct EventMembers {
         } else if sharesDate, let stop {
             set(stop, to: OvernightStop.moved(start: time, stop: unescaped(stop), order: order))
         }
-        let result = FileEvent(
-            line: event.line, .event(content), next: event.next, nextLine: event.nextLine)
+        let result = event.with(.event(content))
         return read(result) ? result : event
     }
 
@@ -86,7 +85,7 @@ struct EventMembers {
             fits(application: slug)
             ? .event(content(application: slug))
             : .fault("its application is \(Table.shorten(application, to: 64)), not \(slug)")
-        return FileEvent(line: event.line, result, next: event.next, nextLine: event.nextLine)
+        return event.with(result)
     }
 
     private func content(application slug: String) -> [UInt8] {

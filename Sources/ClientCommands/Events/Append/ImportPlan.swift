@@ -321,6 +321,12 @@ struct ImportPlan {
         }
     }
 
+    /// A line for the result; empty unless a date fits both orders.
+    var dateNote: String {
+        ambiguousDate.map { Printable.text("Dates such as \($0) are read \($1.phrase).") + "\n" }
+            ?? ""
+    }
+
     /// The first date that fits both orders, and how it is read.
     var ambiguousDate: (sample: DateEvidence.Sample, order: DateOrder)? {
         let order = isOrderIgnored ? nil : dateOrder

@@ -11,6 +11,9 @@ struct RowTally {
     /// unique_ids that are remembered. Repetitions of further ones are not noticed.
     private static let idLimit: Int = 2_000_000
 
+    /// Follows the name of a list in a path. `--columns` cannot name what is in one.
+    private static let listMark: String = "[]"
+
     private enum Kind { case status, success, error, other }
     private typealias Member = (name: String, text: String, isNested: Bool)
 
@@ -46,6 +49,8 @@ struct RowTally {
     /// What `--columns` would need to judge the statuses that decide nothing.
     private var statusAdvice: String = ""
     private var movedID: Finding?
+    /// The longest member in the first row that was refused for the length of its notes.
+    private var longNote: Finding?
     private var repeatedCount: UInt64 = 0
 
     init(_ options: EventFile.Options) {
@@ -69,7 +74,7 @@ struct RowTally {
             notes: bytes.span.extracting(notes.map { document[$0].range } ?? 0..<0),
             hasStopTime: member("stop_time") != nil)
         outcomes[Int(decision.outcome.rawValue)] += 1
-        if decision.reason == nil || decision.reason?.rule == .member && hasColumns, let notes {
+        if decision.reason == nil || decision.reason?.rule != .stated && hasColumns, let notes {
             inspect(notes, of: bytes, decision.outcome, line: event.line)
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -104,6 +109,19 @@ struct RowTally {
         movedID?.count += 1
     }
 
+    /// Notes what made a refused row too long.
+    mutating func add(refused event: FileEvent) {
+        guard hasColumns, longNote == nil, event.byteCount > Limits.notesBytes,
+            case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil,
+            let notes = document.member("notes", of: document.root, in: bytes.span),
+            document[notes].range.count > Limits.notesBytes,
+            let longest = members(of: notes, bytes).max(by: {
+                $0.text.utf8.count < $1.text.utf8.count
+            })
+        else { return }
+        longNote = Finding(line: event.line, text: options.column(of: longest.name))
+    }
+
     /// Looks for members that say something else than the outcome.
     private mutating func inspect(
         _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
@@ -128,19 +146,23 @@ struct RowTally {
                     kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
                 let agrees =
                     outcome == .ok
-                    ? isTrue || StatusWords.isGood(text) : StatusWords.isUnfinished(text)
+                    ? isTrue || StatusWords.isGood(text) || StatusWords.outcome(ofHTTP: text) == .ok
+                    : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
                 // As an exit code, the 1 of a success would be a failure.
                 let isFlag = self.kind(of: options.column(of: name)) == .success
-                if kind == .status, !isFlag, Int(text) != nil {
+                let isHTTP = StatusWords.outcome(ofHTTP: text) != nil
+                if kind == .status, !isFlag, !isHTTP, Int(text) != nil {
                     statusAdvice =
                         ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
                 } else if kind == .success || isFlag, outcome == .ok {
                     statusAdvice =
                         ". If it says whether a run worked, "
                         + options.advice(toUse: name, as: "notes.success")
-                } else if let meant = StatusWords.outcome(ofJob: text), meant != outcome {
+                } else if let meant = StatusWords.outcome(ofJob: text)
+                    ?? StatusWords.outcome(ofHTTP: text), meant != outcome
+                {
                     statusAdvice =
                         ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
                 }
@@ -163,7 +185,9 @@ struct RowTally {
         failures += parts.filter { reportsFailure($0.text, asPart: $0.name) }.map {
             ($0.name, $0.text)
         }
-        for (name, text) in failures {
+        // A list may have a member several times.
+        var counted: Set<String> = []
+        for (name, text) in failures where counted.insert(name).inserted {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
@@ -201,6 +225,9 @@ struct RowTally {
         var found: [Member] = []
         func add(_ object: Int, under path: [String]) {
             for (name, value) in document.namedValues(of: object, in: bytes) {
+                if document.kind(value) == .array, path.count < 3 {
+                    add(elementsOf: value, under: path + [name + Self.listMark])
+                }
                 if document.kind(value) == .object {
                     if path.count < 3 { add(value, under: path + [name]) }
                 } else if document.kind(value) != .null {
@@ -211,11 +238,14 @@ struct RowTally {
                 }
             }
         }
-        var note = document.kind(notes) == .array ? document.firstChild(of: notes) : nil
-        while let object = note {
-            add(object, under: [])
-            note = document.next(after: object, in: notes)
+        func add(elementsOf list: Int, under path: [String]) {
+            var next = document.firstChild(of: list)
+            while let element = next {
+                add(element, under: path)
+                next = document.next(after: element, in: list)
+            }
         }
+        if document.kind(notes) == .array { add(elementsOf: notes, under: []) }
         return found
     }
 
@@ -225,6 +255,12 @@ struct RowTally {
     }
 
     // MARK: Results
+
+    /// Whether no row was recorded before this import under the id that it has now.
+    var areAllNew: Bool { !hasKnownRows && replacedCount == 0 }
+
+    /// Whether a row has this id, which has no escapes in JSON.
+    func has(id: String) -> Bool { starts[Array("\"\(id)\"".utf8)[...].hashValue] != nil }
 
     /// Empty without rows.
     func text(skipped: UInt64) -> String {
@@ -256,7 +292,9 @@ struct RowTally {
         let isWatched: Bool = StandardStream.error.isTerminal
         if hasKnownRows, hasColumns && isWatched && !hasOtherFlags || application != nil {
             let other: String = application.map { " (also if that is not \($0))" } ?? ""
-            let advice: String? = renewal.map { " To make them match this file, add \($0)" }
+            let advice: String? = renewal.map {
+                " To overwrite them with this file's rows, even where those are older, add \($0)"
+            }
             Warnings.print(
                 "note: events that were already there keep their application\(other), their times "
                     + "and any later revision, so they may differ from the file.\(hasColumns ? advice ?? "" : "")"
@@ -295,13 +333,23 @@ struct RowTally {
                 "warning: check these outcomes. Daybook counts " + statuses.joined(separator: "; ")
                     + statusAdvice)
         }
-        for (name, finding) in sorted(ignoredFailures) where !name.isEmpty {
+        // The members of lists all get the same advice, so one stands for the others.
+        let listed: String? = sorted(ignoredFailures).first { $0.key.contains(Self.listMark) }?.key
+        for (name, finding) in sorted(ignoredFailures)
+        where !name.isEmpty && (name == listed || !name.contains(Self.listMark)) {
+            let target = kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"
+            let advice =
+                name == listed
+                ? "give each run a status in the file" : options.advice(toUse: name, as: target)
             Warnings.print(
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
-                    + "count as failed (\(rows(finding))). If it should decide, "
-                    + options.advice(
-                        toUse: name,
-                        as: kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"))
+                    + "count as failed (\(rows(finding))). If it should decide, \(advice)")
+        }
+        if let longNote {
+            Warnings.print(
+                "note: the notes of an event may have \(Limits.notesBytes) bytes. To record line "
+                    + "\(longNote.line), shorten its \(Table.shorten(longNote.text, to: 64)) in the file and import that again"
+            )
         }
         if let movedID {
             Warnings.print(
@@ -311,7 +359,8 @@ struct RowTally {
         } else if repeatedCount > 0 {
             Warnings.print(
                 "warning: \(Counted.text(repeatedCount, "row is", "rows are")) the same in every column "
-                    + "as an earlier one, and so no further event")
+                    + "as an earlier one, and so no further event. If they are runs of their own, "
+                    + "add a column that numbers the rows before you import the file")
         }
     }
 }

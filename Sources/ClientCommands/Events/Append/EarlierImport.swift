@@ -1,0 +1,68 @@
+import Bytes
+import EventFiles
+import HTTPWire
+import JSON
+import Linux
+
+/// Finds out whether a file's rows are already recorded under other derived ids, as they are after
+/// a change of names, columns or key.
+struct EarlierImport {
+    /// Events with a row's start time that are compared with it.
+    private static let candidateLimit: Int = 500
+    private static let names: [StaticString] = ["script_name", "host_name", "file_name"]
+
+    /// The first and the last row. One of them is the oldest, in whichever order the log is written.
+    private var samples: [(event: FileEvent, order: DateOrder?)] = []
+
+    /// `order`: that of the request which carried the event.
+    mutating func add(_ event: FileEvent, order: DateOrder?) {
+        guard event.row != nil else { return }
+        if samples.count == 2 { samples.removeLast() }
+        samples.append((event, order))
+    }
+
+    /// Prints nothing if the token may not replay events.
+    func warn(_ rows: RowTally, _ preview: EventPreview, isDryRun: Bool) {
+        let preview = EventPreview(client: preview.client, waitSeconds: 0)
+        for (event, order) in samples {
+            guard let earlier = try? Self.find(event, order: order, besides: rows, preview) else {
+                continue
+            }
+            let effect =
+                isDryRun
+                ? "would be recorded twice: keep the earlier flags"
+                : "are now recorded twice: remove one set with `daybook erase`"
+            Warnings.print(
+                "warning: line \(event.line) seems to have been imported before, as \(earlier). Other "
+                    + "names, cells or keys give a row another id. If these are the same runs, they "
+                    + effect)
+            return
+        }
+    }
+
+    /// The id of an event from the same row, or of the same job and moment, and those of its names that differ.
+    private static func find(
+        _ event: FileEvent, order: DateOrder?, besides rows: RowTally, _ preview: EventPreview
+    ) throws -> String? {
+        guard let row = event.row, case .event(let content) = event.content,
+            case .event(let own, let data) = try preview.results(of: [content], dateOrder: order)
+                .results[0]
+        else { return nil }
+        let start = own.text("start_time_utc", data)
+        let query = "id:\(EventParameter.derivedIDPrefix)* started:>=\(start) started:<=\(start)"
+        let target = "/v1/events?newest=\(candidateLimit)&q=\(PercentEncoding.encode(query))"
+        for line in try preview.exchange(HTTPRequest(target: target)).body.split(separator: 0x0A) {
+            let other = try JSONAnswer(Array(line))
+            func text(_ name: StaticString) -> String { other.text(name, other.document.root) }
+            let id = text("unique_id")
+            guard !rows.has(id: id) else { continue }
+            let changed = names.filter { text($0) != own.text($0, data) }
+            if changed.isEmpty { return id }
+            let all = Dictionary(uniqueKeysWithValues: names.map { ("\($0)", text($0)) })
+            guard row.derives(id, names: all) else { continue }
+            return "\(id) with "
+                + changed.map { "\($0)=\(ShellWord.quoted(text($0)))" }.joined(separator: ", ")
+        }
+        return nil
+    }
+}

@@ -1,0 +1,87 @@
+"""Which columns the suggested flags take for a job's name and for its outcome."""
+
+import json
+
+import pytest
+from support.job_logs import suggested
+
+
+def log_of(**columns):
+    """Runs an hour apart, in JSON. A value of None is left out."""
+    rows = [dict(zip(columns, values, strict=True)) for values in zip(*columns.values(), strict=True)]
+    runs = [{name: value for name, value in row.items() if value is not None} for row in rows]
+    return json.dumps([{"at": f"2026-11-24 {hour:02}:00", **run} for hour, run in enumerate(runs)])
+
+
+@pytest.mark.parametrize(
+    ("columns", "outcomes"),
+    [
+        ({"status": ["passed"] * 2, "errors": [{"timeout": 0}] * 2}, "2 ok, 0 failed"),
+        ({"status": ["completed", "completed", "failed"], "errors": [0, 2, 9]}, "2 ok, 1 failed"),
+        ({"status": ["ok", "failed"], "error": ["one feed was slow", 403]}, "1 ok, 1 failed"),
+        ({"status": ["completed", "completed"], "errors": [0, 2]}, "1 ok, 1 failed"),
+        ({"status": ["done", "error"], "notes": ["The supplier failed to reply", ""]}, "1 ok, 1 failed"),
+        ({"status": [None, None, "completed"], "failed": [3, 0, 0]}, "2 ok, 1 failed"),
+        ({"response_code": [200, 304, 404, 503]}, "2 ok, 2 failed"),
+        ({"status": [200, 500]}, "1 ok, 1 failed"),
+        ({"status": ["ok", "ok"], "http_status": [200, 404]}, "2 ok, 0 failed"),
+        ({"rows": [200, 404]}, "2 ok, 0 failed"),
+        ({"site": ["UP", "DOWN", "up"]}, "2 ok, 1 failed"),
+        ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
+    ],
+)
+def test_outcomes(append, columns, outcomes):
+    log = log_of(**columns)
+    assert f"{outcomes}, 0 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+@pytest.mark.parametrize(
+    ("columns", "is_name"),
+    [
+        ({"name": [f"Orders_2026112{day}" for day in range(6)]}, False),
+        ({"label": [f"scan-{max(number, 1)}" for number in range(12)]}, False),
+        ({"stage": [None] * 4 + ["fetch"] * 2}, False),
+        ({"name": ["db1", "db2"] * 3}, True),
+        ({"job": ["fetch", "load"] * 2 + [None]}, True),
+    ],
+)
+def test_a_job_has_one_name_in_all_its_runs(append, columns, is_name):
+    assert ("script_name=" in suggested(append, log_of(**columns))[1]) == is_name
+
+
+def test_a_text_that_fails_runs_is_pointed_out(append):
+    log = log_of(notes=["The supplier failed to reply", "Fine"])
+    assert "as in 1 of the first 2 rows. If it should not, add notes.remark=notes" in append(log, code=1).stderr
+    log = log_of(status=["success"], notes=["The supplier failed to reply"])
+    flags = [*suggested(append, log), "--columns", "start_time=at,outcome=status", "--dry-run"]
+    assert "status “success” as failed" in append(log, *flags).stderr
+
+
+def test_runs_in_lists_are_pointed_out(append):
+    runs = [{"started": "2026-11-01 08:00", "status": "failed", "error": "disk"}] * 2
+    log = json.dumps({f"d{day}": {"date": f"2026-11-0{day}", "count": 2, "runs": runs} for day in (1, 2, 3)})
+    assert "objects under runs have times too" in append(log, code=1).stderr
+    warnings = append(log, *suggested(append, log), "--dry-run").stderr
+    assert warnings.count("runs[].") == 1 and "(3 rows" in warnings
+
+
+def test_a_suggestion_says_where_it_found_the_objects(append):
+    assert "has objects under data.runs without" in append(f'{{"data":{{"runs":{log_of(n=[1])}}}}}', code=1).stderr
+
+
+def test_an_empty_end_is_pointed_out(append):
+    assert "runs count as running" in append("at,job,finished\n2026-11-24 08:00,A,\n", code=1).stderr
+
+
+def test_advice_can_be_pasted(append):
+    log = log_of(status=["ok"], sites=[{"Main Shop": {"status": "failed"}}])
+    flags = [*suggested(append, log), "--dry-run"]
+    assert "add outcome=sites.MainShop.status to" in append(log, *flags).stderr
+    flags[1] += ",outcome=sites.MainShop.status"
+    assert "0 ok, 1 failed" in append(log, *flags).stdout
+
+
+def test_the_column_that_makes_a_row_too_long_is_named(append):
+    log = f"at,job,rows,output\n2026-11-24 08:00,Long,1,short\n2026-11-24 09:00,Long,2,{'x' * 70_000}\n"
+    for more in (["--dry-run"], []):
+        assert "To record line 3, shorten its output" in append(log, *suggested(append, log), *more, code=1).stderr
