@@ -57,12 +57,14 @@ def import_table(world: World) -> None:
         [f"{day}-Oct-2026 21:30:00", world.random.choice(values.WORDS["script_name"]), code, path.name]
         for day, code in enumerate(world.random.choices(("0", "301"), k=4), 21)
     ]
+    repeats: int = world.random.choice((0, 0, 2))
+    rows += [rows[-1]] * repeats
     with path.open("w", newline="", encoding="utf-8") as file:
         csv.writer(file).writerows([["When", "Script", "Error", "Batch"], *rows])
     is_suppressed: bool = world.random.random() < 0.5
     words: list[object] = ["append", path, "--application", application, "--derive-id", "--other-to-notes"]
     words += ["--columns", "start_time=When,script_name=Script", *["--no-alerts"] * is_suppressed]
-    words += ["--set", "host_name=fms01", "--set", "file_name=Orders.fmp12"]
+    words += ["--set", "host_name=fms01", "--set", "file_name=Orders.fmp12", *["--keep-repeats"] * bool(repeats)]
     world.command(*words)
     entries: list[Entry] = adopt(world, application)
     found = [

@@ -16,10 +16,6 @@ struct ColumnGuess {
 
     /// Columns that change with each export, and must not be part of a derived id.
     private static let rowNumberKeys: [String] = ["row", "rowno", "rownumber", "index", "zeile"]
-    private static let dataExtensions: Set<Substring> = [
-        "csv", "tsv", "txt", "json", "jsonl", "xml", "xls", "xlsx", "parquet", "sql", "pdf", "html",
-        "log", "dat", "tar", "zip", "gz", "bak", "jpg", "png", "mp3", "mp4",
-    ]
     static let secretKeys: [String] = ["password", "passwort", "secret", "apikey"]
 
     private let sample: TableSample
@@ -109,12 +105,16 @@ struct ColumnGuess {
                 return try? EventConstant("\(name)=\(value ?? "unknown")")
             }
         let end: Int? = Self.end(in: sources)
-        if end.map(outcomes.hasFinishedRuns(without:)) ?? !times.hasUnusedEnds(besides: sources),
+        if end.map(outcomes.hasFinishedRuns(without:))
+            ?? (times.unusedEnd(besides: sources) == nil),
             options.constant("duration") == nil, options.constant("stop_time") == nil
         {
             completed.constants += (try? EventConstant("duration=0s")).map { [$0] } ?? []
         }
         completed.derivesID = isLacking(EventParameter.uniqueID)
+        completed.keepsRepeats =
+            options.keepsRepeats
+            || completed.derivesID && !options.mayGrow && Set(rows).count < rows.count
         completed.keepsOtherColumns = Set(sources.values.joined()).count < width
         return completed
     }
@@ -134,6 +134,7 @@ struct ColumnGuess {
         var words: [String] = ["--columns", columns]
         words += options.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
         if options.derivesID { words.append("--derive-id") }
+        if options.keepsRepeats { words.append("--keep-repeats") }
         if options.keepsOtherColumns { words.append("--other-to-notes") }
         return words
     }
@@ -302,6 +303,13 @@ struct ColumnGuess {
             }
             doubts.append("\(shown(column)) is taken as the \(noun).")
         }
+        if Self.end(in: sources) == nil, options.constant("duration") == nil,
+            let column = times.unusedEnd(besides: sources)
+        {
+            doubts.append(
+                "\(shown(column)) looks like an end or duration, but cannot be used, so runs count as running. If they have finished, add --set duration=0s."
+            )
+        }
         return doubts + times.doubts(sources, shown) + times.lostDurations(sources, shown)
             + outcomes.doubts(among: free, shown) + cautions(start: sources["start_time"])
     }
@@ -337,14 +345,12 @@ struct ColumnGuess {
             doubts.append(
                 "The lines above line \(line) are not imported. Check that they have no runs.")
         }
-        let hasEnd: Bool = sources().flatMap(Self.end) != nil
-        if hasEnd, flags.contains("duration=0s") {
+        if flags.contains("duration=0s"), let sources = sources(), Self.end(in: sources) != nil {
             doubts.append("Finished runs without an end or a duration are recorded as taking 0 s.")
-        } else if !hasEnd,
-            !flags.contains(where: { $0.hasPrefix("duration=") || $0.hasPrefix("stop_time=") })
-        {
+        }
+        if flags.contains("--keep-repeats"), !options.keepsRepeats {
             doubts.append(
-                "A column seems to be the end or duration, but is empty or cannot be read, so runs count as running. If they have finished, add --set duration=0s."
+                "Some rows are identical, and count as runs of their own. If they were logged twice, leave out --keep-repeats."
             )
         }
         if flags.contains("--derive-id"), flags.contains("--set") {
@@ -441,8 +447,9 @@ struct ColumnGuess {
     /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
     private func hasDataFiles(_ column: Int) -> Bool {
         rows.contains { row in
-            let endings = row[column].lowercased().split(separator: ".").dropFirst()
-            return endings.last != "fmp12" && endings.contains(where: Self.dataExtensions.contains)
+            let ending = row[column].lowercased().split(separator: ".").dropFirst().last ?? ""
+            return ending.first?.isLetter == true && ending.count <= 7 && !ending.contains(" ")
+                && !["fmp12", "fp7", "fmpur"].contains(ending)
         }
     }
 

@@ -45,6 +45,9 @@ struct EventCompletion {
         let isRequired: Bool
     }
 
+    /// Different rows whose repeats are counted.
+    private static let countedRowLimit: Int = 2_000_000
+
     private let options: EventFile.Options
     private let countsBack: Bool
     /// Of `--set`; may be empty.
@@ -67,6 +70,8 @@ struct EventCompletion {
     private var points: RunDuration.Points = .init()
     private let hash: SHA256 = .init()
     private var document: JSONDocument = .init()
+    /// By the hash of the first row's id.
+    private var rowCounts: [Int: Int] = [:]
     /// Of events with a derived id.
     private var hasStopped: Bool = false
     private var firstRunningLine: UInt64?
@@ -162,7 +167,7 @@ struct EventCompletion {
         let added = constants.filter { !has($0.name) }
         members += added.map { ($0.name, $0.json) }
         if options.derivesID, !has(EventParameter.uniqueID) {
-            let id = identity.id(with: added.filter(\.isRequired).map { ($0.name, $0.json) }, hash)
+            let id = derivedID(identity, added.filter(\.isRequired).map { ($0.name, $0.json) })
             members.append((EventParameter.uniqueID, Array("\"\(id)\"".utf8)))
             if has("stop_time") || duration != nil {
                 hasStopped = true
@@ -179,6 +184,20 @@ struct EventCompletion {
         }
         writer.close(to: &output)
         return output
+    }
+
+    /// The first of several identical rows keeps the id that it has without `--keep-repeats`.
+    private mutating func derivedID(
+        _ row: RowIdentity, _ constants: [(name: String, json: [UInt8])]
+    ) -> String {
+        let id = row.id(with: constants, hash)
+        guard options.keepsRepeats, case let key = id.hashValue,
+            rowCounts.count < Self.countedRowLimit || rowCounts[key] != nil
+        else { return id }
+        let earlier = rowCounts[key] ?? 0
+        rowCounts[key] = earlier + 1
+        return earlier == 0
+            ? id : row.id(with: constants + [("repeat", Array("\(earlier)".utf8))], hash)
     }
 
     /// The members of the parsed event, without omitted ones, and empty ones that flags replace.

@@ -24,6 +24,8 @@ package struct EventFile {
         package var constants: [EventConstant] = []
         /// Whether an event without a unique_id gets one that is derived from its row.
         package var derivesID: Bool = false
+        /// Whether a row that equals an earlier one gets another derived id.
+        package var keepsRepeats: Bool = false
         /// Whether columns and members that are no parameter go into notes.
         package var keepsOtherColumns: Bool = false
         /// Whether `26-Nov-24` begins with its year.

@@ -136,8 +136,11 @@ struct JobColumnGuess {
             (2 * prose > filled.count ? -3 : 0) + (10 * filled.count < 9 * cells.count ? -5 : 0)
         guard cells.count > 2 else { return form }
         let different = Set(cells).count
+        // `Backup_20261124` is one job, but steps may have both names of their own and numbers.
+        let stems: Int = Set(cells.map { $0.filter { !$0.isNumber } }).count
+        if areNumbered(cells), stems <= 1 + cells.count / 10 { return form - plain - 1 }
         return form
             + (different == 1
-                ? -2 : areNumbered(cells) ? -plain - 1 : 2 * different <= cells.count ? 1 : 0)
+                ? -2 : areNumbered(cells) ? -4 : 2 * different <= cells.count ? 1 : 0)
     }
 }

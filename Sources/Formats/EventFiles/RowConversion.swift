@@ -119,7 +119,10 @@ struct RowConversion {
             }
             notes.add(member, text: text)
         }
-        guard !content.isEmpty else { return .fault("the row has no value in any imported column") }
+        guard !content.isEmpty || notes.byteCount > 0 else {
+            return .fault("the row has no value in any imported column")
+        }
+        if content.isEmpty { content.append(UInt8(ascii: "{")) }
         content.append(UInt8(ascii: "}"))
         let length = durationColumn.flatMap { cells.dropFirst($0.column).first }
         completion.read(

@@ -171,8 +171,8 @@ struct TableEvents {
         }
         if let reason = misfit(text, end) {
             // What a quote opened may be rows, unless it is a long cell that was closed properly.
-            let isLong = range.count > EventFile.eventBytes
-            return fault(&text, reason, to: isLong ? end : text.endOfLine(from: text.offset) ?? end)
+            let isOne = range.count > EventFile.eventBytes || !mayJoinRows(text, end)
+            return fault(&text, reason, to: isOne ? end : text.endOfLine(from: text.offset) ?? end)
         }
         let content: FileEvent.Content = conversion.event(
             rows.cells, text.bytes, line: text.place.line)
@@ -206,6 +206,18 @@ struct TableEvents {
         }
     }
 
+    /// Whether the text up to `end` has further lines that may be rows. Where the first line has a time, a row would have one too.
+    private func mayJoinRows(_ text: TextWindow, _ end: Int) -> Bool {
+        guard let second = text.endOfLine(from: text.offset), second < end else { return false }
+        func hasTime(_ range: Range<Int>) -> Bool {
+            text.bytes[range].split { [separator, 0x0A, 0x0D, 0x22].contains($0) }.contains {
+                $0.count <= 128 && CellTime.time(String(decoding: $0, as: UTF8.self)) != nil
+            }
+        }
+        return end - second > EventFile.eventBytes || !hasTime(text.offset..<second)
+            || hasTime(second..<end)
+    }
+
     /// Why the cells cannot be those of one row. A quote that is missing joins rows to one, in which others
     /// would be lost.
     private func misfit(_ text: TextWindow, _ end: Int) -> String? {
@@ -216,7 +228,7 @@ struct TableEvents {
                 "\(count) cells in \(wanted) columns: text that holds the separator needs quotes, "
                 + "and further columns need names in the header"
         }
-        guard count < wanted, count != header.count, text.endOfLine(from: text.offset) != end else {
+        guard count < wanted, count != header.count, mayJoinRows(text, end) else {
             return nil
         }
         return "\(count) cells in \(wanted) columns, over several lines: is a quote missing?"

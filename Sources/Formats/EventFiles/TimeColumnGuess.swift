@@ -158,10 +158,12 @@ struct TimeColumnGuess {
     }
 
     /// A column of stops that cannot be read, or is empty, must not pass for runs without a length.
-    func hasUnusedEnds(besides sources: [String: [Int]]) -> Bool {
-        let clocks = all.flatMap { $0.dropFirst() }
-        return columns.contains { column in
-            !sources.values.joined().contains(column) && !clocks.contains(column)
+    func unusedEnd(besides sources: [String: [Int]]) -> Int? {
+        // Unless a time is named as the start, further ones that can be read are about something else.
+        let isPaired: Bool = sources["start_time"].map { hints[$0[0]].isStart } ?? false
+        let others = all.flatMap { $0.dropFirst(isPaired ? 1 : 0) }
+        return columns.first { column in
+            !sources.values.joined().contains(column) && !others.contains(column)
                 && (hints[column].isStop || hints[column].durationTarget != nil)
                 && rows.allSatisfy {
                     ForeignTime.isBlank($0[column]) || $0[column].contains(where: \.isNumber)

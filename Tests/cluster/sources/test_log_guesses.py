@@ -41,6 +41,7 @@ def test_outcomes(append, columns, outcomes):
         ({"name": [f"Orders_2026112{day}" for day in range(6)]}, False),
         ({"label": [f"scan-{max(number, 1)}" for number in range(12)]}, False),
         ({"stage": [None] * 4 + ["fetch"] * 2}, False),
+        ({"name": [f"{step} (sample {number})" for step in ("trim", "align") for number in range(3)]}, True),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
     ],
@@ -70,7 +71,32 @@ def test_a_suggestion_says_where_it_found_the_objects(append):
 
 
 def test_an_empty_end_is_pointed_out(append):
-    assert "runs count as running" in append("at,job,finished\n2026-11-24 08:00,A,\n", code=1).stderr
+    assert "finished (“”) looks like an end" in append("at,job,finished\n2026-11-24 08:00,A,\n", code=1).stderr
+
+
+def test_the_times_of_other_things_are_no_ends(append):
+    assert "duration=0s" in suggested(append, "at,final_rows_at\n2026-11-24 08:00,2026-11-20 03:00\n")
+
+
+def test_a_row_without_its_time_is_told_so(append):
+    log = "at,size\n2026-11-24 08:00,1\n,2\n"
+    assert "line 3: start_time is missing" in append(log, *suggested(append, log), "--dry-run", code=1).stdout
+
+
+@pytest.mark.parametrize(
+    ("rest", "total"),
+    [
+        ('"two\nmore\nlines",1,2,3,4', "3 events read, none recorded. 1 would"),
+        ('"two\nmore\nlines"', "3 events read, none recorded.\n"),
+        ('"stray\n2026-11-24 09:30,ok,3" disk', "4 events read, none recorded. 1 would"),
+        ('"stray\n2026-11-24 09:30,ok,disk"', "4 events read, none recorded. 1 would"),
+    ],
+)
+def test_a_row_of_several_lines_counts_once_unless_those_have_times(append, rest, total):
+    first = "at,status,text,size,code\n2026-11-24 08:00,ok,a,1,x\n"
+    log = f"{first}2026-11-24 09:00,failed,{rest}\n2026-11-24 10:00,ok,b,1,x\n"
+    code = int("would" in total)
+    assert total in append(log, *suggested(append, first), "--dry-run", code=code).stdout
 
 
 def test_advice_can_be_pasted(append):

@@ -77,3 +77,17 @@ def test_dates_whose_order_nothing_shows_are_pointed_out_before_and_after(append
 def test_a_mistyped_application_gets_no_advice_to_go_on(append):
     done = append(table(runs_of("Typo")), *flags_for(), "--application", "planx2", code=1)
     assert "--application planx2" in done.stderr and "--from-line" not in done.stderr
+
+
+@pytest.mark.parametrize("write", [table, json.dumps])
+def test_identical_rows_can_be_kept_also_after_an_import_without_them(append, tmp_path, write):
+    job = "Repeat" + write.__name__
+    log = write(runs_of(job, (8, 8, 9, 8)))
+    assert "--keep-repeats" in suggested(append, log)
+    assert "import the file with --keep-repeats" in append(log, *flags_for()).stderr
+    kept = [*flags_for(), "--keep-repeats"]
+    assert "2 recorded, 2 already there" in append(log, *kept).stdout
+    assert "1 recorded, 4 already there" in append(write(runs_of(job, (9, 9, 8, 8, 8))), *kept).stdout
+    assert "0 recorded" in append(log, *kept, "--from-line", "3").stdout
+    assert SEEN not in append(log, *flags_for(), "--dry-run").stderr
+    assert "leave out --checkpoint" in append(log, *kept, "--checkpoint", tmp_path / "place", code=2).stderr

@@ -25,7 +25,10 @@ struct EarlierImport {
     func warn(_ rows: RowTally, _ preview: EventPreview, isDryRun: Bool) {
         let preview = EventPreview(client: preview.client, waitSeconds: 0)
         for (event, order) in samples {
-            guard let earlier = try? Self.find(event, order: order, besides: rows, preview) else {
+            guard
+                let earlier = try? Self.find(
+                    event, order, besides: rows, preview, isDryRun: isDryRun)
+            else {
                 continue
             }
             let effect =
@@ -42,7 +45,8 @@ struct EarlierImport {
 
     /// The id of an event from the same row, or of the same job and moment, and those of its names that differ.
     private static func find(
-        _ event: FileEvent, order: DateOrder?, besides rows: RowTally, _ preview: EventPreview
+        _ event: FileEvent, _ order: DateOrder?, besides rows: RowTally, _ preview: EventPreview,
+        isDryRun: Bool
     ) throws -> String? {
         guard let row = event.row, case .event(let content) = event.content,
             case .event(let own, let data) = try preview.results(of: [content], dateOrder: order)
@@ -51,11 +55,13 @@ struct EarlierImport {
         let start = own.text("start_time_utc", data)
         let query = "id:\(EventParameter.derivedIDPrefix)* started:>=\(start) started:<=\(start)"
         let target = "/v1/events?newest=\(candidateLimit)&q=\(PercentEncoding.encode(query))"
-        for line in try preview.exchange(HTTPRequest(target: target)).body.split(separator: 0x0A) {
-            let other = try JSONAnswer(Array(line))
+        let others = try preview.exchange(HTTPRequest(target: target)).body.split(separator: 0x0A)
+            .map { try JSONAnswer(Array($0)) }
+        let ids = others.map { $0.text("unique_id", $0.document.root) }
+        // A row that is already there would not be recorded again.
+        if isDryRun, ids.contains(own.text("unique_id", data)) { return nil }
+        for (id, other) in zip(ids, others) where !rows.has(id: id) {
             func text(_ name: StaticString) -> String { other.text(name, other.document.root) }
-            let id = text("unique_id")
-            guard !rows.has(id: id) else { continue }
             let changed = names.filter { text($0) != own.text($0, data) }
             if changed.isEmpty { return id }
             let all = Dictionary(uniqueKeysWithValues: names.map { ("\($0)", text($0)) })

@@ -21,6 +21,7 @@ package enum ImportFlags {
             "set", "FIELD=VALUE", "value for events that have none, such as host_name=fms1",
             variable: "DAYBOOK_APPEND_SET"),
         .toggle("derive-id", "make a unique_id from the contents of each row that has none"),
+        .toggle("keep-repeats", "with --derive-id, record identical rows as events of their own"),
         .toggle("other-to-notes", "put all other columns into notes, under their names"),
         .value("encoding", "NAME", "encoding of a file that is not Unicode, such as windows-1252"),
         .value("from-line", "N", "begin at this line of the file"),
@@ -32,6 +33,12 @@ package enum ImportFlags {
         options.encoding = arguments.value("encoding")
         options.mayGrow = arguments.value("checkpoint") != nil
         options.derivesID = arguments.isSet("derive-id")
+        options.keepsRepeats = arguments.isSet("keep-repeats")
+        if options.keepsRepeats, options.mayGrow {
+            throw UsageError(
+                "--keep-repeats must count from line 1, so leave out --checkpoint: repeating an import is safe without it"
+            )
+        }
         options.keepsOtherColumns = arguments.isSet("other-to-notes")
         options.isYearFirst = try dateOrder(arguments) == .yearFirst
         options.zones = { TimeZones.ofThisMachine[$0] }

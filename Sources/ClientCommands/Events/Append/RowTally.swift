@@ -360,7 +360,7 @@ struct RowTally {
             Warnings.print(
                 "warning: \(Counted.text(repeatedCount, "row is", "rows are")) the same in every column "
                     + "as an earlier one, and so no further event. If they are runs of their own, "
-                    + "add a column that numbers the rows before you import the file")
+                    + "import the file with --keep-repeats")
         }
     }
 }

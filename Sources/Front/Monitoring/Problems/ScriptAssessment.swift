@@ -100,7 +100,10 @@ package struct ScriptAssessment: Sendable {
         }
         var summary: String = observed?.summary ?? "as its runs announce"
         if case .loose(let loose) = expected.all.schedule.times {
-            summary = "about " + ScheduleWording.every(roughly: loose.gapSeconds)
+            // Unless the runs were evenly spaced, the gap is the longest, and not a typical one.
+            summary =
+                (loose.isGuess ? "about " : "at least ")
+                + ScheduleWording.every(roughly: loose.gapSeconds)
         }
         return Schedule(
             hostName: hostName(last.host), expectation: expected.all.schedule.expectation,
