@@ -1,6 +1,7 @@
 import Bytes
 import EventFiles
 import JSON
+import Records
 
 // Also built into `tools/fuzz`, as its target `table`.
 
@@ -49,7 +50,7 @@ enum TableTrial {
         var options = EventFile.Options(parameters: parameters)
         options.derivesID = words.contains("--derive-id")
         options.keepsOtherColumns = words.contains("--other-to-notes")
-        options.isYearFirst = words.contains("ymd")
+        options.dateOrder = words.contains("ymd") ? .yearFirst : nil
         do throws(UnreadableFile) {
             for (flag, value) in zip(words, words.dropFirst()) {
                 if flag == "--columns" { options.columns = try ColumnNames(value, parameters) }

@@ -104,9 +104,7 @@ struct ColumnGuess {
                 let value = name == "script_name" ? logName : nil
                 return try? EventConstant("\(name)=\(value ?? "unknown")")
             }
-        let end: Int? = Self.end(in: sources)
-        if end.map(outcomes.hasFinishedRuns(without:))
-            ?? (times.unusedEnd(besides: sources) == nil),
+        if hasRunsWithoutEnd(sources),
             options.constant("duration") == nil, options.constant("stop_time") == nil
         {
             completed.constants += (try? EventConstant("duration=0s")).map { [$0] } ?? []
@@ -117,6 +115,12 @@ struct ColumnGuess {
             || completed.derivesID && !options.mayGrow && Set(rows).count < rows.count
         completed.keepsOtherColumns = Set(sources.values.joined()).count < width
         return completed
+    }
+
+    /// Whether runs that have finished would count as running, unless they all get a duration.
+    private func hasRunsWithoutEnd(_ sources: [String: [Int]]) -> Bool {
+        (Self.end(in: sources) ?? times.unusedEnd(besides: sources))
+            .map(outcomes.hasFinishedRuns(without:)) ?? true
     }
 
     /// The column that says how long a run took, or when it stopped.
@@ -276,7 +280,7 @@ struct ColumnGuess {
         if let name {
             if rows.count > 3, isNumbered(name) {
                 doubts.append(
-                    "\(shown(name)) differs in each row, so each run becomes a job of its own.\(choice)"
+                    "\(shown(name)) differs in almost every row, so each run becomes a job of its own.\(choice)"
                 )
             } else if name != stated("script_name") {
                 let count: Int = Set(rows.map { $0[name] }).count
@@ -303,7 +307,7 @@ struct ColumnGuess {
             }
             doubts.append("\(shown(column)) is taken as the \(noun).")
         }
-        if Self.end(in: sources) == nil, options.constant("duration") == nil,
+        if Self.end(in: sources) == nil, completed(sources).constant("duration") == nil,
             let column = times.unusedEnd(besides: sources)
         {
             doubts.append(
@@ -328,8 +332,9 @@ struct ColumnGuess {
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
             )
         }
-        if let date = CellTime.ambiguous(
-            among: rows.map { row in (start ?? []).map { row[$0] }.joined(separator: " ") })
+        if options.dateOrder == nil,
+            let date = CellTime.ambiguous(
+                among: rows.map { row in (start ?? []).map { row[$0] }.joined(separator: " ") })
         {
             doubts.append(
                 "The first rows do not show the order of dates such as \(date.abbreviated). State it with --date-order dmy or --date-order mdy."
@@ -350,7 +355,7 @@ struct ColumnGuess {
         }
         if flags.contains("--keep-repeats"), !options.keepsRepeats {
             doubts.append(
-                "Some rows are identical, and count as runs of their own. If they were logged twice, leave out --keep-repeats."
+                "Some rows seem identical, and count as runs of their own. If they were logged twice, leave out --keep-repeats."
             )
         }
         if flags.contains("--derive-id"), flags.contains("--set") {
@@ -447,8 +452,10 @@ struct ColumnGuess {
     /// Whether it has the files that runs have worked on. As `file_name`, each would make a job of its own.
     private func hasDataFiles(_ column: Int) -> Bool {
         rows.contains { row in
-            let ending = row[column].lowercased().split(separator: ".").dropFirst().last ?? ""
-            return ending.first?.isLetter == true && ending.count <= 7 && !ending.contains(" ")
+            let ending =
+                row[column].lowercased().split(separator: ".").dropFirst()
+                .last { $0.first?.isLetter == true } ?? ""
+            return (1...7).contains(ending.count) && !ending.contains(" ")
                 && !["fmp12", "fp7", "fmpur"].contains(ending)
         }
     }

@@ -30,6 +30,9 @@ package struct EventConstant: Equatable, Sendable {
                 }
             throw UnreadableFile("\(parts[0].abbreviated) cannot have a constant: \(advice)")
         }
+        guard name != "duration" || RunDuration.microseconds(parts[1], as: name) != nil else {
+            throw UnreadableFile("“\(parts[1].abbreviated)” is not a duration, such as 0s")
+        }
         self.name = name
         value = parts[1]
     }
@@ -343,7 +346,7 @@ struct EventCompletion {
     private func nativeTime(_ json: [UInt8]) -> [UInt8] {
         let text = Self.text(of: json)
         let native = ForeignTime.native(
-            text, isYearFirst: options.isYearFirst, zones: options.zones)
+            text, isYearFirst: options.dateOrder == .yearFirst, zones: options.zones)
         guard native != text else { return json }
         var output: [UInt8] = []
         JSONWriter.append(native, to: &output)

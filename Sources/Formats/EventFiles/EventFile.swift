@@ -1,5 +1,6 @@
 import Bytes
 import Compression
+package import Records
 package import Times
 
 // Invariants: what is held never exceeds a few pieces and `endlessBytes`, whatever the file is. Nothing
@@ -28,8 +29,8 @@ package struct EventFile {
         package var keepsRepeats: Bool = false
         /// Whether columns and members that are no parameter go into notes.
         package var keepsOtherColumns: Bool = false
-        /// Whether `26-Nov-24` begins with its year.
-        package var isYearFirst: Bool = false
+        /// That of `--date-order`. It also says whether `26-Nov-24` begins with its year.
+        package var dateOrder: TimeConventions.DateOrder?
         /// The rules of a zone that a time names, such as `Europe/Vienna`.
         package var zones: @Sendable (String) -> ZoneRules? = { _ in nil }
 

@@ -136,6 +136,7 @@ struct JSONSample {
         }
         // An object with nothing but parameters is a faulty event.
         let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
+        if let typo = typo(options) { return typo }
         guard isForeign, lacking.count >= 2, let guess = ColumnGuess(table, options),
             var flags = guess.flags(),
             flags[1].contains("=")
@@ -166,6 +167,28 @@ struct JSONSample {
             "has objects\(member.map { " under \($0)" } ?? "") without \(lacking.joined(separator: ", "))",
             suggestion: flags,
             doubts: doubts)
+    }
+
+    /// A member in `--columns` that no object has, while they have an unused one that is spelt almost alike.
+    /// Objects that need no `--columns` are read in any case, as they were when it applied only to tables.
+    private func typo(_ options: EventFile.Options) -> UnreadableFile? {
+        guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
+        let keys: [String] = names.map { ColumnKey($0).text }
+        let used: [String] = options.assignments.map { ColumnKey($0.column).text }
+        // Members of the notes, such as errors, may be absent from many runs.
+        for (assignment, key) in zip(options.assignments, used)
+        where assignment.target.map({ $0.member == nil || $0.isOutcome }) == true
+            && !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
+        {
+            guard let near = Spelling.nearest(to: key, among: keys.filter { !used.contains($0) }),
+                Spelling.distance(Array(key), Array(near)) <= 2,
+                let index = keys.firstIndex(of: near)
+            else { continue }
+            return UnreadableFile(
+                "has no member \(assignment.column.abbreviated): did you mean \(names[index].abbreviated)?"
+            )
+        }
+        return nil
     }
 
     /// The nested members that describe the whole run, or else the statuses of parts that have failed.

@@ -113,9 +113,9 @@ struct OutcomeColumnGuess {
                     && !OutcomeDecision.reportsFailure(status: $0)
             }
             guard let stopped else { continue }
-            doubts.append(
+            let doubt =
                 "Runs with “\(stopped.abbreviated)” count as failed. If they should not, leave out outcome=."
-            )
+            if !doubts.contains(doubt) { doubts.append(doubt) }
         }
         return doubts
     }
@@ -179,8 +179,11 @@ struct OutcomeColumnGuess {
 
     /// Whether most of its values are words such as `OK` and `FAILED`.
     func isStatus(_ column: Int) -> Bool {
+        let mayBeState = ["", "status", "state", "health", "result"].contains(
+            hints[column].words.last ?? "")
         let cells = rows.map { $0[column] }.filter {
             !["", "true", "false", "no"].contains($0.lowercased())
+                && (mayBeState || !StatusWords.isAboutReach($0))
         }
         return 2 * cells.count { StatusWords.isShort($0) && StatusWords.isStatus($0) } > rows.count
     }

@@ -42,12 +42,16 @@ package enum StatusWords {
         good.contains(firstWord(text)) || reachable.contains(text.prefix(32).lowercased())
     }
 
-    /// What a status of HTTP says; nil if the text is none.
+    /// Whether it is a word such as `down`, which may also be a direction or a mode.
+    static func isAboutReach(_ text: String) -> Bool {
+        reachable.union(unreachable).contains(text.prefix(32).lowercased())
+    }
+
+    /// What a status of HTTP says; nil if the text is none, or as likely an error's number, as 255 and 301 are.
     package static func outcome(ofHTTP text: String) -> EventOutcome? {
-        guard text.utf8.count == 3, let code = Int(text), (200..<600).contains(code) else {
-            return nil
-        }
-        return code < 400 ? .ok : .failed
+        guard text.utf8.count == 3, let code = Int(text) else { return nil }
+        if (400..<600).contains(code) { return .failed }
+        return (200...206).contains(code) || code == 304 ? .ok : nil
     }
 
     /// Whether it says more than that a run has ended, as `Completed` does.

@@ -72,13 +72,18 @@ struct TimeColumnGuess {
 
     /// What is open about the chosen times. `shown` names a column.
     func doubts(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
-        guard let start = sources["start_time"], start[0] != statedStart, !hints[start[0]].isStart
-        else { return [] }
+        guard let start = sources["start_time"] else { return [] }
         let stop = sources["stop_time"]
         let others = all.filter { $0 != start && $0 != stop }.prefix(3).map { shown($0[0]) }
         let choice = others.isEmpty ? "" : " Other times: \(others.joined(separator: ", "))."
         let name = start.map(shown).joined(separator: " with ")
         let length = sources.first { RunDuration.isTarget($0.key) }.map { shown($0.value[0]) }
+        // A time that is named as the start leaves open only whether another one is the end.
+        if start[0] == statedStart || hints[start[0]].isStart,
+            stop != nil || length != nil || others.isEmpty
+        {
+            return []
+        }
         if stop == start, let length {
             return [
                 "\(name) is taken as the end of a run that took \(length). If it is the start, leave out stop_time.\(choice)"

@@ -43,14 +43,5 @@ package struct JSONAnswer {
         member(name, object).map { elements(of: $0) } ?? []
     }
 
-    package func elements(of array: Int) -> [Int] {
-        guard document.kind(array) == .array else { return [] }
-        var found: [Int] = []
-        var element = document.firstChild(of: array)
-        while let current = element {
-            found.append(current)
-            element = document.next(after: current, in: array)
-        }
-        return found
-    }
+    package func elements(of array: Int) -> [Int] { document.elements(of: array) }
 }

@@ -31,6 +31,12 @@ package struct JSONDocument: Sendable {
         nodes[container].count == 0 ? nil : container + 1
     }
 
+    /// The elements of a node; none unless it is an array.
+    package func elements(of array: Int) -> [Int] {
+        guard kind(array) == .array, let first = firstChild(of: array) else { return [] }
+        return Array(sequence(first: first) { next(after: $0, in: array) })
+    }
+
     /// The element behind `node` in `container`; in an object the name behind the value `node`.
     package func next(after node: Int, in container: Int) -> Int? {
         let following = Int(nodes[node].next)

@@ -184,7 +184,7 @@ def test_a_repeated_header_is_no_run(append):
     assert "2 events read" in append(log, *flags, "--dry-run").stdout
 
 
-@pytest.mark.parametrize(("files", "is_named"), [(("a.csv.pgp",), False), (("posts/a.md",), False), (("Orders.bak.fp7",), True), (("Orders v1.2", "B.fmp12"), True)])
+@pytest.mark.parametrize(("files", "is_named"), [(("a.csv.pgp",), False), (("posts/a.md",), False), (("access.log.1",), False), (("Orders.bak.fp7",), True), (("Orders v1.2", "B.fmp12"), True)])
 @pytest.mark.parametrize("name", ["file", "file_name"])
 def test_the_files_that_a_job_has_worked_on_do_not_split_it(append, name, files, is_named):
     log = f"at,job,{name}\n" + "".join(f"2026-11-24 08:0{n},A,{file}\n" for n, file in enumerate(files))

@@ -26,7 +26,9 @@ def log_of(**columns):
         ({"status": [200, 500]}, "1 ok, 1 failed"),
         ({"status": ["ok", "ok"], "http_status": [200, 404]}, "2 ok, 0 failed"),
         ({"rows": [200, 404]}, "2 ok, 0 failed"),
-        ({"site": ["UP", "DOWN", "up"]}, "2 ok, 1 failed"),
+        ({"site_state": ["UP", "DOWN", "up"]}, "2 ok, 1 failed"),
+        ({"mode": ["online", "offline"], "exit_code": [0, 0]}, "2 ok, 0 failed"),
+        ({"status": ["success", "error"], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
     ],
 )
@@ -42,6 +44,7 @@ def test_outcomes(append, columns, outcomes):
         ({"label": [f"scan-{max(number, 1)}" for number in range(12)]}, False),
         ({"stage": [None] * 4 + ["fetch"] * 2}, False),
         ({"name": [f"{step} (sample {number})" for step in ("trim", "align") for number in range(3)]}, True),
+        ({"job": [f"PAY{number:03}" for number in range(6)]}, True),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
     ],
@@ -111,3 +114,32 @@ def test_the_column_that_makes_a_row_too_long_is_named(append):
     log = f"at,job,rows,output\n2026-11-24 08:00,Long,1,short\n2026-11-24 09:00,Long,2,{'x' * 70_000}\n"
     for more in (["--dry-run"], []):
         assert "To record line 3, shorten its output" in append(log, *suggested(append, log), *more, code=1).stderr
+
+
+def test_a_time_that_may_be_the_end_is_pointed_out(append):
+    assert "Other times: upd" in append("start,upd\n2026-11-24 08:00,2026-11-24 08:21\n", code=1).stderr
+
+
+def test_quantities_are_not_offered_as_names(append):
+    log = log_of(memory=["14.2 MB", "3 GB", "14.2 MB", "1 GB"], name=[f"STEP ({number})" for number in range(4)])
+    assert "Others: name" in append(log, code=1).stderr
+
+
+def test_codes_that_are_no_plain_success_get_a_warning(append):
+    log = log_of(status=["OK", 255, 301, "OK"])
+    warnings = append(log, *suggested(append, log), "--dry-run").stderr
+    assert "“255” as ok" in warnings and "“301” as ok" in warnings
+    log = log_of(http_code=["200", "200", "000"])
+    warnings = append(log, *suggested(append, log), "--dry-run").stderr
+    assert "“000” as ok" in warnings and "exit_code" not in warnings
+
+
+def test_a_mistyped_member_changes_no_event(append):
+    log = log_of(id=["typo-1", "typo-2"], conclusion=["cancelled", "success"], errors=[0, 0])
+    flags = suggested(append, log)
+    append(log, *flags)
+    done = append(log, *flags, "--columns", flags[1].replace("=conclusion", "=conclusoin"), code=1)
+    assert "has no member conclusoin: did you mean conclusion?" in done.stderr and "recorded" not in done.stdout
+    assert "2 already there" in append(log, *flags, "--columns", f"{flags[1]},notes.cause=error").stdout
+    assert "1 row has changed an event" in append(log.replace("success", "failure"), *flags).stdout
+    assert "“0x” is not a duration" in append(log, *flags, "--set", "duration=0x", code=2).stderr

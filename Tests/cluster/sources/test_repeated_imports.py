@@ -55,6 +55,10 @@ def test_other_runs_at_the_same_time_are_no_earlier_import(append):
     assert SEEN not in append(table(steps), *flags_for()).stderr
     steps[0]["size"], steps[1]["size"] = "1", "2"
     assert SEEN not in append(table(steps), *flags_for(host="fms2")).stderr
+    steps[0]["size"], steps[1]["size"] = "3", "4"
+    assert SEEN not in append(table(steps), *flags_for(), "--application", "planoorder").stderr
+    for customer in ("acme", "zeta"):
+        assert SEEN not in append(f"at,job,to\n2026-11-24,Mail,{customer}\n", *flags_for()).stderr
 
 
 def test_a_token_that_cannot_replay_still_imports(server, append, tmp_path):
@@ -71,6 +75,7 @@ def test_dates_whose_order_nothing_shows_are_pointed_out_before_and_after(append
     assert "“03/04/2026 08:00” in line 2 are read month first" in append(log, *flags).stdout
     assert "are read" not in append(log, *flags).stdout
     assert "are read" not in append(log.replace("08:", "09:"), *flags, "--date-order", "dmy").stdout
+    assert "do not show" not in append(log, "--date-order", "dmy", code=1).stderr
     assert "do not show" not in append(log + "13/04/2026 08:00,Order\n", code=1).stderr
 
 
@@ -90,4 +95,5 @@ def test_identical_rows_can_be_kept_also_after_an_import_without_them(append, tm
     assert "1 recorded, 4 already there" in append(write(runs_of(job, (9, 9, 8, 8, 8))), *kept).stdout
     assert "0 recorded" in append(log, *kept, "--from-line", "3").stdout
     assert SEEN not in append(log, *flags_for(), "--dry-run").stderr
+    assert "needs --derive-id" in append(log, "--keep-repeats", code=2).stderr
     assert "leave out --checkpoint" in append(log, *kept, "--checkpoint", tmp_path / "place", code=2).stderr

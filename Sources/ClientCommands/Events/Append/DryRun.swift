@@ -43,7 +43,7 @@ struct DryRun: ~Copyable {
             throw refused.failure
         }
         rows.printWarnings()
-        earlier.warn(rows, preview, isDryRun: true)
+        if fromLine <= 1 { earlier.warn(rows, preview, isDryRun: true) }
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
     }

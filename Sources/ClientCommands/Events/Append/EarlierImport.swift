@@ -62,11 +62,13 @@ struct EarlierImport {
         if isDryRun, ids.contains(own.text("unique_id", data)) { return nil }
         for (id, other) in zip(ids, others) where !rows.has(id: id) {
             func text(_ name: StaticString) -> String { other.text(name, other.document.root) }
+            guard text("application") == own.text("application", data) else { continue }
             let changed = names.filter { text($0) != own.text($0, data) }
-            if changed.isEmpty { return id }
+            // A job can have many runs on one date.
+            if changed.isEmpty, text("start_time").contains(":") { return id }
             let all = Dictionary(uniqueKeysWithValues: names.map { ("\($0)", text($0)) })
             guard row.derives(id, names: all) else { continue }
-            return "\(id) with "
+            return id + (changed.isEmpty ? "" : " with ")
                 + changed.map { "\($0)=\(ShellWord.quoted(text($0)))" }.joined(separator: ", ")
         }
         return nil

@@ -34,13 +34,16 @@ package enum ImportFlags {
         options.mayGrow = arguments.value("checkpoint") != nil
         options.derivesID = arguments.isSet("derive-id")
         options.keepsRepeats = arguments.isSet("keep-repeats")
+        if options.keepsRepeats, !options.derivesID {
+            throw UsageError("--keep-repeats needs --derive-id")
+        }
         if options.keepsRepeats, options.mayGrow {
             throw UsageError(
                 "--keep-repeats must count from line 1, so leave out --checkpoint: repeating an import is safe without it"
             )
         }
         options.keepsOtherColumns = arguments.isSet("other-to-notes")
-        options.isYearFirst = try dateOrder(arguments) == .yearFirst
+        options.dateOrder = try dateOrder(arguments)
         options.zones = { TimeZones.ofThisMachine[$0] }
         options.columns = try columns(arguments)
         for text in arguments.all("set") {

@@ -115,9 +115,10 @@ struct RowTally {
             case .event(let bytes) = event.content, (try? document.parse(bytes.span)) != nil,
             let notes = document.member("notes", of: document.root, in: bytes.span),
             document[notes].range.count > Limits.notesBytes,
-            let longest = members(of: notes, bytes).max(by: {
-                $0.text.utf8.count < $1.text.utf8.count
+            let longest = document.elements(of: notes).flatMap({
+                document.namedValues(of: $0, in: bytes)
             })
+            .max(by: { document[$0.value].range.count < document[$1.value].range.count })
         else { return }
         longNote = Finding(line: event.line, text: options.column(of: longest.name))
     }
@@ -127,7 +128,9 @@ struct RowTally {
         _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        var all = members(of: notes, bytes).filter { !"[{".contains($0.text.first ?? "[") }
+        var all = document.elements(of: notes).flatMap { members(of: $0, bytes) }.filter {
+            !"[{".contains($0.text.first ?? "[")
+        }
         let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
         all.removeAll(where: \.isNested)
         if outcome == .failed {
@@ -153,7 +156,7 @@ struct RowTally {
                 // As an exit code, the 1 of a success would be a failure.
                 let isFlag = self.kind(of: options.column(of: name)) == .success
                 let isHTTP = StatusWords.outcome(ofHTTP: text) != nil
-                if kind == .status, !isFlag, !isHTTP, Int(text) != nil {
+                if kind == .status, !isFlag, !isHTTP, Int(text) ?? 0 != 0 || text == "0" {
                     statusAdvice =
                         ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
                 } else if kind == .success || isFlag, outcome == .ok {
@@ -193,7 +196,6 @@ struct RowTally {
         }
     }
 
-    /// Nested members are about anything, so only those count whose names are about an outcome.
     private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
         switch kind(of: Self.lastName(of: path)) {
         case .status: StatusWords.outcome(ofJob: text) == .failed
@@ -220,32 +222,30 @@ struct RowTally {
         return kind
     }
 
-    /// Those of the objects in the notes that are not null. Nested ones have paths such as `steps.fetch.status`.
-    private func members(of notes: Int, _ bytes: [UInt8]) -> [Member] {
+    /// The plain values of the objects in the notes. Nested members are about anything, so only those
+    /// count whose names are about an outcome. They have paths such as `steps.fetch.status`.
+    private mutating func members(of object: Int, _ bytes: [UInt8], under path: [String] = [])
+        -> [Member]
+    {
         var found: [Member] = []
-        func add(_ object: Int, under path: [String]) {
-            for (name, value) in document.namedValues(of: object, in: bytes) {
-                if document.kind(value) == .array, path.count < 3 {
-                    add(elementsOf: value, under: path + [name + Self.listMark])
+        for (name, value) in document.namedValues(of: object, in: bytes) {
+            switch document.kind(value) {
+            case .object where path.count < 3:
+                found += members(of: value, bytes, under: path + [name])
+            case .array where path.count < 3:
+                let inner: [String] = path + [name + Self.listMark]
+                for element in document.elements(of: value) {
+                    found += members(of: element, bytes, under: inner)
                 }
-                if document.kind(value) == .object {
-                    if path.count < 3 { add(value, under: path + [name]) }
-                } else if document.kind(value) != .null {
-                    let text =
-                        document.string(value, from: bytes.span)
-                        ?? String(decoding: bytes[document[value].range], as: UTF8.self)
-                    found.append(((path + [name]).joined(separator: "."), text, !path.isEmpty))
-                }
+            case .object, .array, .null: break
+            default:
+                guard path.isEmpty || kind(of: name) != .other else { continue }
+                let text =
+                    document.string(value, from: bytes.span)
+                    ?? String(decoding: bytes[document[value].range], as: UTF8.self)
+                found.append(((path + [name]).joined(separator: "."), text, !path.isEmpty))
             }
         }
-        func add(elementsOf list: Int, under path: [String]) {
-            var next = document.firstChild(of: list)
-            while let element = next {
-                add(element, under: path)
-                next = document.next(after: element, in: list)
-            }
-        }
-        if document.kind(notes) == .array { add(elementsOf: notes, under: []) }
         return found
     }
 
@@ -268,6 +268,9 @@ struct RowTally {
         guard outcomes.contains(where: { $0 > 0 }) else { return "" }
         return "outcomes: \(counts.joined(separator: ", "))\(hasKnownRows ? " in the file" : "")"
             + (skipped > 0 ? "; \(Counted.text(skipped, "row")) skipped" : "") + "\n"
+            + (hasColumns && replacedCount > 0
+                ? "\(Counted.text(replacedCount, "row has", "rows have")) changed an event that was already there.\n"
+                : "")
     }
 
     func append(skipped: UInt64, in object: inout JSONObjectWriter, to output: inout [UInt8]) {
@@ -340,7 +343,8 @@ struct RowTally {
             let target = kinds[Self.lastName(of: name)] == .error ? "notes.error" : "outcome"
             let advice =
                 name == listed
-                ? "give each run a status in the file" : options.advice(toUse: name, as: target)
+                ? "change the status of such runs in the file"
+                : options.advice(toUse: name, as: target)
             Warnings.print(
                 "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, \(advice)")
