@@ -307,11 +307,13 @@ struct ColumnGuess {
             }
             doubts.append("\(shown(column)) is taken as the \(noun).")
         }
-        if Self.end(in: sources) == nil, completed(sources).constant("duration") == nil,
-            let column = times.unusedEnd(besides: sources)
-        {
+        if Self.end(in: sources) == nil, let column = times.unusedEnd(besides: sources) {
+            let effect =
+                completed(sources).constant("duration") == nil
+                ? "count as running. If they have finished, add --set duration=0s"
+                : "all get the same duration"
             doubts.append(
-                "\(shown(column)) looks like an end or duration, but cannot be used, so runs count as running. If they have finished, add --set duration=0s."
+                "\(shown(column)) looks like an end or duration, but cannot be used, so runs \(effect)."
             )
         }
         return doubts + times.doubts(sources, shown) + times.lostDurations(sources, shown)
@@ -478,7 +480,8 @@ struct ColumnGuess {
         let isID =
             keys[column].hasSuffix("id") && isNumbered(column)
             || cells.allSatisfy { $0.count >= 16 && $0.allSatisfy { $0.isHexDigit || $0 == "-" } }
-        return isName(column) && !isID && !outcomes.isStatus(column) && !outcomes.isFlag(column)
+        return isName(column) && !isID && !cells.allSatisfy(StatusWords.isAboutReach)
+            && !outcomes.isStatus(column) && !outcomes.isFlag(column)
     }
 
     private func isName(_ column: Int) -> Bool {

@@ -68,7 +68,7 @@ package struct ColumnHints {
     ]
 
     let key: String
-    let words: [String]
+    package let words: [String]
 
     /// `isQualified`: the table's name before `::` counts too.
     package init(_ text: String, isQualified: Bool = false) {

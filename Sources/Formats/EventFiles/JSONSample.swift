@@ -175,11 +175,11 @@ struct JSONSample {
         guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
         let keys: [String] = names.map { ColumnKey($0).text }
         let used: [String] = options.assignments.map { ColumnKey($0.column).text }
-        // Members of the notes, such as errors, may be absent from many runs.
         for (assignment, key) in zip(options.assignments, used)
-        where assignment.target.map({ $0.member == nil || $0.isOutcome }) == true
-            && !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
-        {
+        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains) {
+            // A usual name such as `state` is no typo, although these runs lack it.
+            let hints = ColumnHints(assignment.column)
+            if hints.isKnown || hints.names("host_name") || hints.names("file_name") { continue }
             guard let near = Spelling.nearest(to: key, among: keys.filter { !used.contains($0) }),
                 Spelling.distance(Array(key), Array(near)) <= 2,
                 let index = keys.firstIndex(of: near)

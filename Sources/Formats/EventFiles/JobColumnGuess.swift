@@ -132,16 +132,18 @@ struct JobColumnGuess {
         let prose: Int = filled.count {
             $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") || isAddress($0)
         }
-        // `14.2 MB` is a quantity.
+        // `14.2 MB` is a quantity, but `01_stg` a name.
         let quantities: Int = filled.count {
-            $0.first?.isNumber == true && $0.count(where: \.isLetter) <= 3
+            let words = $0.split(separator: " ")
+            return words.count == 2 && words[1].count <= 3 && words[0].first != "0"
+                && Double(words[0]) != nil
         }
         guard 2 * quantities <= filled.count else { return -plain }
         let form: Int =
             (2 * prose > filled.count ? -3 : 0) + (10 * filled.count < 9 * cells.count ? -5 : 0)
         guard cells.count > 2 else { return form }
         let different = Set(cells).count
-        // `Backup_20261124` is one job, but steps may have both names of their own and numbers.
+        // The `name` `Backup_20261124` is that of a run, but steps may have both names of their own and numbers.
         let stems: Int = Set(cells.map { $0.filter { !$0.isNumber } }).count
         if areNumbered(cells), stems <= 1 + cells.count / 10 { return form - plain + enough - 1 }
         return form

@@ -199,7 +199,7 @@ struct OutcomeColumnGuess {
 
     private func hasHTTPStatus(_ column: Int) -> Bool {
         hints[column].mayBeHTTPStatus && rows.contains { $0[column] == "200" }
-            && 2 * rows.count { StatusWords.outcome(ofHTTP: $0[column]) != nil } > rows.count
+            && 2 * rows.count { (200..<600).contains(Int($0[column]) ?? 0) } > rows.count
     }
 
     /// Whether it is named as a status, and has a known one.

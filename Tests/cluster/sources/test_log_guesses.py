@@ -23,6 +23,7 @@ def log_of(**columns):
         ({"status": ["done", "error"], "notes": ["The supplier failed to reply", ""]}, "1 ok, 1 failed"),
         ({"status": [None, None, "completed"], "failed": [3, 0, 0]}, "2 ok, 1 failed"),
         ({"response_code": [200, 304, 404, 503]}, "2 ok, 2 failed"),
+        ({"http_code": [200, 302, 302, 302, 503]}, "4 ok, 1 failed"),
         ({"status": [200, 500]}, "1 ok, 1 failed"),
         ({"status": ["ok", "ok"], "http_status": [200, 404]}, "2 ok, 0 failed"),
         ({"rows": [200, 404]}, "2 ok, 0 failed"),
@@ -45,6 +46,8 @@ def test_outcomes(append, columns, outcomes):
         ({"stage": [None] * 4 + ["fetch"] * 2}, False),
         ({"name": [f"{step} (sample {number})" for step in ("trim", "align") for number in range(3)]}, True),
         ({"job": [f"PAY{number:03}" for number in range(6)]}, True),
+        ({"job_name": ["01_stg", "02_dwh"] * 2}, True),
+        ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
     ],
@@ -75,6 +78,8 @@ def test_a_suggestion_says_where_it_found_the_objects(append):
 
 def test_an_empty_end_is_pointed_out(append):
     assert "finished (“”) looks like an end" in append("at,job,finished\n2026-11-24 08:00,A,\n", code=1).stderr
+    log = "job,start,end,status\nA,2026-11-24 08:00,08:20,success\nA,2026-11-24 09:00,,success\n"
+    assert "end (“08:20”) looks like an end" in append(log, code=1).stderr
 
 
 def test_the_times_of_other_things_are_no_ends(append):
@@ -143,3 +148,10 @@ def test_a_mistyped_member_changes_no_event(append):
     assert "2 already there" in append(log, *flags, "--columns", f"{flags[1]},notes.cause=error").stdout
     assert "1 row has changed an event" in append(log.replace("success", "failure"), *flags).stdout
     assert "“0x” is not a duration" in append(log, *flags, "--set", "duration=0x", code=2).stderr
+
+
+@pytest.mark.parametrize(("use", "code"), [("=custmer", 1), ("notes.error=fehelr", 1), ("outcome=state", 0), ("host_name=host", 0)])
+def test_only_a_name_that_is_no_usual_one_counts_as_mistyped(append, use, code):
+    log = log_of(job=["A"], customer=["x"], fehler=[0], stage=["load"], cost=[3])
+    done = append(log, *suggested(append, log), "--columns", f"start_time=at,script_name=job,{use}", code=code)
+    assert ("did you mean" in done.stderr) == bool(code)

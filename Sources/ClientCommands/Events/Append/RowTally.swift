@@ -153,22 +153,7 @@ struct RowTally {
                     : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                // As an exit code, the 1 of a success would be a failure.
-                let isFlag = self.kind(of: options.column(of: name)) == .success
-                let isHTTP = StatusWords.outcome(ofHTTP: text) != nil
-                if kind == .status, !isFlag, !isHTTP, Int(text) ?? 0 != 0 || text == "0" {
-                    statusAdvice =
-                        ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
-                } else if kind == .success || isFlag, outcome == .ok {
-                    statusAdvice =
-                        ". If it says whether a run worked, "
-                        + options.advice(toUse: name, as: "notes.success")
-                } else if let meant = StatusWords.outcome(ofJob: text)
-                    ?? StatusWords.outcome(ofHTTP: text), meant != outcome
-                {
-                    statusAdvice =
-                        ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
-                }
+                statusAdvice = advice(on: name, text, countedAs: outcome) ?? statusAdvice
                 let cause = outcome == .failed ? " for the error beside it" : ""
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
@@ -194,6 +179,28 @@ struct RowTally {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
+    }
+
+    /// What `--columns` would need to judge a status that does not agree with the outcome.
+    private mutating func advice(on name: String, _ text: String, countedAs outcome: EventOutcome)
+        -> String?
+    {
+        // As an exit code, the 1 of a success would be a failure.
+        let isFlag = kind(of: name) == .success || kind(of: options.column(of: name)) == .success
+        let http: EventOutcome? = StatusWords.outcome(ofHTTP: text)
+        if !isFlag, http == nil, Int(text) != nil,
+            !ColumnHints(options.column(of: name)).words.contains("http")
+        {
+            return ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
+        }
+        if isFlag, outcome == .ok {
+            return ". If it says whether a run worked, "
+                + options.advice(toUse: name, as: "notes.success")
+        }
+        guard let meant = StatusWords.outcome(ofJob: text) ?? http, meant != outcome else {
+            return nil
+        }
+        return ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
     }
 
     private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
