@@ -68,7 +68,7 @@ package struct ColumnHints {
     ]
 
     let key: String
-    package let words: [String]
+    let words: [String]
 
     /// `isQualified`: the table's name before `::` counts too.
     package init(_ text: String, isQualified: Bool = false) {
@@ -127,7 +127,7 @@ package struct ColumnHints {
     var isStatus: Bool {
         isAboutRun && ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
     }
-    var mayBeHTTPStatus: Bool {
+    package var mayBeHTTPStatus: Bool {
         words.contains("http") || isStatus
             || ["statuscode", "responsecode", "responsestatus"].contains(key)
     }

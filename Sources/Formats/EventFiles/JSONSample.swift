@@ -175,12 +175,16 @@ struct JSONSample {
         guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
         let keys: [String] = names.map { ColumnKey($0).text }
         let used: [String] = options.assignments.map { ColumnKey($0.column).text }
+        // Runs may lack a member such as `error` or `reason` so far. So only a name that matters counts as misspelt.
+        let spare: [String] = names.map { ColumnHints($0) }.filter {
+            !used.contains($0.key)
+                && ($0.isKnown || $0.names("host_name") || ColumnGuess.secretKeys.contains($0.key))
+        }.map(\.key)
         for (assignment, key) in zip(options.assignments, used)
-        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains) {
-            // A usual name such as `state` is no typo, although these runs lack it.
-            let hints = ColumnHints(assignment.column)
-            if hints.isKnown || hints.names("host_name") || hints.names("file_name") { continue }
-            guard let near = Spelling.nearest(to: key, among: keys.filter { !used.contains($0) }),
+        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
+            && !ColumnHints(assignment.column).decidesOutcome
+        {
+            guard let near = Spelling.nearest(to: key, among: spare),
                 Spelling.distance(Array(key), Array(near)) <= 2,
                 let index = keys.firstIndex(of: near)
             else { continue }

@@ -134,9 +134,9 @@ struct JobColumnGuess {
         }
         // `14.2 MB` is a quantity, but `01_stg` a name.
         let quantities: Int = filled.count {
-            let words = $0.split(separator: " ")
-            return words.count == 2 && words[1].count <= 3 && words[0].first != "0"
-                && Double(words[0]) != nil
+            let unit = $0.drop { $0.isNumber || $0 == "." }.drop { $0 == " " }
+            return $0.first?.isNumber == true && unit.count <= 3
+                && unit.allSatisfy { $0.isASCII && $0.isLetter }
         }
         guard 2 * quantities <= filled.count else { return -plain }
         let form: Int =

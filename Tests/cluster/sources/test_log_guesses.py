@@ -47,6 +47,7 @@ def test_outcomes(append, columns, outcomes):
         ({"name": [f"{step} (sample {number})" for step in ("trim", "align") for number in range(3)]}, True),
         ({"job": [f"PAY{number:03}" for number in range(6)]}, True),
         ({"job_name": ["01_stg", "02_dwh"] * 2}, True),
+        ({"type": ["512MB", "0.5 GB"] * 2}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
@@ -134,7 +135,7 @@ def test_codes_that_are_no_plain_success_get_a_warning(append):
     log = log_of(status=["OK", 255, 301, "OK"])
     warnings = append(log, *suggested(append, log), "--dry-run").stderr
     assert "“255” as ok" in warnings and "“301” as ok" in warnings
-    log = log_of(http_code=["200", "200", "000"])
+    log = log_of(response_code=["200", "200", "000"])
     warnings = append(log, *suggested(append, log), "--dry-run").stderr
     assert "“000” as ok" in warnings and "exit_code" not in warnings
 
@@ -150,8 +151,17 @@ def test_a_mistyped_member_changes_no_event(append):
     assert "“0x” is not a duration" in append(log, *flags, "--set", "duration=0x", code=2).stderr
 
 
-@pytest.mark.parametrize(("use", "code"), [("=custmer", 1), ("notes.error=fehelr", 1), ("outcome=state", 0), ("host_name=host", 0)])
-def test_only_a_name_that_is_no_usual_one_counts_as_mistyped(append, use, code):
-    log = log_of(job=["A"], customer=["x"], fehler=[0], stage=["load"], cost=[3])
-    done = append(log, *suggested(append, log), "--columns", f"start_time=at,script_name=job,{use}", code=code)
-    assert ("did you mean" in done.stderr) == bool(code)
+@pytest.mark.parametrize(
+    ("use", "code"),
+    [
+        *((use, 1) for use in ("=pasword", "notes.error=fehelr", "stop_time=finshed_at", "host_name=hostnme")),
+        *((use, 0) for use in ("outcome=state", "host_name=host", "notes.error=reason", "notes.cause=error")),
+    ],
+)
+def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
+    members = {"password": "x", "fehler": 0, "stage": "load", "cost": 3, "region": "eu", "errors": 0, "hostname": "h"}
+    log = json.dumps([{"at": "2026-11-24 08:00", "finished_at": "2026-11-24 08:05", **members}])
+    flags = [word for name in ("script", "host", "file") for word in ("--set", f"{name}_name=A")]
+    flags += ["--derive-id", "--other-to-notes"]
+    done = append(log, *flags, "--columns", f"start_time=at,{use}", "--dry-run", code=code)
+    assert ("did you mean " in done.stderr.splitlines()[-1]) == bool(code)

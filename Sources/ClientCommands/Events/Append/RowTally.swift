@@ -188,9 +188,9 @@ struct RowTally {
         // As an exit code, the 1 of a success would be a failure.
         let isFlag = kind(of: name) == .success || kind(of: options.column(of: name)) == .success
         let http: EventOutcome? = StatusWords.outcome(ofHTTP: text)
-        if !isFlag, http == nil, Int(text) != nil,
-            !ColumnHints(options.column(of: name)).words.contains("http")
-        {
+        let mayBeHTTP: Bool =
+            text.count == 3 && ColumnHints(options.column(of: name)).mayBeHTTPStatus
+        if !isFlag, http == nil, !mayBeHTTP, Int(text) != nil {
             return ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
         }
         if isFlag, outcome == .ok {
