@@ -60,6 +60,16 @@ struct ObservedScheduleTests {
         #expect(try nextDue(runs) == WrittenRuns.time(end + step))
     }
 
+    @Test(arguments: 0..<7)
+    func `a weekday whose last runs came early stays in the schedule`(weekday: Int) throws {
+        let start: Int = WrittenRuns.seconds("2026-03-01T17:00Z")
+        let early: [Int: Int] = [weekday + 56: 1_500, weekday + 63: 900]
+        let runs: [CountedRun] = (0..<70).map {
+            WrittenRuns.run(start + $0 * 86_400 - early[$0, default: 0])
+        }
+        #expect(ObservedSchedule(runs, zone: .utc)?.summary == "daily at 17:00")
+    }
+
     @Test(arguments: [25, 60, 259])
     func `a daily job that came back from an outage is daily`(pause: Int) throws {
         let start: Int = WrittenRuns.seconds("2026-03-01T03:00Z")

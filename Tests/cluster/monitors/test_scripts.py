@@ -366,6 +366,13 @@ class Endings:
         failure = stop(now) | {"notes": ["error"]}
         assert row_after(server, now, "Late failure", failure, {}) == (["failing"], "failed", 7)
 
+    def test_a_failure_that_is_reported_late_is_not_called_the_last_run(self, server, now):
+        late = Run("Late", now - 3 * HOUR, None, ({"error": "disk\nfull"},))
+        for run in (Run("Late", now - HOUR), late):
+            server.append([run.event()])
+        text = " ".join(command(server, "scripts", "show", "Late").split())
+        assert "A run on fms-01 failed, which was reported after a later one had succeeded: disk full" in text
+
     def test_another_run_with_the_same_start_does_not_end_an_open_one(self, server, now):
         assert row_after(server, now, "Twins", stop(now) | {"unique_id": "twin"}, {}) == (
             ["hung"],

@@ -131,10 +131,11 @@ package struct ScriptAssessment: Sendable {
         }
         var found: [Finding] = []
         if let first = state.failures.first, let newest = state.newestFailure {
-            found.append(
-                finding(.failing, since: first.start, newest, first: first) {
-                    $0.count = UInt32(clamping: state.failures.count)
-                })
+            var failing = finding(.failing, since: first.start, newest, first: first) {
+                $0.count = UInt32(clamping: state.failures.count)
+            }
+            failing.hasLaterSuccess = state.runs.lastSuccess.map { $0.start > first.start } ?? false
+            found.append(failing)
         }
         if let expected = state.expected, let last = expected.lastRun {
             let isOverdue: Bool = state.overdueAt.map { $0 <= criteria.now } ?? false

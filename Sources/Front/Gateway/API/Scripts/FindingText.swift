@@ -8,6 +8,8 @@ enum FindingText {
     /// `failureMessage`: of the latest failed run.
     static func sentence(_ finding: Finding, failureMessage: String?, now: Timestamp) -> String {
         let cause: IncidentCause = finding.cause
+        let failureMessage = failureMessage?.split(whereSeparator: \.isNewline).joined(
+            separator: " ")
         let host: String =
             finding.hostName.isEmpty ? "" : " on \(ScriptJSON.text(finding.hostName))"
         let usual: String = DurationText.text(microseconds: cause.usualMicroseconds)
@@ -28,11 +30,15 @@ enum FindingText {
                 "No run\(finding.isShared ? "" : host) has been recorded for much longer than usual. It has been overdue for "
                 + "\(age(of: finding.since, now: now))."
         case .failing:
+            let latest: String = host.isEmpty ? "" : ", the latest\(host)"
             let failed: String =
-                cause.count > 1
-                ? "\(cause.count) runs in a row failed"
-                    + (host.isEmpty ? "" : ", the latest\(host)")
-                : "The last finished run\(host) failed"
+                switch (cause.count > 1, finding.hasLaterSuccess) {
+                case (true, false): "\(cause.count) runs in a row failed\(latest)"
+                case (true, true): "\(cause.count) runs failed\(latest)"
+                case (false, false): "The last finished run\(host) failed"
+                case (false, true):
+                    "A run\(host) failed, which was reported after a later one had succeeded"
+                }
             guard let failureMessage, !failureMessage.isEmpty else { return "\(failed)." }
             return "\(failed): \(failureMessage)"
         case .overdue:

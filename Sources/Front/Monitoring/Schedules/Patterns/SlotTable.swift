@@ -42,7 +42,9 @@ struct SlotTable {
         rows.sort { $0.time < $1.time }
         let outage: Days = longestPause(readings)
         let active: Days = rows.reduce(0) { $0 | $1.hits }
-        for index in rows.indices { chooseWeekdays(index, outage: outage, active: active) }
+        for (index, early) in earlyDays(readings).enumerated() {
+            chooseWeekdays(index, early: early, outage: outage, active: active)
+        }
         rows.removeAll { $0.judged.isEmpty }
         fillHoles()
     }
@@ -94,9 +96,27 @@ struct SlotTable {
             from: Seconds.dayNumber(start) + 1, through: Seconds.dayNumber(start + length) - 1)
     }
 
-    /// A weekday is due if most of its days had a run. One run is enough for a time that keeps all of
+    /// For each row, the days with a run so shortly before its time that it would have satisfied it.
+    private func earlyDays(_ readings: [Int]) -> [Days] {
+        var early: [Days] = rows.map { _ in 0 }
+        guard !rows.isEmpty, let gap = WeeklySearch.closestGap(rows.map(\.time)) else {
+            return early
+        }
+        let limit: Int = min(PatternFit.grace(period: gap), gap / 3)
+        for reading in readings {
+            let time: Int = Seconds.ofDay(reading)
+            let next: Int = rows.firstIndex(whereRising: { $0.time > time }) % rows.count
+            let ahead: Int = Seconds.ofDay(rows[next].time - time)
+            if ahead <= limit {
+                early[next] |= 1 << (Seconds.dayNumber(reading + ahead) - firstDay)
+            }
+        }
+        return early
+    }
+
+    /// A weekday is due if most of its days had a run, if only an early one. One run is enough for a time that keeps all of
     /// Monday to Friday, and none for such a weekday that the history does not reach yet.
-    private mutating func chooseWeekdays(_ index: Int, outage: Days, active: Days) {
+    private mutating func chooseWeekdays(_ index: Int, early: Days, outage: Days, active: Days) {
         var row: Row = rows[index]
         guard row.hits.nonzeroBitCount >= 3 else { return }
         let chances: Days = row.observed & ~outage | row.hits
@@ -107,13 +127,14 @@ struct SlotTable {
         for (weekday, days) in daysOfWeekday.enumerated() {
             let hits: Int = (row.hits & days).nonzeroBitCount
             let total: Int = (chances & days).nonzeroBitCount
-            var isDue: Bool = hits >= 2 && 2 * hits > total
+            let met: Days = row.hits | early & chances
+            var isDue: Bool = hits >= 2 && 2 * (met & days).nonzeroBitCount > total
             if keepsWorkdays, Weekdays.workdays.contains(weekday) {
                 isDue = hits > 0 || row.observed & days == 0
             } else if keepsWorkdays, hits == 1, total == 1 {
                 isDue = true
             }
-            let recentMisses: Int = Self.missesInARow(row.hits, among: chances & days)
+            let recentMisses: Int = Self.missesInARow(met, among: chances & days)
             if isDue && recentMisses < 2 { row.due.insert(weekday) }
             if (isDue || hits >= 2 && 4 * hits > total) && recentMisses < 3 {
                 row.judged.insert(weekday)
