@@ -342,11 +342,7 @@ struct ColumnGuess {
                 "The first rows do not show the order of dates such as \(date.abbreviated). State it with --date-order dmy or --date-order mdy."
             )
         }
-        if let first: Int = table.further.first {
-            doubts.append(
-                "Later rows have more cells than the header has names. These are taken as new columns at the end, from \(FurtherColumns.name(at: first)) on."
-            )
-        }
+        doubts += table.doubts
         let flags: [String] = flags() ?? []
         if flags.dropLast().last == "--from-line", let line = flags.last {
             doubts.append(

@@ -127,7 +127,7 @@ package struct ColumnHints {
     var isStatus: Bool {
         isAboutRun && ["status", "estado", "statut", "stato", "durum"].contains(words.last ?? "")
     }
-    package var mayBeHTTPStatus: Bool {
+    var mayBeHTTPStatus: Bool {
         words.contains("http") || isStatus
             || ["statuscode", "responsecode", "responsestatus"].contains(key)
     }

@@ -169,30 +169,39 @@ struct JSONSample {
             doubts: doubts)
     }
 
-    /// A member in `--columns` that no object has, while they have an unused one that is spelt almost alike.
+    /// A member in `--columns` that no object has, one letter away from an unused one that suits its use.
     /// Objects that need no `--columns` are read in any case, as they were when it applied only to tables.
     private func typo(_ options: EventFile.Options) -> UnreadableFile? {
         guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
         let keys: [String] = names.map { ColumnKey($0).text }
         let used: [String] = options.assignments.map { ColumnKey($0.column).text }
-        // Runs may lack a member such as `error` or `reason` so far. So only a name that matters counts as misspelt.
-        let spare: [String] = names.map { ColumnHints($0) }.filter {
-            !used.contains($0.key)
-                && ($0.isKnown || $0.names("host_name") || ColumnGuess.secretKeys.contains($0.key))
-        }.map(\.key)
         for (assignment, key) in zip(options.assignments, used)
-        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
-            && !ColumnHints(assignment.column).decidesOutcome
-        {
-            guard let near = Spelling.nearest(to: key, among: spare),
-                Spelling.distance(Array(key), Array(near)) <= 2,
-                let index = keys.firstIndex(of: near)
-            else { continue }
+        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains) {
+            let meant = zip(names, keys).first { name, other in
+                !used.contains(other) && abs(key.count - other.count) <= 1
+                    && Spelling.distance(Array(key), Array(other)) == 1
+                    && suits(name, assignment.target)
+            }
+            guard let name = meant?.0 else { continue }
             return UnreadableFile(
-                "has no member \(assignment.column.abbreviated): did you mean \(names[index].abbreviated)?"
-            )
+                "has no member \(assignment.column.abbreviated): did you mean \(name.abbreviated)?")
         }
         return nil
+    }
+
+    /// Whether a member could have this use. Any could be left out.
+    private func suits(_ name: String, _ target: ColumnTarget?) -> Bool {
+        guard let target else { return true }
+        let (hints, values) = (ColumnHints(name), objects.compactMap { $0[name] })
+        if target.isOutcome { return values.contains(where: StatusWords.isStatus) }
+        return switch target.parameter {
+        case EventParameter.uniqueID, "start_time": true
+        case "stop_time": hints.isStop
+        case EventParameter.notes:
+            NotesObject.decidesOutcome(target.member ?? "") && (hints.isError || hints.isSuccess)
+        case let parameter where RunDuration.isTarget(parameter): hints.durationTarget != nil
+        default: values.contains { $0.contains(where: \.isLetter) && !StatusWords.isStatus($0) }
+        }
     }
 
     /// The nested members that describe the whole run, or else the statuses of parts that have failed.

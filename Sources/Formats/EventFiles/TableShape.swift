@@ -16,6 +16,8 @@ struct TableShape {
     let rows: [[String]]
     /// The columns that later rows have beyond those in the file's header.
     let further: Range<Int>
+    /// What to know about rows with more cells than the header, as sentences.
+    private(set) var doubts: [String] = []
 
     /// nil if no rows have a date.
     init?(_ sample: TableSample) {
@@ -63,6 +65,20 @@ struct TableShape {
         rows =
             further.isEmpty
             ? dated : body.map { Array(($0 + Array(repeating: "", count: width)).prefix(width)) }
+        let below = best.all[best.dated[0]...]
+        let later = below.drop { $0.cells.count <= width }
+        if let first = further.first {
+            doubts = [
+                "Later rows have more cells than the header has names. These are taken as new columns at the end, from \(FurtherColumns.name(at: first)) on."
+            ]
+        } else if later.count > 1, later.allSatisfy({ $0.cells.count > width }),
+            let first = later.first, first.cells.dropFirst(width).contains(where: { !$0.isEmpty })
+        {
+            let line = sample.text.line(at: best.all[later.startIndex - 1].end)
+            doubts = [
+                "From line \(line) on, rows have \(first.cells.count) cells instead of \(width), and are refused because columns may have moved. Copy them into a second file, under a header that names their cells, and import it with the same job's name."
+            ]
+        }
     }
 
     /// Whether a row has a value of the rows below. A name such as `error` can be a later value by chance.

@@ -138,6 +138,17 @@ def test_longer_rows_are_refused_if_a_column_that_matters_may_have_moved(append,
     assert "2 would be refused" in append(log, *suggested(append, log), "--dry-run", code=1).stdout
 
 
+def test_a_log_whose_columns_change_is_imported_in_two_parts(append):
+    old = OLD_ROWS.replace("Grown", "Changed")
+    new = "2026-11-24 10:00,Changed,eu,failed\n2026-11-24 11:00,Changed,us,ok\n"
+    said = append(old + new, code=1).stderr
+    assert "From line 4 on, rows have 4 cells" in said and "under a header that names their cells" in said
+    assert "2 recorded" in append(old + new, *suggested(append, old + new), code=1).stdout
+    new = f"at,job,region,status\n{new}"
+    assert "1 ok, 1 failed" in append(new, *suggested(append, new)).stdout
+    assert "From line" not in append(old + "2026-11-24 10:00,Changed,eu,ok\n2026-11-24 11:00,Changed,ok\n", code=1).stderr
+
+
 def test_a_further_column_changes_nothing_for_the_earlier_rows(append):
     log = 'at,job,Column3\n2026-11-24 08:00,A,"two\nlines"\n'
     flags = [*suggested(append, log), "--dry-run", "--columns"]

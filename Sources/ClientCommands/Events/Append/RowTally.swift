@@ -48,6 +48,9 @@ struct RowTally {
     private var hasOwnUpdatedIn: Bool = false
     /// What `--columns` would need to judge the statuses that decide nothing.
     private var statusAdvice: String = ""
+    /// The same for numbers. It does not apply if another row has a success of HTTP, which is no exit code.
+    private var exitCodeAdvice: String?
+    private var hasHTTPSuccess: Bool = false
     private var movedID: Finding?
     /// The longest member in the first row that was refused for the length of its notes.
     private var longNote: Finding?
@@ -147,13 +150,15 @@ struct RowTally {
             if kind == .status || kind == .success {
                 let isTrue =
                     kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
+                let isHTTPSuccess = StatusWords.outcome(ofHTTP: text) == .ok
+                hasHTTPSuccess = hasHTTPSuccess || isHTTPSuccess
                 let agrees =
                     outcome == .ok
-                    ? isTrue || StatusWords.isGood(text) || StatusWords.outcome(ofHTTP: text) == .ok
+                    ? isTrue || StatusWords.isGood(text) || isHTTPSuccess
                     : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
-                statusAdvice = advice(on: name, text, countedAs: outcome) ?? statusAdvice
+                noteAdvice(on: name, text, countedAs: outcome)
                 let cause = outcome == .failed ? " for the error beside it" : ""
                 let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
@@ -181,26 +186,24 @@ struct RowTally {
         }
     }
 
-    /// What `--columns` would need to judge a status that does not agree with the outcome.
-    private mutating func advice(on name: String, _ text: String, countedAs outcome: EventOutcome)
-        -> String?
-    {
+    /// Notes what `--columns` would need to judge a status that does not agree with the outcome.
+    private mutating func noteAdvice(
+        on name: String, _ text: String, countedAs outcome: EventOutcome
+    ) {
         // As an exit code, the 1 of a success would be a failure.
         let isFlag = kind(of: name) == .success || kind(of: options.column(of: name)) == .success
         let http: EventOutcome? = StatusWords.outcome(ofHTTP: text)
-        let mayBeHTTP: Bool =
-            text.count == 3 && ColumnHints(options.column(of: name)).mayBeHTTPStatus
-        if !isFlag, http == nil, !mayBeHTTP, Int(text) != nil {
-            return ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
-        }
-        if isFlag, outcome == .ok {
-            return ". If it says whether a run worked, "
+        if !isFlag, http == nil, Int(text) != nil {
+            exitCodeAdvice =
+                ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
+        } else if isFlag, outcome == .ok {
+            statusAdvice =
+                ". If it says whether a run worked, "
                 + options.advice(toUse: name, as: "notes.success")
+        } else if let meant = StatusWords.outcome(ofJob: text) ?? http, meant != outcome {
+            statusAdvice =
+                ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
         }
-        guard let meant = StatusWords.outcome(ofJob: text) ?? http, meant != outcome else {
-            return nil
-        }
-        return ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
     }
 
     private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
@@ -341,7 +344,7 @@ struct RowTally {
         if !statuses.isEmpty {
             Warnings.print(
                 "warning: check these outcomes. Daybook counts " + statuses.joined(separator: "; ")
-                    + statusAdvice)
+                    + statusAdvice + (hasHTTPSuccess ? "" : exitCodeAdvice ?? ""))
         }
         // The members of lists all get the same advice, so one stands for the others.
         let listed: String? = sorted(ignoredFailures).first { $0.key.contains(Self.listMark) }?.key
