@@ -66,7 +66,7 @@ struct ScriptTables {
     private var period: String {
         guard let first = response.elements("days", root).first else { return "" }
         return "Runs are counted from \(response.text("date", first)), "
-            + "\(response.text("time_zone", root)). For earlier runs, use --days."
+            + "\(response.text("time_zone", root)). For earlier runs, use --days or `daybook search`."
     }
 
     /// One script.
@@ -114,7 +114,7 @@ struct ScriptTables {
             let similar: String = response.isTrue("varies", group) ? " (and similar)" : ""
             table.append([
                 response.text("count", group), time("last", group),
-                response.text("message", group) + similar,
+                Self.oneLine(response.text("message", group)) + similar,
             ])
         }
         let read: String = response.text("failures_read", root)
@@ -165,8 +165,13 @@ struct ScriptTables {
     private func lineList(_ name: StaticString, _ script: Int, _ remark: String) -> String {
         response.elements(name, script).map { detail in
             let label: String = response.text("problem", detail) + remark
-            return Printable.text("  \(label): \(response.text("message", detail))") + "\n"
+            return Printable.text("  \(label): \(Self.oneLine(response.text("message", detail)))")
+                + "\n"
         }.joined()
+    }
+
+    private static func oneLine(_ message: String) -> String {
+        message.split(whereSeparator: \.isNewline).joined(separator: " ")
     }
 
     /// With its zone, if that is not the one of the other times.

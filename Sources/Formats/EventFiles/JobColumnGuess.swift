@@ -132,22 +132,20 @@ struct JobColumnGuess {
         let prose: Int = filled.count {
             $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") || isAddress($0)
         }
-        // `14.2 MB` is a quantity. `01etl` looks the same, so a header that plainly names the job wins.
+        // `14.2 MB` is a quantity, but `01_stg` a name.
         let quantities: Int = filled.count {
-            let unit = $0.drop { $0.isNumber || "-.".contains($0) }
-            return unit.count < $0.count && unit.drop { $0 == " " }.count <= 3
+            let unit = $0.drop { $0.isNumber || $0 == "." }.drop { $0 == " " }
+            return $0.first?.isNumber == true && unit.count <= 3
+                && unit.allSatisfy { $0.isASCII && $0.isLetter }
         }
-        guard 2 * quantities <= filled.count else { return enough - plain }
+        guard 2 * quantities <= filled.count else { return -plain }
         let form: Int =
             (2 * prose > filled.count ? -3 : 0) + (10 * filled.count < 9 * cells.count ? -5 : 0)
         guard cells.count > 2 else { return form }
         let different = Set(cells).count
-        // The `name`s `scan-7` and `Backup_20261124` are those of runs, but different steps may have short numbers.
+        // The `name` `Backup_20261124` is that of a run, but steps may have both names of their own and numbers.
         let stems: Int = Set(cells.map { $0.filter { !$0.isNumber } }).count
-        let areDated: Bool = cells.contains { $0.count(where: \.isNumber) >= 6 }
-        if areNumbered(cells), stems <= 1 + (areDated ? cells.count / 10 : 0) {
-            return form - plain + enough - 1
-        }
+        if areNumbered(cells), stems <= 1 + cells.count / 10 { return form - plain + enough - 1 }
         return form
             + (different == 1
                 ? -2 : areNumbered(cells) ? -4 : 2 * different <= cells.count ? 1 : 0)

@@ -3,11 +3,11 @@ enum LogName {
     /// Words that the logs and folders of unrelated jobs have in common.
     private static let commonWords: Set<String> = [
         "log", "logs", "run", "runs", "runlog", "history", "job", "jobs", "joblog", "tasks",
-        "builds", "status", "state", "data", "out", "output", "outputs",
+        "builds",
+        "pipeline", "etl", "scheduler", "status", "state", "data", "out", "output", "outputs",
         "results", "reports", "docs", "public", "var", "tmp", "temp", "opt", "srv", "lib", "root",
         "desktop", "documents", "downloads", "dados", "datos", "execucoes", "ejecuciones",
     ]
-    private static let programWords: Set<String> = ["pipeline", "etl", "scheduler"]
 
     /// The file's name without its extension, and without the date or number that rotation adds.
     /// A name such as `fetch_log` comes after that of its project's folder, to keep projects apart.
@@ -18,16 +18,9 @@ enum LogName {
         // A home directory is named after a person.
         if parts.first == "home" { parts = Array(parts.dropFirst(2)) }
         guard file.isEmpty || file.contains(where: isCommon),
-            let project = parts.last(where: isProject)
+            let project = parts.last(where: { !words(of: $0).allSatisfy(isCommon) })
         else { return name }
         return name.isEmpty ? String(project) : "\(project)/\(name)"
-    }
-
-    /// `job-pipeline` is a project, but `pipeline` and `job_logs` are folders in one.
-    private static func isProject(_ folder: Substring) -> Bool {
-        let words = words(of: folder)
-        return !words.allSatisfy(isCommon)
-            || words.count > 1 && programWords.contains(words[words.count - 1].lowercased())
     }
 
     private static func words(of name: Substring) -> [Substring] {
@@ -35,6 +28,6 @@ enum LogName {
     }
 
     private static func isCommon(_ word: Substring) -> Bool {
-        commonWords.contains(word.lowercased()) || programWords.contains(word.lowercased())
+        commonWords.contains(word.lowercased())
     }
 }

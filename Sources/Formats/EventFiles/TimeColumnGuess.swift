@@ -79,10 +79,11 @@ struct TimeColumnGuess {
         let name = start.map(shown).joined(separator: " with ")
         let length = sources.first { RunDuration.isTarget($0.key) }.map { shown($0.value[0]) }
         // A time that is named as the start leaves open only whether another one is the end.
-        let isEndKnown: Bool =
-            stop.map { $0.contains { $0 == statedStop || hints[$0].isStop } }
-            ?? (length != nil || others.isEmpty)
-        if start[0] == statedStart || hints[start[0]].isStart, isEndKnown { return [] }
+        if start[0] == statedStart || hints[start[0]].isStart,
+            stop != nil || length != nil || others.isEmpty
+        {
+            return []
+        }
         if stop == start, let length {
             return [
                 "\(name) is taken as the end of a run that took \(length). If it is the start, leave out stop_time.\(choice)"
@@ -223,8 +224,7 @@ struct TimeColumnGuess {
             // Names in another language say no more than none.
             candidates = dated.filter {
                 hints[$0[0]].isModification
-                    || !hints[$0[0]].isBookkeeping
-                        && (!hints[start[0]].isStart || follows($0, start))
+                    || !hints[start[0]].isStart && !hints[$0[0]].isBookkeeping
             }
             candidates.removeAll { isSameMoment(start, $0) || hasZone($0) != hasZone(start) }
             if !hasHeader { candidates += undated.filter { $0[1] == start[1] + 1 } }
@@ -244,21 +244,6 @@ struct TimeColumnGuess {
         }
     }
 
-    /// Whether a time comes within hours of each start, and not always after the same while, as a deadline does.
-    private func follows(_ time: [Int], _ start: [Int]) -> Bool {
-        let gaps = gaps(from: start, to: time)
-        return Set(gaps).count > 1 && gaps.allSatisfy((0...6 * 3_600).contains)
-    }
-
-    /// In seconds, in those of the first 20 rows that have both times.
-    private func gaps(from first: [Int], to second: [Int]) -> [Double] {
-        rows.prefix(20).compactMap { row in
-            CellTime.seconds(text(first, row)).flatMap { begin in
-                CellTime.seconds(text(second, row)).map { $0 - begin }
-            }
-        }
-    }
-
     /// Whether it is an id such as `20261124T080000Z` that several steps share.
     private func isBatchID(_ source: [Int]) -> Bool {
         source[0] != statedStart && hints[source[0]].words.last == "id"
@@ -272,7 +257,11 @@ struct TimeColumnGuess {
 
     /// Whether one time only repeats the other, perhaps on the clock of another zone.
     private func isSameMoment(_ first: [Int], _ second: [Int]) -> Bool {
-        let gaps = gaps(from: first, to: second)
+        let gaps: [Double] = rows.prefix(20).compactMap { row in
+            CellTime.seconds(text(first, row)).flatMap { begin in
+                CellTime.seconds(text(second, row)).map { $0 - begin }
+            }
+        }
         guard gaps.count > 2 else { return false }
         let offset: Double = (gaps[0] / 1_800).rounded() * 1_800
         let lacksSeconds: Bool = [first, second].contains { time in

@@ -372,6 +372,15 @@ class Endings:
             server.append([run.event()])
         text = " ".join(command(server, "scripts", "show", "Late").split())
         assert "A run on fms-01 failed, which was reported after a later one had succeeded: disk full" in text
+        assert "\ufffd" not in text
+
+    @pytest.mark.parametrize(("minutes", "problems"), [((39, 30, -30), []), ((400, 300, -200), ["overdue"])])
+    def test_only_runs_within_the_grace_stand_in_for_punctual_ones(self, server, now, minutes, problems):
+        late = [0] * 4 + [47, 0, 0, 0, -17, 12] + [0] * 8 + [21, 0, *minutes]
+        first, name = now - 22 * DAY - HOUR, f"Unpunctual {minutes[0]}"
+        starts = [first + day * DAY + timedelta(minutes=shift) for day, shift in enumerate(late)]
+        server.append([Run(name, start, application="depot").event() for start in starts])
+        assert get(server, search=name)["scripts"][0]["problems"] == problems
 
     def test_another_run_with_the_same_start_does_not_end_an_open_one(self, server, now):
         assert row_after(server, now, "Twins", stop(now) | {"unique_id": "twin"}, {}) == (

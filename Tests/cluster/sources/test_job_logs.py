@@ -158,7 +158,7 @@ def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server,
 
 @pytest.mark.parametrize(
     ("path", "name"),
-    [("Price-Feed/data/logs/fetch_log.csv", "Price-Feed/fetch_log"), ("shop/2026/runs.csv", "shop/runs"), ("job-pipeline/job_logs/runs.csv", "job-pipeline/runs")],
+    [("Price-Feed/data/logs/fetch_log.csv", "Price-Feed/fetch_log"), ("shop/2026/runs.csv", "shop/runs")],
 )
 def test_a_log_with_a_common_name_is_named_after_its_project(server, tmp_path, path, name):
     path = tmp_path / path

@@ -12,7 +12,7 @@ package struct Finding: Equatable, Sendable {
     package let newestRun: Sequence
     /// Whether it is of all hosts that have no expectation of their own.
     package var isShared: Bool = false
-    /// Of a failing job: whether a run that started after its first failure has succeeded, before that was reported.
+    /// Of a failing job: whether a run succeeded that started after the first failed one. That failure was reported late.
     package var hasLaterSuccess: Bool = false
     /// Of an overdue job.
     package var expectation: Expectation?

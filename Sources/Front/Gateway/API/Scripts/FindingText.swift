@@ -8,8 +8,6 @@ enum FindingText {
     /// `failureMessage`: of the latest failed run.
     static func sentence(_ finding: Finding, failureMessage: String?, now: Timestamp) -> String {
         let cause: IncidentCause = finding.cause
-        let failureMessage = failureMessage?.split(whereSeparator: \.isNewline).joined(
-            separator: " ")
         let host: String =
             finding.hostName.isEmpty ? "" : " on \(ScriptJSON.text(finding.hostName))"
         let usual: String = DurationText.text(microseconds: cause.usualMicroseconds)

@@ -114,7 +114,7 @@ struct SlotTable {
         return early
     }
 
-    /// A weekday is due if most of its days had a run, if only an early one. One run is enough for a time that keeps all of
+    /// A weekday is due if most of its days had a run, on time or in `early`. One run is enough for a time that keeps all of
     /// Monday to Friday, and none for such a weekday that the history does not reach yet.
     private mutating func chooseWeekdays(_ index: Int, early: Days, outage: Days, active: Days) {
         var row: Row = rows[index]

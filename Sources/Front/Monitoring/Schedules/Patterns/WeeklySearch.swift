@@ -189,22 +189,29 @@ struct WeeklySearch {
         guard !repeats, odd.count < 3 + 3 * max(usual, 0) else { return false }
         if !hasExtras {
             fit.dueAfterLastRun = due + max(last - missed.last, 0)
-        } else if !fit.isOutdated,
-            pattern.nextDue(afterRunAt: pattern.nextDue(afterRunAt: times.starts[first + lastKept]))
-                < times.last - fit.graceSeconds
-        {
-            fit.abandonedAfter = first + lastKept
+        } else if !fit.isOutdated {
+            // A run within the grace is not missing, even if it is less punctual than usual.
+            let grace: Int = max(fit.graceSeconds, PatternFit.grace(period: fit.pattern.period))
+            let kept: Int =
+                first + max(lastKept, readings.lastIndex { keepsItsTime($0, within: grace) } ?? 0)
+            let second: Int = pattern.nextDue(
+                afterRunAt: pattern.nextDue(afterRunAt: times.starts[kept]))
+            if second < times.last - fit.graceSeconds { fit.abandonedAfter = kept }
         }
         return true
     }
 
     private func keepsItsTime(_ reading: Int) -> Bool {
+        keepsItsTime(reading, within: 2 * clusters.radius)
+    }
+
+    private func keepsItsTime(_ reading: Int, within seconds: Int) -> Bool {
         let rows: [SlotTable.Row] = table.rows
         let time: Int = Seconds.ofDay(reading)
         let next: Int = rows.firstIndex(whereRising: { $0.time > time })
         return (next - 1...next).contains { (index: Int) -> Bool in
             let row: SlotTable.Row = rows[(index + rows.count) % rows.count]
-            return Seconds.distanceOnClock(reading, row.time + row.delay) <= 2 * clusters.radius
+            return Seconds.distanceOnClock(reading, row.time + row.delay) <= seconds
                 && row.judged.contains(day: Seconds.dayNumber(reading - row.time + Seconds.day / 2))
         }
     }
