@@ -15,7 +15,7 @@ package struct ColumnHints {
         "stop", "end", "fin", "fim", "complet", "termin", "término",
     ]
     private static let bookkeeping: [String] = [
-        "creat", "modif", "updat", "insert", "submit", "queue", "schedul", "next", "last",
+        "creat", "modif", "upd", "insert", "submit", "queue", "schedul", "next", "last",
         "erstell",
     ]
     private static let times: [String] = [
@@ -104,7 +104,7 @@ package struct ColumnHints {
     var isStop: Bool { has(Self.stops) }
     /// The time of the record, or of something else than the run.
     var isBookkeeping: Bool { hasWord(beginning: Self.bookkeeping) }
-    var isModification: Bool { hasWord(beginning: ["modif", "updat"]) }
+    var isModification: Bool { hasWord(beginning: ["modif", "upd"]) }
     var isTime: Bool { isStart || isStop || isBookkeeping || has(Self.times) }
     /// Whether any value but zero and false is a failure.
     package var isError: Bool {

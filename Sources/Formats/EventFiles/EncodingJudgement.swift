@@ -98,8 +98,10 @@ private struct CharacterCounts {
     var isForeignToSingleBytes: Bool { wide > 0 && invalid == 0 }
 }
 
-/// Names the encoding that Western or Japanese text most likely has.
+/// Names the encoding that Western or Japanese text most likely has, and candidates for other text.
 private enum ProbableEncoding {
+    /// Chinese, Korean and Cyrillic. The bytes of one are often well-formed in the others.
+    private static let otherScripts: [String] = ["gbk", "big5", "cp949", "windows-1251"]
     /// Where each has ä ö ü ß é, which are worth more, and à è ê ç ñ ó á.
     private static let letters: [(name: String, common: [UInt8], others: [UInt8])] = [
         (
@@ -123,9 +125,25 @@ private enum ProbableEncoding {
                 + others.reduce(0) { $0 + counts[Int($1)] }
             if score > best.score { best = (name, score) }
         }
-        if isJapanese(head) { best.name = "cp932" }
+        if isJapanese(head) {
+            best.name = "cp932"
+        } else if case let choices = choices(head), !choices.isEmpty {
+            return "is not UTF-8. Use the flag whose sample is right: "
+                + choices.joined(separator: ", ")
+        }
         let sample = sample(head, best.name).map { " (sample: “\($0)”)" } ?? ""
         return "is not UTF-8 but probably \(best.name)\(sample): use --encoding \(best.name)"
+    }
+
+    /// Flags with their samples; none for Western text, in which accents seldom follow each other.
+    private static func choices(_ head: [UInt8]) -> [String] {
+        let runs: [Int] = head.split { $0 < 0x80 }.map(\.count)
+        guard 2 * runs.filter({ $0 > 2 }).reduce(0, +) > runs.reduce(0, +) else { return [] }
+        return otherScripts.compactMap { name in
+            guard Conversion.text(head, from: name)?.unicodeScalars.contains("\u{FFFD}") == false
+            else { return nil }
+            return sample(head, name).map { "--encoding \(name) (“\($0)”)" }
+        }
     }
 
     /// Whether the text is well-formed in code page 932, and mostly has runs of kana and kanji.

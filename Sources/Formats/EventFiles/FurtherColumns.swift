@@ -40,7 +40,9 @@ enum FurtherColumns {
         let doubtful = (0..<width).reversed().prefix { !isInPlace($0) }
         let areFigures: Bool = doubtful.allSatisfy { column in
             let hints = ColumnHints(header[column])
-            return !hints.isKnown && !hints.key.hasSuffix("id") && !hints.key.hasSuffix("name")
+            // A number that identifies something is in place only if it never changes.
+            let identifies: Bool = hints.key.hasSuffix("id") || hints.key.hasSuffix("name")
+            return !hints.isKnown && (!identifies || Set(rows.map { $0[column] }).count == 1)
                 && rows.allSatisfy { $0[column].isEmpty || Double($0[column]) != nil }
         }
         return areFigures ? widest : width

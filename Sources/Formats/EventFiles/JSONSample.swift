@@ -169,17 +169,21 @@ struct JSONSample {
             doubts: doubts)
     }
 
-    /// A member in `--columns` that no object has, one letter away from an unused one that suits its use.
+    /// A member in `--columns` that no object has, spelt almost like an unused one that suits its use.
     /// Objects that need no `--columns` are read in any case, as they were when it applied only to tables.
     private func typo(_ options: EventFile.Options) -> UnreadableFile? {
         guard !options.neededParameters.allSatisfy(names.contains) else { return nil }
         let keys: [String] = names.map { ColumnKey($0).text }
         let used: [String] = options.assignments.map { ColumnKey($0.column).text }
+        // Short names such as `id` and `pid` are alike by chance, and good runs may all lack an `error`.
         for (assignment, key) in zip(options.assignments, used)
-        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains) {
+        where !keys.contains(key) && !assignment.column.contains(where: ".+".contains)
+            && key.count > 4 && !ColumnHints(key).decidesOutcome
+        {
             let meant = zip(names, keys).first { name, other in
-                !used.contains(other) && abs(key.count - other.count) <= 1
-                    && Spelling.distance(Array(key), Array(other)) == 1
+                let limit: Int = ColumnGuess.secretKeys.contains(other) ? 2 : 1
+                return !used.contains(other) && abs(key.count - other.count) <= limit
+                    && Spelling.distance(Array(key), Array(other)) <= limit
                     && suits(name, assignment.target)
             }
             guard let name = meant?.0 else { continue }
@@ -196,7 +200,7 @@ struct JSONSample {
         if target.isOutcome { return values.contains(where: StatusWords.isStatus) }
         return switch target.parameter {
         case EventParameter.uniqueID, "start_time": true
-        case "stop_time": hints.isStop
+        case "stop_time": hints.isStop || hints.isModification
         case EventParameter.notes:
             NotesObject.decidesOutcome(target.member ?? "") && (hints.isError || hints.isSuccess)
         case let parameter where RunDuration.isTarget(parameter): hints.durationTarget != nil

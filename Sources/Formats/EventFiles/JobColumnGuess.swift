@@ -14,7 +14,7 @@ struct JobColumnGuess {
             ]
         ),
         (
-            3,
+            weak,
             [
                 "source", "table", "dataset", "event", "entity", "kind", "category", "project",
                 "agent",
@@ -37,6 +37,8 @@ struct JobColumnGuess {
     private static let progressWords: Set<String> = ["current", "last", "latest", "final", "next"]
     /// With fewer points, the log is more likely that of a single job.
     private static let enough: Int = 2
+    /// The points of a header that names a job only in some logs.
+    private static let weak: Int = 3
     /// A header with so many points says that it names the job.
     private static let plain: Int = 7
 
@@ -104,15 +106,17 @@ struct JobColumnGuess {
             }.flatMap { word.hasSuffix("ed") ? nil : $0.points }
         }
         let last: String = words.last ?? ""
+        let isOther = words.contains {
+            otherSubjects.contains($0)
+                || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
+        }
         if let points = known(last) {
+            // A `trigger_source` or `user_agent` is a circumstance of a run.
+            guard points > weak || !isOther else { return nil }
             guard points >= plain || progressWords.isDisjoint(with: words) && words.count < 4 else {
                 return nil
             }
             return ending.isEmpty && isNamed ? max(points, 6) : points - (endings[ending] ?? 0)
-        }
-        let isOther = words.contains {
-            otherSubjects.contains($0)
-                || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
         }
         guard !isOther, !words.contains("id"), ending != "id", ending != "path",
             !hints.names("host_name"), !hints.names("file_name")
@@ -132,13 +136,15 @@ struct JobColumnGuess {
         let prose: Int = filled.count {
             $0.count > 64 || $0.count { $0 == " " } > 4 || $0.contains("@") || isAddress($0)
         }
-        // `14.2 MB` is a quantity, but `01_stg` a name.
-        let quantities: Int = filled.count {
-            let unit = $0.drop { $0.isNumber || $0 == "." }.drop { $0 == " " }
-            return $0.first?.isNumber == true && unit.count <= 3
-                && unit.allSatisfy { $0.isASCII && $0.isLetter }
+        // `21 °C` and `512MB` are quantities, but `01_stg` is a name.
+        let quantities: Int = filled.count { cell in
+            let unit = cell.trimmingPrefix("-").drop { $0.isNumber || $0 == "." }
+            guard cell.trimmingPrefix("-").first?.isNumber == true else { return false }
+            return unit.first == " "
+                ? unit.count <= 4 : unit.count <= 3 && unit.allSatisfy { $0.isASCII && $0.isLetter }
         }
-        guard 2 * quantities <= filled.count else { return -plain }
+        // `01etl` looks like a quantity too, so a header that plainly names the job still wins.
+        guard 2 * quantities <= filled.count else { return enough - plain }
         let form: Int =
             (2 * prose > filled.count ? -3 : 0) + (10 * filled.count < 9 * cells.count ? -5 : 0)
         guard cells.count > 2 else { return form }

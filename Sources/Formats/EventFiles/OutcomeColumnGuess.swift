@@ -117,26 +117,17 @@ struct OutcomeColumnGuess {
                 "Runs with “\(stopped.abbreviated)” count as failed. If they should not, leave out outcome=."
             if !doubts.contains(doubt) { doubts.append(doubt) }
         }
-        return doubts + unknownStatuses(uses)
+        return doubts + unknownStatuses(in: uses.filter { $0.target == "outcome" }.map(\.column))
     }
 
     /// Only the file can say that such runs have failed, and to change it later changes derived ids.
-    private func unknownStatuses(_ uses: [(target: String, column: Int)]) -> [String] {
-        let statuses = uses.filter { $0.target == "outcome" }.map(\.column)
-        let errors =
-            deciding.filter { hints[$0].isError && !uses.map(\.column).contains($0) }
-            + uses.filter { ["notes.error", "notes.errors"].contains($0.target) }.map(\.column)
-        let unknown = rows.filter { row in
-            !errors.contains { reportsError(row[$0]) }
-                && !statuses.contains { StatusWords.outcome(ofJob: row[$0]) != nil }
-        }
-        .flatMap { row in statuses.map { row[$0] } }
-        .filter { $0.contains(where: \.isLetter) && !StatusWords.isStatus($0) }
-        guard !unknown.isEmpty else { return [] }
-        let words = Set(unknown).sorted()
+    private func unknownStatuses(in columns: [Int]) -> [String] {
+        let words = Set(rows.flatMap { row in columns.map { row[$0] } })
+            .filter { $0.contains(where: \.isLetter) && !StatusWords.isStatus($0) }.sorted()
+        guard !words.isEmpty else { return [] }
         let named = words.prefix(5).map { "“\($0.abbreviated)”" }.joined(separator: ", ")
         return [
-            "Runs with \(named)\(words.count > 5 ? " and more" : "") count as ok. If they failed, write “failed” in the file before the first import."
+            "Unknown statuses fail no run: \(named)\(words.count > 5 ? " and more" : ""). If one should, replace it with “failed” in the file before the first import."
         ]
     }
 
@@ -182,7 +173,7 @@ struct OutcomeColumnGuess {
     }
 
     /// Whether a good run has no value in the column of ends, and every row without one has a known status.
-    /// A status that is not known counts as good if it also stands beside an end.
+    /// A status that is not known counts as good if it mostly stands beside an end.
     func hasFinishedRuns(without end: Int) -> Bool {
         let statuses = columns.filter { hasJobStatus($0) || hints[$0].isSuccess && isRunFlag($0) }
         func words(hasEnd: Bool) -> [[String]] {
@@ -190,9 +181,11 @@ struct OutcomeColumnGuess {
                 statuses.map { row[$0] }.filter { !$0.isEmpty }
             }
         }
-        let (open, ended) = (words(hasEnd: false), Set(words(hasEnd: true).joined()))
+        let (open, ended) = (words(hasEnd: false), words(hasEnd: true))
         func isGood(_ word: String) -> Bool {
-            StatusWords.isGood(word) || ended.contains(word) && !StatusWords.isStatus(word)
+            StatusWords.isGood(word)
+                || !StatusWords.isStatus(word)
+                    && ended.count { $0.contains(word) } > open.count { $0.contains(word) }
         }
         return open.contains { $0.contains(where: isGood) }
             && open.allSatisfy { $0.contains { isGood($0) || StatusWords.isStatus($0) } }

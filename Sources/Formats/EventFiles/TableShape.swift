@@ -76,7 +76,7 @@ struct TableShape {
         {
             let line = sample.text.line(at: best.all[later.startIndex - 1].end)
             doubts = [
-                "From line \(line) on, rows have \(first.cells.count) cells instead of \(width), and are refused because columns may have moved. Copy them into a second file, under a header that names their cells, and import it with the same job's name."
+                "From line \(line) on, rows have \(first.cells.count) cells instead of \(width), and are refused because cells may have moved. If the log's columns changed there, copy these rows into a second file, under a header that names their cells, and import it with the same job's name."
             ]
         }
     }

@@ -79,14 +79,17 @@ struct TimeColumnGuess {
         let name = start.map(shown).joined(separator: " with ")
         let length = sources.first { RunDuration.isTarget($0.key) }.map { shown($0.value[0]) }
         // A time that is named as the start leaves open only whether another one is the end.
-        if start[0] == statedStart || hints[start[0]].isStart,
-            stop != nil || length != nil || others.isEmpty
-        {
-            return []
-        }
+        let isEndKnown: Bool =
+            stop.map { $0.contains { $0 == statedStop || hints[$0].isStop } }
+            ?? (length != nil || others.isEmpty)
+        if start[0] == statedStart || hints[start[0]].isStart, isEndKnown { return [] }
         if stop == start, let length {
+            let hasBlanks: Bool = sources.contains { target, columns in
+                RunDuration.isTarget(target)
+                    && rows.contains { ForeignTime.isBlank($0[columns[0]]) }
+            }
             return [
-                "\(name) is taken as the end of a run that took \(length). If it is the start, leave out stop_time.\(choice)"
+                "\(name) is taken as the end of a run that took \(length). If it is the start, leave out stop_time\(hasBlanks ? " and use --set duration=0s" : "").\(choice)"
             ]
         }
         if let stop {

@@ -31,7 +31,7 @@ def log_of(**columns):
         ({"mode": ["online", "offline"], "exit_code": [0, 0]}, "2 ok, 0 failed"),
         ({"status": ["success", "error"], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"success": [False, True], "duration": ["", ""]}, "1 ok, 1 failed"),
-        ({"status": ["COMPLETED", "CACHED", "CACHED"], "duration": ["5s", "7s", "-"]}, "3 ok, 0 failed"),
+        ({"status": ["COMPLETED"] * 4 + ["CACHED"] * 3, "duration": ["5s"] * 6 + ["-"]}, "7 ok, 0 failed"),
         ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
     ],
 )
@@ -52,8 +52,10 @@ def test_outcomes(append, columns, outcomes):
         ({"type": ["512MB", "0.5 GB"] * 2}, False),
         ({"type": ["21 °C", "-5 dB"] * 2}, False),
         ({"job": ["01etl", "02dwh"] * 2}, True),
-        ({"name": [f"{step} ({number})" for step in ("trim", "align") for number in range(10)]}, True),
-        ({"name": [f"{job}_202611{day:02}" for job in ("Orders", "Stock") for day in range(1, 11)]}, False),
+        ({"step": ["01_stg", "02_dw", "1-raw"] * 2}, True),
+        ({"step": ["1.抽出", "2.変換"] * 2}, True),
+        ({"source": ["shop", "crm"] * 2}, True),
+        ({"trigger_source": ["cron", "manual"] * 2}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
@@ -128,27 +130,26 @@ def test_the_column_that_makes_a_row_too_long_is_named(append):
         assert "To record line 3, shorten its output" in append(log, *suggested(append, log), *more, code=1).stderr
 
 
-@pytest.mark.parametrize(
-    ("name", "times", "is_end"),
-    [
-        ("upd", ("24 08:21", "24 09:02", "24 10:07"), True),
-        ("timestamp", ("24 08:21", "24 09:02", "24 10:07"), True),
-        ("valid_until", ("25 08:21", "26 09:02", "27 10:07"), False),
-        ("deadline", ("24 08:20", "24 09:20", "24 10:20"), False),
-        ("data_as_of", ("24 07:21", "24 09:02", "24 10:07"), False),
-    ],
-)
-def test_a_time_soon_after_each_start_is_the_end(append, name, times, is_end):
-    log = f"start,{name}\n" + "".join(f"2026-11-24 {8 + row:02}:00,2026-11-{time}\n" for row, time in enumerate(times))
-    said = append(log, code=1).stderr
-    assert (f"stop_time={name}" in said) == ("is taken to last from start" in said) == is_end
-    assert (f"Other times: {name}" in said) != is_end
+def test_a_time_that_may_be_the_end_is_pointed_out(append):
+    log = "start,{}\n2026-11-24 08:00,2026-11-24 08:21\n"
+    assert "Other times: seen" in append(log.format("seen"), code=1).stderr
+    said = append(log.format("upd"), code=1).stderr
+    assert "stop_time=upd" in said and "is taken to last from start" in said
+
+
+def test_runs_without_a_duration_stay_finished_if_their_time_is_the_start(append):
+    assert "leave out stop_time and use --set duration=0s" in append(log_of(took=["5s", "7s", None]), code=1).stderr
 
 
 def test_unknown_statuses_are_named_before_the_first_import(append):
     said = append(log_of(status=["ok", "no_link", "failed", "no_link"]), code=1).stderr
-    assert "Runs with “no_link” count as ok. If they failed, write “failed”" in said
-    assert "count as ok" not in append(log_of(status=["ok", "failed", "running"]), code=1).stderr
+    assert "Unknown statuses fail no run: “no_link”. If one should, replace it" in said
+    assert "Unknown" not in append(log_of(status=["ok", "failed", "running"]), code=1).stderr
+
+
+def test_an_unknown_status_that_mostly_lacks_an_end_stays_running(append):
+    log = log_of(status=["done", "active", "active", "active"], duration=["5s", "7s", "", ""]).replace('"at"', '"started"')
+    assert "2 ok, 0 failed, 2 running" in append(log, *suggested(append, log), "--dry-run").stdout
 
 
 def test_quantities_are_not_offered_as_names(append):
@@ -181,15 +182,15 @@ def test_a_mistyped_member_changes_no_event(append):
 @pytest.mark.parametrize(
     ("use", "code"),
     [
-        *((use, 1) for use in ("=pasword", "=emial", "stop_time=finshed_at", "host_name=hostnme", "duration=tok")),
+        *((use, 1) for use in ("=pasword", "=emial", "stop_time=finshed_at", "host_name=hostnme", "duration=elapsd", "=passwd")),
         *((use, 1) for use in ("outcome=job_staus", "unique_id=rnu_id", "script_name=stgae", "notes.error=fehelr")),
         *((use, 0) for use in ("outcome=state", "host_name=host", "notes.error=reason", "notes.cause=error")),
-        *((use, 0) for use in ("stop_time=completed_at", "stop_time=end_time", "notes.remark=note", "=send_tile2")),
+        *((use, 0) for use in ("stop_time=completed_at", "stop_time=end_time", "notes.remark=note", "notes.error=error", "unique_id=id")),
     ],
 )
 def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
     members = {"password": "x", "fehler": 0, "stage": "load", "cost": 3, "region": "eu", "errors": 0, "hostname": "h"}
-    members |= {"email": "a@b.test", "took": 4, "job_status": "failed", "run_id": "r1", "completed": False, "node": "n"}
+    members |= {"email": "a@b.test", "elapsed": 4, "pid": 7, "job_status": "failed", "run_id": "r1", "completed": False, "node": "n"}
     log = json.dumps([{"at": "2026-11-24 08:00", "finished_at": "2026-11-24 08:05", "send_time": "2026-11-24 08:01", **members}])
     flags = [word for name in ("script", "host", "file") for word in ("--set", f"{name}_name=A")]
     flags += ["--derive-id", "--other-to-notes"]

@@ -49,6 +49,14 @@ def test_a_column_that_is_left_out_later_is_noticed(append):
     assert SEEN in append(log, *flags_for("script_name=job,=size")).stderr
 
 
+def test_a_changed_row_is_noticed_among_rows_that_are_already_there(append):
+    runs = runs_of("Partly", (8, 9, 10))
+    append(table(runs[:2]), *flags_for())
+    assert SEEN not in append(table(runs), *flags_for()).stderr
+    runs[1]["size"] = "8"
+    assert f"line 3 {SEEN}" in append(table(runs), *flags_for()).stderr
+
+
 def test_other_runs_at_the_same_time_are_no_earlier_import(append):
     steps = runs_of("Steps", (8, 8))
     steps[1]["size"] = "8"

@@ -63,7 +63,7 @@ struct AppendRun: ~Copyable {
         totals.skipped = reader.skippedRows
         rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
-        if rows.areAllNew, start.nextLine <= 1, failure == nil {
+        if start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
         }
         if failure != nil { countRest() }
@@ -88,7 +88,7 @@ struct AppendRun: ~Copyable {
             totals.events > 0
         {
             tell(
-                "events that were recorded earlier keep their dates. If those were misread, post "
+                "rows that are already there keep their dates. If those were misread, post "
                     + "the events again with dates such as 2026-11-02")
         }
         rows.explainEarlierEvents(application: plan.application)
@@ -225,7 +225,7 @@ struct AppendRun: ~Copyable {
         case .unreadable(let reason): report(event.line, reason)
         case .recorded(_, let isRevision):
             rows.add(event, isRevision: isRevision)
-            earlier.add(event, order: plan.requestOrder)
+            if !isRevision { earlier.add(event, order: plan.requestOrder) }
         case .duplicate: rows.add(event, isDuplicate: true)
         default: break
         }

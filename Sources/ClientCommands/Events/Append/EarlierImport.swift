@@ -11,7 +11,7 @@ struct EarlierImport {
     private static let candidateLimit: Int = 500
     private static let names: [StaticString] = ["script_name", "host_name", "file_name"]
 
-    /// The first and the last row. One of them is the oldest, in whichever order the log is written.
+    /// The first and the last new row. One of them is the oldest, in whichever order the log is written.
     private var samples: [(event: FileEvent, order: DateOrder?)] = []
 
     /// `order`: that of the request which carried the event.
@@ -59,8 +59,9 @@ struct EarlierImport {
             .map { try JSONAnswer(Array($0)) }
         let ids = others.map { $0.text("unique_id", $0.document.root) }
         // A row that is already there would not be recorded again.
-        if isDryRun, ids.contains(own.text("unique_id", data)) { return nil }
-        for (id, other) in zip(ids, others) where !rows.has(id: id) {
+        let ownID = own.text("unique_id", data)
+        if isDryRun, ids.contains(ownID) { return nil }
+        for (id, other) in zip(ids, others) where id != ownID && !rows.has(id: id) {
             func text(_ name: StaticString) -> String { other.text(name, other.document.root) }
             guard text("application") == own.text("application", data) else { continue }
             let changed = names.filter { text($0) != own.text($0, data) }

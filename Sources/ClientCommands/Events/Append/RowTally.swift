@@ -266,9 +266,6 @@ struct RowTally {
 
     // MARK: Results
 
-    /// Whether no row was recorded before this import under the id that it has now.
-    var areAllNew: Bool { !hasKnownRows && replacedCount == 0 }
-
     /// Whether a row has this id, which has no escapes in JSON.
     func has(id: String) -> Bool { starts[Array("\"\(id)\"".utf8)[...].hashValue] != nil }
 
