@@ -171,7 +171,7 @@ struct ScriptTables {
     }
 
     private static func oneLine(_ message: String) -> String {
-        message.split(whereSeparator: \.isNewline).joined(separator: " ")
+        message.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
     /// With its zone, if that is not the one of the other times.

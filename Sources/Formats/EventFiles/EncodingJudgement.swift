@@ -129,7 +129,7 @@ private enum ProbableEncoding {
             best.name = "cp932"
         } else if case let choices = choices(head), !choices.isEmpty {
             return "is not UTF-8. Use the flag whose sample is right: "
-                + choices.joined(separator: ", ")
+                + choices.joined(separator: ", ") + ". If none is, `iconv -l` lists other encodings"
         }
         let sample = sample(head, best.name).map { " (sample: “\($0)”)" } ?? ""
         return "is not UTF-8 but probably \(best.name)\(sample): use --encoding \(best.name)"

@@ -197,14 +197,19 @@ struct JSONSample {
     private func suits(_ name: String, _ target: ColumnTarget?) -> Bool {
         guard let target else { return true }
         let (hints, values) = (ColumnHints(name), objects.compactMap { $0[name] })
-        if target.isOutcome { return values.contains(where: StatusWords.isStatus) }
+        if target.isOutcome {
+            return hints.isStatus || values.contains(where: StatusWords.isStatus)
+        }
         return switch target.parameter {
         case EventParameter.uniqueID, "start_time": true
         case "stop_time": hints.isStop || hints.isModification
         case EventParameter.notes:
-            NotesObject.decidesOutcome(target.member ?? "") && (hints.isError || hints.isSuccess)
+            NotesObject.decidesOutcome(target.member ?? "")
+                && (hints.isError || hints.isSuccess || hints.decidesOutcome)
         case let parameter where RunDuration.isTarget(parameter): hints.durationTarget != nil
-        default: values.contains { $0.contains(where: \.isLetter) && !StatusWords.isStatus($0) }
+        default:
+            hints.names(target.parameter)
+                || values.contains { $0.contains(where: \.isLetter) && !StatusWords.isStatus($0) }
         }
     }
 

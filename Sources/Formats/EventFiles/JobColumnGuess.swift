@@ -14,7 +14,7 @@ struct JobColumnGuess {
             ]
         ),
         (
-            weak,
+            3,
             [
                 "source", "table", "dataset", "event", "entity", "kind", "category", "project",
                 "agent",
@@ -31,14 +31,14 @@ struct JobColumnGuess {
         "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
         "uuid", "guid", "commit", "branch", "application", "env", "environment", "trigger",
         "severity", "status", "state", "result", "count", "size", "version", "url", "preview",
-        "prompt", "dir", "directory", "folder",
+        "prompt", "content", "dir", "directory", "folder",
     ]
-    /// With these, a step says how far a run got, as in `current_stage`.
-    private static let progressWords: Set<String> = ["current", "last", "latest", "final", "next"]
+    /// With these, a header is about the course of a run, as `current_stage` and `trigger_source` are.
+    private static let circumstances: Set<String> = [
+        "current", "last", "latest", "final", "next", "trigger", "version",
+    ]
     /// With fewer points, the log is more likely that of a single job.
     private static let enough: Int = 2
-    /// The points of a header that names a job only in some logs.
-    private static let weak: Int = 3
     /// A header with so many points says that it names the job.
     private static let plain: Int = 7
 
@@ -106,17 +106,15 @@ struct JobColumnGuess {
             }.flatMap { word.hasSuffix("ed") ? nil : $0.points }
         }
         let last: String = words.last ?? ""
-        let isOther = words.contains {
-            otherSubjects.contains($0)
-                || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
-        }
         if let points = known(last) {
-            // A `trigger_source` or `user_agent` is a circumstance of a run.
-            guard points > weak || !isOther else { return nil }
-            guard points >= plain || progressWords.isDisjoint(with: words) && words.count < 4 else {
+            guard points >= plain || circumstances.isDisjoint(with: words) && words.count < 4 else {
                 return nil
             }
             return ending.isEmpty && isNamed ? max(points, 6) : points - (endings[ending] ?? 0)
+        }
+        let isOther = words.contains {
+            otherSubjects.contains($0)
+                || $0.hasSuffix("s") && otherSubjects.contains("\($0.dropLast())")
         }
         guard !isOther, !words.contains("id"), ending != "id", ending != "path",
             !hints.names("host_name"), !hints.names("file_name")
@@ -140,8 +138,9 @@ struct JobColumnGuess {
         let quantities: Int = filled.count { cell in
             let unit = cell.trimmingPrefix("-").drop { $0.isNumber || $0 == "." }
             guard cell.trimmingPrefix("-").first?.isNumber == true else { return false }
-            return unit.first == " "
-                ? unit.count <= 4 : unit.count <= 3 && unit.allSatisfy { $0.isASCII && $0.isLetter }
+            let symbol = unit.trimmingPrefix(" ")
+            return symbol.count <= 3
+                && symbol.allSatisfy { $0.isASCII && $0.isLetter || "°µ%/".contains($0) }
         }
         // `01etl` looks like a quantity too, so a header that plainly names the job still wins.
         guard 2 * quantities <= filled.count else { return enough - plain }

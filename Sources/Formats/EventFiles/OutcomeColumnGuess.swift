@@ -175,7 +175,9 @@ struct OutcomeColumnGuess {
     /// Whether a good run has no value in the column of ends, and every row without one has a known status.
     /// A status that is not known counts as good if it mostly stands beside an end.
     func hasFinishedRuns(without end: Int) -> Bool {
-        let statuses = columns.filter { hasJobStatus($0) || hints[$0].isSuccess && isRunFlag($0) }
+        let statuses = columns.filter {
+            hasJobStatus($0) || hints[$0].isSuccess && hints[$0].isAboutRun && isFlag($0)
+        }
         func words(hasEnd: Bool) -> [[String]] {
             rows.filter { ForeignTime.isBlank($0[end]) != hasEnd }.map { row in
                 statuses.map { row[$0] }.filter { !$0.isEmpty }

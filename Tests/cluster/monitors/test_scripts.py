@@ -371,7 +371,7 @@ class Endings:
         for run in (Run("Late", now - HOUR), late):
             server.append([run.event()])
         text = " ".join(command(server, "scripts", "show", "Late").split())
-        assert "A run on fms-01 failed, which was reported after a later one had succeeded: disk full" in text
+        assert "A run on fms-01 that started before the last good one failed: disk full" in text
         assert "\ufffd" not in text
 
     @pytest.mark.parametrize(("minutes", "problems"), [((39, 30, -30), []), ((400, 300, -200), ["overdue"])])

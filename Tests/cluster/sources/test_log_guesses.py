@@ -32,6 +32,7 @@ def log_of(**columns):
         ({"status": ["success", "error"], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"success": [False, True], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"status": ["COMPLETED"] * 4 + ["CACHED"] * 3, "duration": ["5s"] * 6 + ["-"]}, "7 ok, 0 failed"),
+        ({"outcome": ["accepted", "accepted", "rejected"], "mutant_failed": [True, True, False]}, "2 ok, 1 failed"),
         ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
     ],
 )
@@ -53,9 +54,11 @@ def test_outcomes(append, columns, outcomes):
         ({"type": ["21 °C", "-5 dB"] * 2}, False),
         ({"job": ["01etl", "02dwh"] * 2}, True),
         ({"step": ["01_stg", "02_dw", "1-raw"] * 2}, True),
-        ({"step": ["1.抽出", "2.変換"] * 2}, True),
+        ({"step": ["01 抽出", "2. 変換"] * 2}, True),
+        ({"output_table": ["orders", "stock"] * 2}, True),
         ({"source": ["shop", "crm"] * 2}, True),
         ({"trigger_source": ["cron", "manual"] * 2}, False),
+        ({"content_type": ["text/html", "text/csv"] * 2}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
@@ -147,6 +150,20 @@ def test_unknown_statuses_are_named_before_the_first_import(append):
     assert "Unknown" not in append(log_of(status=["ok", "failed", "running"]), code=1).stderr
 
 
+@pytest.mark.parametrize(("statuses", "is_said"), [(["ok", None, "failed", ""], True), (["failed", None, "", ""], False)])
+def test_a_missing_status_is_pointed_out_if_good_runs_have_one(append, statuses, is_said):
+    log = log_of(status=statuses, id=[f"check_error_rate_{number}" for number in range(4)])
+    flags = [*suggested(append, log), "--columns", "start_time=at,outcome=status", "--derive-id", "--dry-run"]
+    warnings = append(log, *flags).stderr
+    assert ("a missing status as ok (2 rows" in warnings) == ("check these" in warnings) == is_said
+    assert "reports a failure" not in warnings
+
+
+def test_the_success_of_one_step_does_not_finish_a_run(append):
+    log = log_of(download_ok=[True] * 3, duration=["5s", "7s", ""]).replace('"at"', '"started"')
+    assert "duration=0s" not in suggested(append, log)
+
+
 def test_an_unknown_status_that_mostly_lacks_an_end_stays_running(append):
     log = log_of(status=["done", "active", "active", "active"], duration=["5s", "7s", "", ""]).replace('"at"', '"started"')
     assert "2 ok, 0 failed, 2 running" in append(log, *suggested(append, log), "--dry-run").stdout
@@ -182,7 +199,7 @@ def test_a_mistyped_member_changes_no_event(append):
 @pytest.mark.parametrize(
     ("use", "code"),
     [
-        *((use, 1) for use in ("=pasword", "=emial", "stop_time=finshed_at", "host_name=hostnme", "duration=elapsd", "=passwd")),
+        *((use, 1) for use in ("=pasword", "=emial", "stop_time=finshed_at", "host_name=hostnme", "duration=elapsd", "=passwd", "notes.exit_code=exit_cod")),
         *((use, 1) for use in ("outcome=job_staus", "unique_id=rnu_id", "script_name=stgae", "notes.error=fehelr")),
         *((use, 0) for use in ("outcome=state", "host_name=host", "notes.error=reason", "notes.cause=error")),
         *((use, 0) for use in ("stop_time=completed_at", "stop_time=end_time", "notes.remark=note", "notes.error=error", "unique_id=id")),
@@ -190,7 +207,7 @@ def test_a_mistyped_member_changes_no_event(append):
 )
 def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
     members = {"password": "x", "fehler": 0, "stage": "load", "cost": 3, "region": "eu", "errors": 0, "hostname": "h"}
-    members |= {"email": "a@b.test", "elapsed": 4, "pid": 7, "job_status": "failed", "run_id": "r1", "completed": False, "node": "n"}
+    members |= {"email": "a@b.test", "elapsed": 4, "pid": 7, "exit_code": 0, "job_status": "failed", "run_id": "r1", "completed": False, "node": "n"}
     log = json.dumps([{"at": "2026-11-24 08:00", "finished_at": "2026-11-24 08:05", "send_time": "2026-11-24 08:01", **members}])
     flags = [word for name in ("script", "host", "file") for word in ("--set", f"{name}_name=A")]
     flags += ["--derive-id", "--other-to-notes"]

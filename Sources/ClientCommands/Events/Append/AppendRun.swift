@@ -63,7 +63,8 @@ struct AppendRun: ~Copyable {
         totals.skipped = reader.skippedRows
         rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
-        if start.nextLine <= 1, failure == nil {
+        // Most rows of a growing log are already there, unless its flags have changed.
+        if totals.recorded > totals.duplicates, start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
         }
         if failure != nil { countRest() }

@@ -30,6 +30,9 @@ struct RowTally {
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
     /// By the member, the outcome and the first word.
     private var unknownStatuses: [String: Finding] = [:]
+    /// Rows that count as ok and have no status. They are remarkable only if another row has a good one.
+    private var withoutStatus: Finding?
+    private var hasGoodStatus: Bool = false
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
@@ -48,7 +51,7 @@ struct RowTally {
     private var hasOwnUpdatedIn: Bool = false
     /// What `--columns` would need to judge the statuses that decide nothing.
     private var statusAdvice: String = ""
-    /// The same for numbers. It does not apply if another row has a success of HTTP, which is no exit code.
+    /// What `--columns` would need to judge numbers as exit codes, unless a row has a success of HTTP.
     private var exitCodeAdvice: String?
     private var hasHTTPSuccess: Bool = false
     private var movedID: Finding?
@@ -77,7 +80,7 @@ struct RowTally {
             notes: bytes.span.extracting(notes.map { document[$0].range } ?? 0..<0),
             hasStopTime: member("stop_time") != nil)
         outcomes[Int(decision.outcome.rawValue)] += 1
-        if decision.reason == nil || decision.reason?.rule != .stated && hasColumns, let notes {
+        if decision.reason == nil || decision.reason?.rule != .stated && hasColumns {
             inspect(notes, of: bytes, decision.outcome, line: event.line)
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -128,14 +131,21 @@ struct RowTally {
 
     /// Looks for members that say something else than the outcome.
     private mutating func inspect(
-        _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
+        _ notes: Int?, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
     ) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        var all = document.elements(of: notes).flatMap { members(of: $0, bytes) }.filter {
+        let objects: [Int] = notes.map { document.elements(of: $0) } ?? []
+        var all = objects.flatMap { members(of: $0, bytes) }.filter {
             !"[{".contains($0.text.first ?? "[")
         }
         let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
         all.removeAll(where: \.isNested)
+        if outcome == .ok, hasColumns,
+            !all.contains(where: { [.status, .success].contains(kind(of: $0.name)) })
+        {
+            withoutStatus = withoutStatus ?? Finding(line: line, text: "a missing status as ok")
+            withoutStatus?.count += 1
+        }
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
@@ -157,6 +167,7 @@ struct RowTally {
                     ? isTrue || StatusWords.isGood(text) || isHTTPSuccess
                     : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
+                hasGoodStatus = hasGoodStatus || agrees && outcome == .ok && kind == .status
                 guard !agrees else { continue }
                 noteAdvice(on: name, text, countedAs: outcome)
                 let cause = outcome == .failed ? " for the error beside it" : ""
@@ -164,7 +175,7 @@ struct RowTally {
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
-            } else if hasColumns, text.utf8.count <= 200 || Self.isResult(name),
+            } else if hasColumns, !Self.isID(name), text.utf8.count <= 200 || Self.isResult(name),
                 OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
             {
                 failures.append((name, text))
@@ -217,6 +228,9 @@ struct RowTally {
 
     /// A failure in `execution_result` is worth a warning even beside the status `completed`.
     private static func isResult(_ name: String) -> Bool { name.lowercased().hasSuffix("result") }
+
+    /// An id such as `check_error_rate_7` reports nothing.
+    private static func isID(_ name: String) -> Bool { "_\(name.lowercased())".hasSuffix("_id") }
 
     private static func lastName(of path: String) -> String {
         String(path.split(separator: ".").last ?? "")
@@ -335,8 +349,11 @@ struct RowTally {
         func rows(_ finding: Finding) -> String {
             "\(Counted.text(finding.count, "row")), first in line \(finding.line)"
         }
-        let statuses = sorted(unknownStatuses).map {
+        var statuses = sorted(unknownStatuses).map {
             "\($0.isEmpty ? "further values" : $1.text) (\(rows($1)))"
+        }
+        if hasGoodStatus, let withoutStatus {
+            statuses.insert("\(withoutStatus.text) (\(rows(withoutStatus)))", at: 0)
         }
         if !statuses.isEmpty {
             Warnings.print(

@@ -35,7 +35,7 @@ enum FindingText {
                 case (true, true): "\(cause.count) runs failed\(latest)"
                 case (false, false): "The last finished run\(host) failed"
                 case (false, true):
-                    "A run\(host) failed, which was reported after a later one had succeeded"
+                    "A run\(host) that started before the last good one failed"
                 }
             guard let failureMessage, !failureMessage.isEmpty else { return "\(failed)." }
             return "\(failed): \(failureMessage)"
