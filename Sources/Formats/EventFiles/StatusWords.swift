@@ -4,7 +4,7 @@ package import Records
 package enum StatusWords {
     private static let good: Set<String> = [
         "ok", "okay", "success", "successful", "succeeded", "completed", "complete", "done",
-        "finished", "accepted",
+        "finished",
         "passed", "pass", "info", "information", "debug", "true", "erfolg", "erfolgreich", "fertig",
         "succès", "réussi", "sucesso", "concluído", "concluido", "éxito", "exito", "exitoso",
         "completado", "successo", "geslaagd", "成功", "성공",

@@ -32,7 +32,6 @@ def log_of(**columns):
         ({"status": ["success", "error"], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"success": [False, True], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"status": ["COMPLETED"] * 4 + ["CACHED"] * 3, "duration": ["5s"] * 6 + ["-"]}, "7 ok, 0 failed"),
-        ({"outcome": ["accepted", "accepted", "rejected"], "mutant_failed": [True, True, False]}, "2 ok, 1 failed"),
         ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
     ],
 )
@@ -150,13 +149,28 @@ def test_unknown_statuses_are_named_before_the_first_import(append):
     assert "Unknown" not in append(log_of(status=["ok", "failed", "running"]), code=1).stderr
 
 
-@pytest.mark.parametrize(("statuses", "is_said"), [(["ok", None, "failed", ""], True), (["failed", None, "", ""], False)])
-def test_a_missing_status_is_pointed_out_if_good_runs_have_one(append, statuses, is_said):
-    log = log_of(status=statuses, id=[f"check_error_rate_{number}" for number in range(4)])
-    flags = [*suggested(append, log), "--columns", "start_time=at,outcome=status", "--derive-id", "--dry-run"]
-    warnings = append(log, *flags).stderr
-    assert ("a missing status as ok (2 rows" in warnings) == ("check these" in warnings) == is_said
-    assert "reports a failure" not in warnings
+@pytest.mark.parametrize(
+    ("columns", "said"),
+    [
+        ({"status": ["ok", None, "failed", "ok"]}, "an empty status as ok (1 row, first in line 1)"),
+        ({"status": ["", "ok", "ok"], "level": ["INFO"] * 3}, "an empty status as ok (1 row"),
+        ({"success": [True, None, False]}, "an empty success as ok (1 row"),
+        ({"status": ["failed", None, ""]}, None),
+        ({"result": ["done", None, None]}, None),
+    ],
+)
+def test_an_empty_status_is_pointed_out_if_most_good_runs_have_one(append, columns, said):
+    log = log_of(**columns)
+    warnings = append(log, *suggested(append, log), "--dry-run").stderr
+    assert said in warnings if said else "check these" not in warnings
+
+
+def test_an_empty_status_is_pointed_out_only_once(append):
+    log = "at,job,status\n2026-11-24 08:00,Blank,\n2026-11-24 09:00,Blank,ok\n2026-11-24 10:00,Blank,ok\n"
+    flags = suggested(append, log)
+    assert "an empty status as ok (1 row, first in line 2)" in append(log, *flags).stderr
+    assert "empty" not in append(log, *flags).stderr
+    assert "(1 row, first in line 5)" in append(log + "2026-11-24 11:00,Blank,\n", *flags).stderr
 
 
 def test_the_success_of_one_step_does_not_finish_a_run(append):

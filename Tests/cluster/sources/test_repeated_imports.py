@@ -49,21 +49,6 @@ def test_a_column_that_is_left_out_later_is_noticed(append):
     assert SEEN in append(log, *flags_for("script_name=job,=size")).stderr
 
 
-def test_a_renamed_job_is_noticed_although_a_row_keeps_its_id(append):
-    runs = runs_of("Partly", (8, 9, 10))
-    runs[0]["job"] = ""
-    name = ("--set", "script_name=Whole")
-    append(table(runs), *flags_for(), *name)
-    done = append(table(runs), *flags_for(), *name, "--columns", "start_time=at")
-    assert SEEN in done.stderr and "2 recorded, 1 already there" in done.stdout
-
-
-def test_growing_logs_of_two_hosts_are_not_compared_each_time(append):
-    for hours in ((8,), (8, 9), (8, 9, 10)):
-        said = [append(table(runs_of("Fleet", hours)), *flags_for(host=host)).stderr for host in ("web1", "web2")]
-        assert len(hours) == 1 or SEEN not in "".join(said)
-
-
 def test_other_runs_at_the_same_time_are_no_earlier_import(append):
     steps = runs_of("Steps", (8, 8))
     steps[1]["size"] = "8"

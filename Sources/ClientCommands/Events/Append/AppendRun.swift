@@ -63,8 +63,7 @@ struct AppendRun: ~Copyable {
         totals.skipped = reader.skippedRows
         rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
-        // Most rows of a growing log are already there, unless its flags have changed.
-        if totals.recorded > totals.duplicates, start.nextLine <= 1, failure == nil {
+        if rows.areAllNew, start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
         }
         if failure != nil { countRest() }
@@ -226,7 +225,7 @@ struct AppendRun: ~Copyable {
         case .unreadable(let reason): report(event.line, reason)
         case .recorded(_, let isRevision):
             rows.add(event, isRevision: isRevision)
-            if !isRevision { earlier.add(event, order: plan.requestOrder) }
+            earlier.add(event, order: plan.requestOrder)
         case .duplicate: rows.add(event, isDuplicate: true)
         default: break
         }

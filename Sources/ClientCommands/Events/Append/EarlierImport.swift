@@ -11,7 +11,7 @@ struct EarlierImport {
     private static let candidateLimit: Int = 500
     private static let names: [StaticString] = ["script_name", "host_name", "file_name"]
 
-    /// The first and the last row that was added. One of them is the oldest, in whichever order the log is written.
+    /// The first and the last row. One of them is the oldest, in whichever order the log is written.
     private var samples: [(event: FileEvent, order: DateOrder?)] = []
 
     /// `order`: that of the request which carried the event.

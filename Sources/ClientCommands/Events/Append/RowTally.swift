@@ -30,9 +30,7 @@ struct RowTally {
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
     /// By the member, the outcome and the first word.
     private var unknownStatuses: [String: Finding] = [:]
-    /// Rows that count as ok and have no status. They are remarkable only if another row has a good one.
-    private var withoutStatus: Finding?
-    private var hasGoodStatus: Bool = false
+    private var missingStatuses: MissingStatuses = .init()
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
@@ -81,7 +79,10 @@ struct RowTally {
             hasStopTime: member("stop_time") != nil)
         outcomes[Int(decision.outcome.rawValue)] += 1
         if decision.reason == nil || decision.reason?.rule != .stated && hasColumns {
-            inspect(notes, of: bytes, decision.outcome, line: event.line)
+            let statuses = notes.map { inspect($0, of: bytes, decision.outcome, line: event.line) }
+            if decision.outcome == .ok, hasColumns {
+                missingStatuses.add(statuses ?? [], line: event.line, isNew: !isDuplicate)
+            }
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
         let isDerived =
@@ -129,28 +130,22 @@ struct RowTally {
         longNote = Finding(line: event.line, text: options.column(of: longest.name))
     }
 
-    /// Looks for members that say something else than the outcome.
+    /// Looks for members that say something else than the outcome. Returns the statuses, and whether each agrees.
     private mutating func inspect(
-        _ notes: Int?, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
-    ) {
-        var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        let objects: [Int] = notes.map { document.elements(of: $0) } ?? []
-        var all = objects.flatMap { members(of: $0, bytes) }.filter {
+        _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
+    ) -> [(name: String, isGood: Bool)] {
+        var failures: [(name: String, text: String)] = []
+        var statuses: [(name: String, isGood: Bool)] = []
+        var all = document.elements(of: notes).flatMap { members(of: $0, bytes) }.filter {
             !"[{".contains($0.text.first ?? "[")
         }
         let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
         all.removeAll(where: \.isNested)
-        if outcome == .ok, hasColumns,
-            !all.contains(where: { [.status, .success].contains(kind(of: $0.name)) })
-        {
-            withoutStatus = withoutStatus ?? Finding(line: line, text: "a missing status as ok")
-            withoutStatus?.count += 1
-        }
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
             guard !all.contains(where: { StatusWords.outcome(ofJob: $0.text) == .failed }) else {
-                return
+                return []
             }
         }
         for (name, text, _) in all {
@@ -166,8 +161,7 @@ struct RowTally {
                     outcome == .ok
                     ? isTrue || StatusWords.isGood(text) || isHTTPSuccess
                     : StatusWords.isUnfinished(text)
-                isVouched = isVouched || agrees
-                hasGoodStatus = hasGoodStatus || agrees && outcome == .ok && kind == .status
+                statuses.append((name, agrees))
                 guard !agrees else { continue }
                 noteAdvice(on: name, text, countedAs: outcome)
                 let cause = outcome == .failed ? " for the error beside it" : ""
@@ -175,14 +169,14 @@ struct RowTally {
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
-            } else if hasColumns, !Self.isID(name), text.utf8.count <= 200 || Self.isResult(name),
+            } else if hasColumns, text.utf8.count <= 200 || Self.isResult(name),
                 OutcomeDecision.reportsFailure(status: text, isError: kind == .error)
             {
                 failures.append((name, text))
             }
         }
         failures = failures.filter {
-            !isVouched
+            !statuses.contains(where: \.isGood)
                 || kind(of: $0.name) == .other
                     && (StatusWords.isShort($0.text) || Self.isResult($0.name))
         }
@@ -195,6 +189,7 @@ struct RowTally {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
+        return statuses
     }
 
     /// Notes what `--columns` would need to judge a status that does not agree with the outcome.
@@ -228,9 +223,6 @@ struct RowTally {
 
     /// A failure in `execution_result` is worth a warning even beside the status `completed`.
     private static func isResult(_ name: String) -> Bool { name.lowercased().hasSuffix("result") }
-
-    /// An id such as `check_error_rate_7` reports nothing.
-    private static func isID(_ name: String) -> Bool { "_\(name.lowercased())".hasSuffix("_id") }
 
     private static func lastName(of path: String) -> String {
         String(path.split(separator: ".").last ?? "")
@@ -279,6 +271,9 @@ struct RowTally {
     }
 
     // MARK: Results
+
+    /// Whether no row was recorded before this import under the id that it has now.
+    var areAllNew: Bool { !hasKnownRows && replacedCount == 0 }
 
     /// Whether a row has this id, which has no escapes in JSON.
     func has(id: String) -> Bool { starts[Array("\"\(id)\"".utf8)[...].hashValue] != nil }
@@ -349,11 +344,12 @@ struct RowTally {
         func rows(_ finding: Finding) -> String {
             "\(Counted.text(finding.count, "row")), first in line \(finding.line)"
         }
-        var statuses = sorted(unknownStatuses).map {
-            "\($0.isEmpty ? "further values" : $1.text) (\(rows($1)))"
+        let missing = missingStatuses.found.map {
+            let finding = Finding(line: $1.firstLine, text: "an empty \($0) as ok", count: $1.count)
+            return (key: $0, value: finding)
         }
-        if hasGoodStatus, let withoutStatus {
-            statuses.insert("\(withoutStatus.text) (\(rows(withoutStatus)))", at: 0)
+        let statuses = (missing + sorted(unknownStatuses)).map {
+            "\($0.isEmpty ? "further values" : $1.text) (\(rows($1)))"
         }
         if !statuses.isEmpty {
             Warnings.print(
