@@ -31,7 +31,7 @@ struct JobColumnGuess {
         "description", "detail", "note", "comment", "message", "msg", "reason", "output", "hash",
         "uuid", "guid", "commit", "branch", "application", "env", "environment", "trigger",
         "severity", "status", "state", "result", "count", "size", "version", "url", "preview",
-        "prompt", "content", "dir", "directory", "folder",
+        "prompt", "content", "runner", "dir", "directory", "folder",
     ]
     /// With these, a header is about the course of a run, as `current_stage` and `trigger_source` are.
     private static let circumstances: Set<String> = [
@@ -150,7 +150,11 @@ struct JobColumnGuess {
         let different = Set(cells).count
         // The `name` `Backup_20261124` is that of a run, but steps may have both names of their own and numbers.
         let stems: Int = Set(cells.map { $0.filter { !$0.isNumber } }).count
-        if areNumbered(cells), stems <= 1 + cells.count / 10 { return form - plain + enough - 1 }
+        // Nextflow numbers the calls of each step as in `align (7)`.
+        let areCalls: Bool = stems > 1 && 2 * cells.count { $0.hasSuffix(")") } > cells.count
+        if areNumbered(cells), !areCalls, stems <= 1 + cells.count / 10 {
+            return form - plain + enough - 1
+        }
         return form
             + (different == 1
                 ? -2 : areNumbered(cells) ? -4 : 2 * different <= cells.count ? 1 : 0)

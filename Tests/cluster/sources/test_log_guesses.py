@@ -58,6 +58,9 @@ def test_outcomes(append, columns, outcomes):
         ({"source": ["shop", "crm"] * 2}, True),
         ({"trigger_source": ["cron", "manual"] * 2}, False),
         ({"content_type": ["text/html", "text/csv"] * 2}, False),
+        ({"runner_name": ["Hosted 4", "Hosted 9"] * 2}, False),
+        ({"name": [f"{step} ({number})" for step in ("trim", "align") for number in range(10)]}, True),
+        ({"name": [f"{job}-{number}" for job in ("backup", "sync") for number in range(10)]}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
@@ -141,6 +144,11 @@ def test_a_time_that_may_be_the_end_is_pointed_out(append):
 
 def test_runs_without_a_duration_stay_finished_if_their_time_is_the_start(append):
     assert "leave out stop_time and use --set duration=0s" in append(log_of(took=["5s", "7s", None]), code=1).stderr
+
+
+@pytest.mark.parametrize("name", ["Время загрузки (сек)", "Длительность, сек"])
+def test_a_duration_may_be_named_in_russian(append, name):
+    assert "duration_s=" in suggested(append, log_of(**{name: [4.5, 7]}))[1]
 
 
 def test_unknown_statuses_are_named_before_the_first_import(append):

@@ -49,6 +49,19 @@ def test_a_column_that_is_left_out_later_is_noticed(append):
     assert SEEN in append(log, *flags_for("script_name=job,=size")).stderr
 
 
+def test_a_changed_row_is_noticed_between_rows_that_are_already_there(append):
+    runs = runs_of("Partly", (8, 9, 10, 11))
+    append(table(runs[:3]), *flags_for())
+    runs[1]["size"] = "7.0"
+    assert f"line 3 {SEEN}" in append(table(runs), *flags_for()).stderr
+
+
+def test_overlapping_exports_of_two_hosts_are_not_compared_each_time(append):
+    for hours in ((8, 9, 10), (10, 11, 12), (12, 13, 14)):
+        said = [append(table(runs_of("Fleet", hours)), *flags_for(host=host)).stderr for host in ("web1", "web2")]
+        assert hours[0] == 8 or SEEN not in "".join(said)
+
+
 def test_other_runs_at_the_same_time_are_no_earlier_import(append):
     steps = runs_of("Steps", (8, 8))
     steps[1]["size"] = "8"

@@ -63,7 +63,7 @@ struct AppendRun: ~Copyable {
         totals.skipped = reader.skippedRows
         rows.printWarnings()
         explainDuplicates(isResumed: start.nextLine > 1)
-        if rows.areAllNew, start.nextLine <= 1, failure == nil {
+        if start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
         }
         if failure != nil { countRest() }
@@ -225,8 +225,14 @@ struct AppendRun: ~Copyable {
         case .unreadable(let reason): report(event.line, reason)
         case .recorded(_, let isRevision):
             rows.add(event, isRevision: isRevision)
-            earlier.add(event, order: plan.requestOrder)
-        case .duplicate: rows.add(event, isDuplicate: true)
+            if isRevision {
+                earlier.addKnownRow()
+            } else {
+                earlier.add(event, order: plan.requestOrder)
+            }
+        case .duplicate:
+            rows.add(event, isDuplicate: true)
+            earlier.addKnownRow()
         default: break
         }
         place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)

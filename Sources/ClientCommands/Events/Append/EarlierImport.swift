@@ -7,24 +7,35 @@ import Linux
 /// Finds out whether a file's rows are already recorded under other derived ids, as they are after
 /// a change of names, columns or key.
 struct EarlierImport {
+    private typealias Sample = (event: FileEvent, order: DateOrder?)
+
     /// Events with a row's start time that are compared with it.
     private static let candidateLimit: Int = 500
     private static let names: [StaticString] = ["script_name", "host_name", "file_name"]
 
     /// The first and the last row. One of them is the oldest, in whichever order the log is written.
-    private var samples: [(event: FileEvent, order: DateOrder?)] = []
+    private var ends: [Sample] = []
+    /// A new row between rows that were already there. Logs grow at their ends, so it has probably changed.
+    private var enclosed: Sample?
+    /// The new row since the last one that was already there.
+    private var candidate: Sample?
+    private var hasKnownRows: Bool = false
 
     /// `order`: that of the request which carried the event.
     mutating func add(_ event: FileEvent, order: DateOrder?) {
         guard event.row != nil else { return }
-        if samples.count == 2 { samples.removeLast() }
-        samples.append((event, order))
+        if ends.count == 2 { ends.removeLast() }
+        ends.append((event, order))
+        if hasKnownRows { candidate = (event, order) }
     }
+
+    /// Notes a row that was recorded before, under the id that it has now.
+    mutating func addKnownRow() { (enclosed, hasKnownRows) = (enclosed ?? candidate, true) }
 
     /// Prints nothing if the token may not replay events.
     func warn(_ rows: RowTally, _ preview: EventPreview, isDryRun: Bool) {
         let preview = EventPreview(client: preview.client, waitSeconds: 0)
-        for (event, order) in samples {
+        for (event, order) in rows.areAllNew ? ends : enclosed.map({ [$0] }) ?? [] {
             guard
                 let earlier = try? Self.find(
                     event, order, besides: rows, preview, isDryRun: isDryRun)
