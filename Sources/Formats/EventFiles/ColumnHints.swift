@@ -23,7 +23,7 @@ package struct ColumnHints {
     ]
     private static let lengths: [String] = [
         "dura", "durée", "dauer", "elapsed", "laufzeit", "runtime", "walltime", "took", "timetaken",
-        "exectime", "executiontime", "processingtime", "totaltime", "tiempo", "длительность",
+        "exectime", "executiontime", "processingtime", "totaltime", "tiempo",
     ]
     private static let otherLengths: [String] = [
         "limit", "cpu", "avg", "average", "max", "expected", "queue", "wait", "ns", "days",
@@ -34,7 +34,7 @@ package struct ColumnHints {
         ("duration_ms", ["ms", "msec", "millis", "millisecond", "milliseconds"]),
         (
             "duration_s",
-            ["s", "sec", "secs", "second", "seconds", "seg", "segundos", "sek", "sekunden", "сек"]
+            ["s", "sec", "secs", "second", "seconds", "seg", "segundos", "sek", "sekunden"]
         ),
         ("duration_min", ["min", "mins", "minute", "minutes", "minutos", "minuten", "mm"]),
         ("duration_h", ["h", "hrs", "hours", "horas", "stunden"]),
@@ -163,9 +163,7 @@ package struct ColumnHints {
         let unit = Self.units.first { !$0.words.isDisjoint(with: words.suffix(1)) }?.target
         let isLength =
             Self.lengths.contains { key.contains($0) }
-            || unit != nil
-                && (words.contains("time") || words.contains("время")
-                    || words.dropLast().last == "total")
+            || unit != nil && (words.contains("time") || words.dropLast().last == "total")
             || words.contains("tempo") || words.first == "latency"
             || ["seconds", "secs", "minutes"].contains(key)
         guard isLength, !words.contains(where: Self.otherLengths.contains), !key.contains("limit"),

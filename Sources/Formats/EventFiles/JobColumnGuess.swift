@@ -151,7 +151,10 @@ struct JobColumnGuess {
         // The `name` `Backup_20261124` is that of a run, but steps may have both names of their own and numbers.
         let stems: Int = Set(cells.map { $0.filter { !$0.isNumber } }).count
         // Nextflow numbers the calls of each step as in `align (7)`.
-        let areCalls: Bool = stems > 1 && 2 * cells.count { $0.hasSuffix(")") } > cells.count
+        let calls: Int = cells.count {
+            $0.hasSuffix(")") && UInt16($0.dropLast().split(separator: "(").last ?? "") != nil
+        }
+        let areCalls: Bool = stems > 1 && 2 * calls > cells.count
         if areNumbered(cells), !areCalls, stems <= 1 + cells.count / 10 {
             return form - plain + enough - 1
         }

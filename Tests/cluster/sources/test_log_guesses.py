@@ -61,6 +61,7 @@ def test_outcomes(append, columns, outcomes):
         ({"runner_name": ["Hosted 4", "Hosted 9"] * 2}, False),
         ({"name": [f"{step} ({number})" for step in ("trim", "align") for number in range(10)]}, True),
         ({"name": [f"{job}-{number}" for job in ("backup", "sync") for number in range(10)]}, False),
+        ({"name": [f"{job} (2026-11-{day})" for job in ("Backup", "Sync") for day in range(10, 20)]}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
@@ -146,11 +147,6 @@ def test_runs_without_a_duration_stay_finished_if_their_time_is_the_start(append
     assert "leave out stop_time and use --set duration=0s" in append(log_of(took=["5s", "7s", None]), code=1).stderr
 
 
-@pytest.mark.parametrize("name", ["Время загрузки (сек)", "Длительность, сек"])
-def test_a_duration_may_be_named_in_russian(append, name):
-    assert "duration_s=" in suggested(append, log_of(**{name: [4.5, 7]}))[1]
-
-
 def test_unknown_statuses_are_named_before_the_first_import(append):
     said = append(log_of(status=["ok", "no_link", "failed", "no_link"]), code=1).stderr
     assert "Unknown statuses fail no run: “no_link”. If one should, replace it" in said
@@ -160,14 +156,17 @@ def test_unknown_statuses_are_named_before_the_first_import(append):
 @pytest.mark.parametrize(
     ("columns", "said"),
     [
-        ({"status": ["ok", None, "failed", "ok"]}, "an empty status as ok (1 row, first in line 1)"),
-        ({"status": ["", "ok", "ok"], "level": ["INFO"] * 3}, "an empty status as ok (1 row"),
-        ({"success": [True, None, False]}, "an empty success as ok (1 row"),
+        ({"status": ["ok", None, "failed", "ok"]}, "a missing status as ok (1 row, first in line 1)"),
+        ({"status": ["", "ok", "ok"], "level": ["INFO"] * 3}, "a missing status as ok (1 row"),
+        ({"success": [True, None, False]}, "a missing status as ok (1 row"),
         ({"status": ["failed", None, ""]}, None),
-        ({"result": ["done", None, None]}, None),
+        ({"status": ["ok"] * 5 + [None] * 7}, "a missing status as ok (7 rows"),
+        ({"result": ["done"] + [None] * 5}, None),
+        ({"files_ok": [1, 1, 3]}, None),
+        ({"status": ["ok"] * 3, "result": ["done", "done", None]}, None),
     ],
 )
-def test_an_empty_status_is_pointed_out_if_most_good_runs_have_one(append, columns, said):
+def test_an_empty_status_is_pointed_out_if_other_good_runs_have_one(append, columns, said):
     log = log_of(**columns)
     warnings = append(log, *suggested(append, log), "--dry-run").stderr
     assert said in warnings if said else "check these" not in warnings
@@ -176,8 +175,8 @@ def test_an_empty_status_is_pointed_out_if_most_good_runs_have_one(append, colum
 def test_an_empty_status_is_pointed_out_only_once(append):
     log = "at,job,status\n2026-11-24 08:00,Blank,\n2026-11-24 09:00,Blank,ok\n2026-11-24 10:00,Blank,ok\n"
     flags = suggested(append, log)
-    assert "an empty status as ok (1 row, first in line 2)" in append(log, *flags).stderr
-    assert "empty" not in append(log, *flags).stderr
+    assert "a missing status as ok (1 row, first in line 2)" in append(log, *flags).stderr
+    assert "missing" not in append(log, *flags).stderr
     assert "(1 row, first in line 5)" in append(log + "2026-11-24 11:00,Blank,\n", *flags).stderr
 
 

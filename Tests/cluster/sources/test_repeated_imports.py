@@ -57,7 +57,7 @@ def test_a_changed_row_is_noticed_between_rows_that_are_already_there(append):
 
 
 def test_overlapping_exports_of_two_hosts_are_not_compared_each_time(append):
-    for hours in ((8, 9, 10), (10, 11, 12), (12, 13, 14)):
+    for hours in ((8, 9, 10), (10, 11, 12), (12, 13, 14), (13, 15, 14)):
         said = [append(table(runs_of("Fleet", hours)), *flags_for(host=host)).stderr for host in ("web1", "web2")]
         assert hours[0] == 8 or SEEN not in "".join(said)
 

@@ -13,24 +13,24 @@ struct EarlierImport {
     private static let candidateLimit: Int = 500
     private static let names: [StaticString] = ["script_name", "host_name", "file_name"]
 
-    /// The first and the last row. One of them is the oldest, in whichever order the log is written.
+    /// The first and the last new row. One of them is the oldest, in whichever order the log is written.
     private var ends: [Sample] = []
     /// A new row between rows that were already there. Logs grow at their ends, so it has probably changed.
     private var enclosed: Sample?
-    /// The new row since the last one that was already there.
+    /// The latest new row that follows a known one.
     private var candidate: Sample?
-    private var hasKnownRows: Bool = false
+    private var hasPassedKnownRow: Bool = false
 
     /// `order`: that of the request which carried the event.
     mutating func add(_ event: FileEvent, order: DateOrder?) {
         guard event.row != nil else { return }
         if ends.count == 2 { ends.removeLast() }
         ends.append((event, order))
-        if hasKnownRows { candidate = (event, order) }
+        if hasPassedKnownRow { candidate = (event, order) }
     }
 
     /// Notes a row that was recorded before, under the id that it has now.
-    mutating func addKnownRow() { (enclosed, hasKnownRows) = (enclosed ?? candidate, true) }
+    mutating func addKnownRow() { (enclosed, hasPassedKnownRow) = (enclosed ?? candidate, true) }
 
     /// Prints nothing if the token may not replay events.
     func warn(_ rows: RowTally, _ preview: EventPreview, isDryRun: Bool) {
@@ -78,6 +78,8 @@ struct EarlierImport {
             let changed = names.filter { text($0) != own.text($0, data) }
             // A job can have many runs on one date.
             if changed.isEmpty, text("start_time").contains(":") { return id }
+            // Rows that kept their ids show that the flags still give the same names.
+            guard rows.areAllNew else { continue }
             let all = Dictionary(uniqueKeysWithValues: names.map { ("\($0)", text($0)) })
             guard row.derives(id, names: all) else { continue }
             return id + (changed.isEmpty ? "" : " with ")

@@ -16,6 +16,7 @@ struct RowTally {
 
     private enum Kind { case status, success, error, other }
     private typealias Member = (name: String, text: String, isNested: Bool)
+    private typealias Status = (name: String, agrees: Bool)
 
     private struct Finding {
         let line: UInt64
@@ -30,7 +31,10 @@ struct RowTally {
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
     /// By the member, the outcome and the first word.
     private var unknownStatuses: [String: Finding] = [:]
-    private var missingStatuses: MissingStatuses = .init()
+    /// New rows that count as ok and have no status. Known ones would warn in each import of a growing log.
+    private var withoutStatus: Finding?
+    /// Rows that count as ok and have a status that says so.
+    private var goodStatusCount: UInt64 = 0
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
@@ -81,7 +85,7 @@ struct RowTally {
         if decision.reason == nil || decision.reason?.rule != .stated && hasColumns {
             let statuses = notes.map { inspect($0, of: bytes, decision.outcome, line: event.line) }
             if decision.outcome == .ok, hasColumns {
-                missingStatuses.add(statuses ?? [], line: event.line, isNew: !isDuplicate)
+                count(statuses ?? [], line: event.line, isNew: !isDuplicate)
             }
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -116,6 +120,15 @@ struct RowTally {
         movedID?.count += 1
     }
 
+    /// Counts a row that is ok by whether it has a status. The level of a log's line is none.
+    private mutating func count(_ statuses: [Status], line: UInt64, isNew: Bool) {
+        let own = statuses.filter { $0.name.lowercased() != "level" }
+        if own.contains(where: \.agrees) { goodStatusCount += 1 }
+        guard own.isEmpty, isNew else { return }
+        withoutStatus = withoutStatus ?? Finding(line: line, text: "a missing status as ok")
+        withoutStatus?.count += 1
+    }
+
     /// Notes what made a refused row too long.
     mutating func add(refused event: FileEvent) {
         guard hasColumns, longNote == nil, event.byteCount > Limits.notesBytes,
@@ -133,9 +146,9 @@ struct RowTally {
     /// Looks for members that say something else than the outcome. Returns the statuses, and whether each agrees.
     private mutating func inspect(
         _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
-    ) -> [(name: String, isGood: Bool)] {
+    ) -> [Status] {
         var failures: [(name: String, text: String)] = []
-        var statuses: [(name: String, isGood: Bool)] = []
+        var statuses: [Status] = []
         var all = document.elements(of: notes).flatMap { members(of: $0, bytes) }.filter {
             !"[{".contains($0.text.first ?? "[")
         }
@@ -151,7 +164,10 @@ struct RowTally {
         for (name, text, _) in all {
             let kind = kind(of: name)
             // `rows_ok` is a count.
-            if kind == .success, Int(text) ?? 0 > 1 { continue }
+            if kind == .success, Int(text) ?? 0 > 1 {
+                statuses.append((name, false))
+                continue
+            }
             if kind == .status || kind == .success {
                 let isTrue =
                     kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
@@ -176,7 +192,7 @@ struct RowTally {
             }
         }
         failures = failures.filter {
-            !statuses.contains(where: \.isGood)
+            !statuses.contains(where: \.agrees)
                 || kind(of: $0.name) == .other
                     && (StatusWords.isShort($0.text) || Self.isResult($0.name))
         }
@@ -344,10 +360,11 @@ struct RowTally {
         func rows(_ finding: Finding) -> String {
             "\(Counted.text(finding.count, "row")), first in line \(finding.line)"
         }
-        let missing = missingStatuses.found.map {
-            let finding = Finding(line: $1.firstLine, text: "an empty \($0) as ok", count: $1.count)
-            return (key: $0, value: finding)
-        }
+        // Some logs have a status only for failures.
+        let missing =
+            withoutStatus.flatMap {
+                3 * goodStatusCount >= $0.count ? [(key: "status", value: $0)] : nil
+            } ?? []
         let statuses = (missing + sorted(unknownStatuses)).map {
             "\($0.isEmpty ? "further values" : $1.text) (\(rows($1)))"
         }
