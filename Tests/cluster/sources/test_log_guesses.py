@@ -162,7 +162,9 @@ def test_unknown_statuses_are_named_before_the_first_import(append):
         ({"status": ["failed", None, ""]}, None),
         ({"status": ["ok"] * 5 + [None] * 7}, "a missing status as ok (7 rows"),
         ({"result": ["done"] + [None] * 5}, None),
-        ({"files_ok": [1, 1, 3]}, None),
+        ({"files_ok": [1, 1, 3, None]}, None),
+        ({"exit_code": [0] * 3, "status": [200, 200, None]}, None),
+        ({"result": ["OK", "[OK] 3 files", {"status": "ok"}]}, None),
         ({"status": ["ok"] * 3, "result": ["done", "done", None]}, None),
     ],
 )

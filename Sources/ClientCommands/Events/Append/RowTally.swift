@@ -16,7 +16,6 @@ struct RowTally {
 
     private enum Kind { case status, success, error, other }
     private typealias Member = (name: String, text: String, isNested: Bool)
-    private typealias Status = (name: String, agrees: Bool)
 
     private struct Finding {
         let line: UInt64
@@ -33,7 +32,7 @@ struct RowTally {
     private var unknownStatuses: [String: Finding] = [:]
     /// New rows that count as ok and have no status. Known ones would warn in each import of a growing log.
     private var withoutStatus: Finding?
-    /// Rows that count as ok and have a status that says so.
+    /// Statuses that say that their run is ok. A 1 may be a count.
     private var goodStatusCount: UInt64 = 0
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
@@ -83,9 +82,15 @@ struct RowTally {
             hasStopTime: member("stop_time") != nil)
         outcomes[Int(decision.outcome.rawValue)] += 1
         if decision.reason == nil || decision.reason?.rule != .stated && hasColumns {
-            let statuses = notes.map { inspect($0, of: bytes, decision.outcome, line: event.line) }
-            if decision.outcome == .ok, hasColumns {
-                count(statuses ?? [], line: event.line, isNew: !isDuplicate)
+            let objects: [Int] = notes.map { document.elements(of: $0) } ?? []
+            let all = objects.flatMap { members(of: $0, bytes) }
+            inspect(all, decision.outcome, line: event.line)
+            if decision.outcome == .ok, hasColumns, !isDuplicate,
+                !all.contains(where: { statesResult($0.name) })
+            {
+                withoutStatus =
+                    withoutStatus ?? Finding(line: event.line, text: "a missing status as ok")
+                withoutStatus?.count += 1
             }
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -120,15 +125,6 @@ struct RowTally {
         movedID?.count += 1
     }
 
-    /// Counts a row that is ok by whether it has a status. The level of a log's line is none.
-    private mutating func count(_ statuses: [Status], line: UInt64, isNew: Bool) {
-        let own = statuses.filter { $0.name.lowercased() != "level" }
-        if own.contains(where: \.agrees) { goodStatusCount += 1 }
-        guard own.isEmpty, isNew else { return }
-        withoutStatus = withoutStatus ?? Finding(line: line, text: "a missing status as ok")
-        withoutStatus?.count += 1
-    }
-
     /// Notes what made a refused row too long.
     mutating func add(refused event: FileEvent) {
         guard hasColumns, longNote == nil, event.byteCount > Limits.notesBytes,
@@ -143,31 +139,30 @@ struct RowTally {
         longNote = Finding(line: event.line, text: options.column(of: longest.name))
     }
 
-    /// Looks for members that say something else than the outcome. Returns the statuses, and whether each agrees.
-    private mutating func inspect(
-        _ notes: Int, of bytes: [UInt8], _ outcome: EventOutcome, line: UInt64
-    ) -> [Status] {
-        var failures: [(name: String, text: String)] = []
-        var statuses: [Status] = []
-        var all = document.elements(of: notes).flatMap { members(of: $0, bytes) }.filter {
-            !"[{".contains($0.text.first ?? "[")
-        }
+    /// Whether a member is a status, a success or an exit code. The level of a log's line says too little.
+    private mutating func statesResult(_ path: String) -> Bool {
+        let name = Self.lastName(of: path)
+        let key = name.lowercased().filter { $0 != "_" }
+        return key == "exitcode" || key != "level" && [.status, .success].contains(kind(of: name))
+    }
+
+    /// Looks for members that say something else than the outcome.
+    private mutating func inspect(_ members: [Member], _ outcome: EventOutcome, line: UInt64) {
+        var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
+        var all = members.filter { !"[{".contains($0.text.first ?? "[") }
         let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
         all.removeAll(where: \.isNested)
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
             guard !all.contains(where: { StatusWords.outcome(ofJob: $0.text) == .failed }) else {
-                return []
+                return
             }
         }
         for (name, text, _) in all {
             let kind = kind(of: name)
             // `rows_ok` is a count.
-            if kind == .success, Int(text) ?? 0 > 1 {
-                statuses.append((name, false))
-                continue
-            }
+            if kind == .success, Int(text) ?? 0 > 1 { continue }
             if kind == .status || kind == .success {
                 let isTrue =
                     kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
@@ -177,7 +172,8 @@ struct RowTally {
                     outcome == .ok
                     ? isTrue || StatusWords.isGood(text) || isHTTPSuccess
                     : StatusWords.isUnfinished(text)
-                statuses.append((name, agrees))
+                isVouched = isVouched || agrees
+                if agrees, outcome == .ok, text != "1", statesResult(name) { goodStatusCount += 1 }
                 guard !agrees else { continue }
                 noteAdvice(on: name, text, countedAs: outcome)
                 let cause = outcome == .failed ? " for the error beside it" : ""
@@ -192,7 +188,7 @@ struct RowTally {
             }
         }
         failures = failures.filter {
-            !statuses.contains(where: \.agrees)
+            !isVouched
                 || kind(of: $0.name) == .other
                     && (StatusWords.isShort($0.text) || Self.isResult($0.name))
         }
@@ -205,7 +201,6 @@ struct RowTally {
             let finding = Finding(line: line, text: Table.shorten(text, to: 40))
             Self.count(finding, as: name, in: &ignoredFailures)
         }
-        return statuses
     }
 
     /// Notes what `--columns` would need to judge a status that does not agree with the outcome.
