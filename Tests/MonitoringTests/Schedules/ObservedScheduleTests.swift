@@ -70,6 +70,14 @@ struct ObservedScheduleTests {
         #expect(ObservedSchedule(runs, zone: .utc)?.summary == "daily at 17:00")
     }
 
+    @Test func `a delay that is longer at night does not shorten the step`() {
+        let start: Int = WrittenRuns.seconds("2026-03-01T00:00Z")
+        let runs: [CountedRun] = (0..<240).map {
+            WrittenRuns.run(start + $0 * 10_800 + (7 - $0 % 8) * 45 + $0 * 37 % 300)
+        }
+        #expect(ObservedSchedule(runs, zone: .utc)?.summary == "every 3 hours from 00:04")
+    }
+
     @Test(arguments: [25, 60, 259])
     func `a daily job that came back from an outage is daily`(pause: Int) throws {
         let start: Int = WrittenRuns.seconds("2026-03-01T03:00Z")

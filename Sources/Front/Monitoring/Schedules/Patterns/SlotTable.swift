@@ -58,8 +58,12 @@ struct SlotTable {
         let all: [TimeClusters.Cluster] = clusters.clusters
         let separate: [Int] = all.map { clusters.scheduledTime(of: $0) }
         guard all.count >= 3 else { return separate }
-        let step: Int =
-            ((all[all.count - 1].center - all[0].center) / (all.count - 1) + 30) / 60 * 60
+        let measured: Int = (all[all.count - 1].center - all[0].center) / (all.count - 1)
+        // Clusters around the whole clock divide the day, although delays make 3 hours measure as 179 minutes.
+        let fillsDay: Bool =
+            Seconds.day % (all.count * 5 * Seconds.minute) == 0
+            && abs(measured * all.count - Seconds.day) < min(measured / 4, 30 * Seconds.minute)
+        let step: Int = ((fillsDay ? Seconds.day / all.count : measured) + 30) / 60 * 60
         var firsts: [Int] = separate.enumerated().map { $1 - $0 * step }
         let first: Int = firsts.select(rank: all.count / 2)
         let even: [Int] = all.indices.map { first + $0 * step }
