@@ -134,7 +134,7 @@ struct ColumnGuess {
 
     // MARK: Writing
 
-    private static func words(_ columns: String, _ options: EventFile.Options) -> [String] {
+    static func words(_ columns: String, _ options: EventFile.Options) -> [String] {
         var words: [String] = ["--columns", columns]
         words += options.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
         if options.derivesID { words.append("--derive-id") }
@@ -286,7 +286,7 @@ struct ColumnGuess {
                 let count: Int = Set(rows.map { $0[name] }).count
                 let spread = count > 1 ? " The first \(rows.count) rows have \(count) names." : ""
                 doubts.append(
-                    "\(shown(name)) is taken as the job's name.\(choice)\(spread) If all rows are one job, use --set script_name=NAME instead, before the first import."
+                    "\(shown(name)) is taken as the job's name.\(choice)\(spread) If all rows are one job, take script_name out of --columns and add --set script_name=NAME, before the first import."
                 )
             }
             let blanks: Int = rows.count { $0[name].isEmpty }
@@ -358,7 +358,7 @@ struct ColumnGuess {
         }
         if flags.contains("--derive-id"), flags.contains("--set") {
             doubts.append(
-                "Check the names of job, host and file below. If you change them after an import, the rows may be recorded twice."
+                "Check the names of job, host and file below. If you change them after an import, the rows may be recorded twice. Another log with the same three names counts as the same job."
             )
         }
         return doubts

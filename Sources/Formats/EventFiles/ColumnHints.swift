@@ -43,8 +43,11 @@ package struct ColumnHints {
         "fehler", "fehlercode", "fehlernummer", "erreur", "errore", "erro", "fout", "err",
         "errcode",
         "errorno", "errornr", "errornum", "errornumber", "errormessage", "errormsg", "exception",
-        "failurereason", "rc", "returncode", "retcode", "exit", "exitval", "exitstatus",
-        "errorlevel", "resultcode", "lastresult", "lasttaskresult",
+        "failurereason",
+    ]
+    private static let exitKeys: Set<String> = [
+        "rc", "returncode", "retcode", "exit", "exitval", "exitstatus", "errorlevel", "resultcode",
+        "lastresult", "lasttaskresult",
     ]
 
     /// Also in languages that the outcome's rules do not know.
@@ -108,7 +111,7 @@ package struct ColumnHints {
     var isTime: Bool { isStart || isStop || isBookkeeping || has(Self.times) }
     /// Whether any value but zero and false is a failure.
     package var isError: Bool {
-        Self.errorKeys.contains(key) || isWordForFailure
+        isExitCodeOrError || isWordForFailure
             || !Self.errorWords.union(Self.failureWords).isDisjoint(with: words)
                 && words.count <= 3 && Self.errorMeasures.isDisjoint(with: words)
     }
@@ -132,7 +135,8 @@ package struct ColumnHints {
             || ["statuscode", "responsecode", "responsestatus"].contains(key)
     }
     var isUTC: Bool { words.contains("utc") || words.contains("gmt") }
-    var isExitCodeOrError: Bool { Self.errorKeys.contains(key) }
+    var isExitCodeOrError: Bool { Self.errorKeys.contains(key) || Self.exitKeys.contains(key) }
+    package var isExitCode: Bool { key == "exitcode" || Self.exitKeys.contains(key) }
     /// Whether false is a failure.
     package var isSuccess: Bool {
         ["success", "issuccess", "successful", "succeeded", "ok", "passed"].contains(key)

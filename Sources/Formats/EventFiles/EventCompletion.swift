@@ -174,7 +174,11 @@ struct EventCompletion {
             members.append((EventParameter.uniqueID, Array("\"\(id)\"".utf8)))
             if has("stop_time") || duration != nil {
                 hasStopped = true
-            } else {
+            } else if has("start_time"),
+                !members.contains(where: {
+                    $0.name == "start_time" && ForeignTime.isBlank(Self.text(of: $0.json))
+                })
+            {
                 firstRunningLine = firstRunningLine ?? line
             }
         }

@@ -124,7 +124,10 @@ struct JSONSample {
     }
 
     var hasTimes: Bool {
-        objects.contains { object in names.contains { CellTime.time(object[$0] ?? "") != nil } }
+        DBTResults.matches(names)
+            || objects.contains { object in
+                names.contains { CellTime.time(object[$0] ?? "") != nil }
+            }
     }
 
     /// With flags that read it, if no object comes close to an event.
@@ -137,8 +140,14 @@ struct JSONSample {
         // An object with nothing but parameters is a faulty event.
         let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
         if let typo = typo(options) { return typo }
-        guard isForeign, lacking.count >= 2, let guess = ColumnGuess(table, options),
-            var flags = guess.flags(),
+        guard isForeign, lacking.count >= 2 else { return nil }
+        let reason =
+            "has objects\(member.map { " under \($0)" } ?? "") without \(lacking.joined(separator: ", "))"
+        if DBTResults.matches(names) {
+            return UnreadableFile(
+                reason, suggestion: DBTResults.flags(names, options), doubts: DBTResults.doubts)
+        }
+        guard let guess = ColumnGuess(table, options), var flags = guess.flags(),
             flags[1].contains("=")
         else { return nil }
         var doubts: [String] = guess.doubts()
@@ -163,10 +172,7 @@ struct JSONSample {
                 "\(secret.abbreviated) looks like a secret, and would be recorded. Remove it from the file first."
             )
         }
-        return UnreadableFile(
-            "has objects\(member.map { " under \($0)" } ?? "") without \(lacking.joined(separator: ", "))",
-            suggestion: flags,
-            doubts: doubts)
+        return UnreadableFile(reason, suggestion: flags, doubts: doubts)
     }
 
     /// A member in `--columns` that no object has, spelt almost like an unused one that suits its use.

@@ -62,7 +62,8 @@ struct JobColumnGuess {
         }.sorted { ($1.points, $0.column) < ($0.points, $1.column) }
     }
 
-    var columns: [Int] { ranking.map(\.column) }
+    /// Without those that neither their header nor their cells speak for, such as sizes.
+    var columns: [Int] { ranking.filter { $0.points > Self.enough - Self.plain }.map(\.column) }
     var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
 
     static func namesJob(_ hints: ColumnHints) -> Bool { points(hints) ?? 0 >= plain }
@@ -119,7 +120,7 @@ struct JobColumnGuess {
         guard !isOther, !words.contains("id"), ending != "id", ending != "path",
             !hints.names("host_name"), !hints.names("file_name")
         else { return nil }
-        if isNamed, ending.isEmpty { return words.isEmpty ? plain : 6 }
+        if isNamed, ending.isEmpty { return words.isEmpty ? plain : 5 }
         return max(ending == "type" ? 3 : 0, (words.compactMap(known).max() ?? 0) - 4)
     }
 

@@ -12,17 +12,18 @@ extension JSONDocument {
         return found
     }
 
-    /// The value that a path such as `stats.duration` names. Its parts count as names of columns do.
+    /// The value that a path such as `stats.duration` or `steps.0.start` names. Its parts count as names of columns do.
     func nestedValue(at path: String, in bytes: [UInt8]) -> Int? {
         guard path.contains(".") else { return nil }
         var node: Int = root
-        for key in path.split(separator: ".").map({ ColumnKey(String($0)) }) {
-            guard
-                let member = namedValues(of: node, in: bytes).first(where: {
-                    ColumnKey($0.name) == key
-                })
-            else { return nil }
-            node = member.value
+        for part in path.split(separator: ".") {
+            let key = ColumnKey(String(part))
+            let inner: Int? =
+                kind(node) == .array
+                ? UInt16(part).flatMap { elements(of: node).dropFirst(Int($0)).first }
+                : namedValues(of: node, in: bytes).first { ColumnKey($0.name) == key }?.value
+            guard let inner else { return nil }
+            node = inner
         }
         return node == root ? nil : node
     }

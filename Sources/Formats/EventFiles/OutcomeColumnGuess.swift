@@ -22,7 +22,14 @@ struct OutcomeColumnGuess {
                     && 2 * rows.count { $0[column].isEmpty } <= rows.count
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
-        let unnamed = others.filter { isStatus($0) || isResultOfPart($0) }
+        // Beside a run's status, a column that only ever says `pending` is about something else.
+        let unnamed = others.filter { column in
+            (isStatus(column) || isResultOfPart(column))
+                && !(deciding.contains(where: hasJobStatus)
+                    && rows.allSatisfy {
+                        $0[column].isEmpty || StatusWords.isUnfinished($0[column])
+                    })
+        }
         var statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
         if statuses.isEmpty, !hasStatus { statuses = free.filter(hasHTTPStatus) }
         let all = others.filter { hints[$0].isSuccess && isRunFlag($0) }
@@ -144,10 +151,12 @@ struct OutcomeColumnGuess {
 
     /// Errors or a message among `others`, or an error beside a status among `free`.
     private func errors(among others: [Int], free: [Int]) -> [(target: String, column: Int)] {
-        let errors = (others + free.filter(explainsStatus)).filter { column in
-            hints[column].isError && (!hints[column].countsItems || isRunFlag(column))
-                && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
-        }
+        let errors =
+            (others + free.filter(explainsStatus)).filter { column in
+                hints[column].isError
+                    && (!hints[column].countsItems || isRunFlag(column))
+                    && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
+            } + others.filter(isSignal)
         if !errors.isEmpty, !hints.contains(where: { $0.key == "error" }) {
             let filled = errors.filter { column in rows.contains { reportsError($0[column]) } }
             return naming(filled + errors.filter { !filled.contains($0) }, ["error", "errors"])
@@ -158,6 +167,13 @@ struct OutcomeColumnGuess {
         }
         guard let message, deciding.isEmpty else { return [] }
         return [(EventParameter.notes, message)]
+    }
+
+    /// Whether it has the signal that killed a run, whose exit code may then be 0, as in GNU parallel's log.
+    private func isSignal(_ column: Int) -> Bool {
+        hints[column].key == "signal" && hints.contains(where: \.isExitCode)
+            && rows.allSatisfy { $0[column].isEmpty || UInt8($0[column]) ?? .max <= 64 }
+            && 2 * rows.count { reportsError($0[column]) } < rows.count
     }
 
     /// Whether its errors stand only beside statuses that are not good, some of which decide nothing.

@@ -152,7 +152,7 @@ def test_a_log_of_one_job_is_named_after_its_file_whatever_rotation_adds(server,
     path = tmp_path / "2026-11-24 nightly-backup_03.csv"
     path.write_text("timestamp,rows\n2026-11-24 08:00,5\n")
     said = server.run("append", path, "--application", "planox2", "--dry-run", code=1).stderr
-    assert "all rows get script_name=nightly_backup." in said
+    assert "all rows get script_name=nightly_backup." in said and "counts as the same job" in said
     assert "--set script_name=nightly_backup " in said
 
 

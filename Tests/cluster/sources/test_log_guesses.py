@@ -32,6 +32,11 @@ def log_of(**columns):
         ({"status": ["success", "error"], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"success": [False, True], "duration": ["", ""]}, "1 ok, 1 failed"),
         ({"status": ["COMPLETED"] * 4 + ["CACHED"] * 3, "duration": ["5s"] * 6 + ["-"]}, "7 ok, 0 failed"),
+        ({"status": [None, None, "ok"], "target_state": ["PENDING_REVIEW"] * 2 + [None]}, "3 ok, 0 failed"),
+        ({"signal": [0] * 3, "rc": [0, 1, 0], "error_message": [None, None, "disk full"]}, "1 ok, 2 failed"),
+        ({"exit_code": [0] * 3, "signal": [31, 0, 17]}, "3 ok, 0 failed"),
+        ({"rc": [0, 1, 0], "error_message": [""] * 3, "signal": [None, 0, 9]}, "1 ok, 2 failed"),
+        ({"error_message": [None, "no carrier"], "signal": [55, 12]}, "1 ok, 1 failed"),
         ({"endpoints": [["a"], ["b"]], "final_config": [{"a": 1}] * 2}, "2 ok, 0 failed"),
     ],
 )
@@ -63,6 +68,7 @@ def test_outcomes(append, columns, outcomes):
         ({"name": [f"{job}-{number}" for job in ("backup", "sync") for number in range(10)]}, False),
         ({"name": [f"{job} (2026-11-{day})" for job in ("Backup", "Sync") for day in range(10, 20)]}, False),
         ({"type": ["UP", "DOWN"] * 2}, False),
+        ({"site_name": [f"{key}_shop" for key in ("a1c", "b2e", "c3a", "d4f")]}, False),
         ({"name": ["db1", "db2"] * 3}, True),
         ({"job": ["fetch", "load"] * 2 + [None]}, True),
     ],
@@ -164,6 +170,13 @@ def test_unknown_statuses_are_named_before_the_first_import(append):
         ({"result": ["done"] + [None] * 5}, None),
         ({"files_ok": [1, 1, 3, None]}, None),
         ({"exit_code": [0] * 3, "status": [200, 200, None]}, None),
+        ({"rc": [None, None, 0], "status": ["ok", "ok", None]}, None),
+        ({"status": ["ok", None], "log": [{"level": "info"}] * 2}, "a missing status as ok (1 row"),
+        ({"success": [1, 1, 0, None]}, "a missing status as ok (1 row"),
+        ({"status": ["ok", "ok", "[no_link]"]}, "a missing status as ok (1 row"),
+        ({"status": ["ok", None], "customer": [{"state": "CA"}] * 2}, "a missing status as ok (1 row"),
+        ({"status": ["ok", None], "steps": [[{"status": "ok"}, {"status": "running"}]] * 2}, "a missing status as ok (1 row"),
+        ({"status": ["ok"] + [None] * 6, "result": ["done"] + [None] * 6}, None),
         ({"result": ["OK", "[OK] 3 files", {"status": "ok"}]}, None),
         ({"status": ["ok"] * 3, "result": ["done", "done", None]}, None),
     ],
@@ -194,7 +207,8 @@ def test_an_unknown_status_that_mostly_lacks_an_end_stays_running(append):
 
 def test_quantities_are_not_offered_as_names(append):
     log = log_of(memory=["14.2 MB", "3 GB", "14.2 MB", "1 GB"], name=[f"STEP ({number})" for number in range(4)])
-    assert "Others: name" in append(log, code=1).stderr
+    said = append(log, code=1).stderr
+    assert "Others: name" in said and "memory (" not in said
 
 
 def test_codes_that_are_no_plain_success_get_a_warning(append):
@@ -236,3 +250,24 @@ def test_a_member_that_runs_may_lack_so_far_is_no_typo(append, use, code):
     flags += ["--derive-id", "--other-to-notes"]
     done = append(log, *flags, "--columns", f"start_time=at,{use}", "--dry-run", code=code)
     assert ("did you mean " in done.stderr.splitlines()[-1]) == bool(code)
+
+
+def test_a_failure_in_the_text_of_a_result_is_pointed_out_beside_a_success(append):
+    log = log_of(success=[True] * 2, result_text=["3 mails sent", "The check failed: nobody answered. " * 9], result_file=["/var/reports/failed_logins.csv"] * 2)
+    warnings = append(log, *suggested(append, log), "--dry-run").stderr
+    assert "result_text seems to report a failure" in warnings and "result_file" not in warnings
+
+
+def test_runs_that_all_wait_are_not_finished(append):
+    log = log_of(job_state=["queued"] * 3)
+    assert "3 running" in append(log, *suggested(append, log), "--dry-run").stdout
+
+
+def test_a_row_without_a_start_is_not_called_unfinished(append):
+    log = "job,started,duration\nalign,2026-11-24 08:00,5s\nalign,2026-11-24 09:00,7s\nalign,-,-\n"
+    assert "has no stop_time" not in append(log, *suggested(append, log), "--dry-run", code=1).stderr
+
+
+def test_a_signal_fails_a_run_whose_exit_code_is_zero(append):
+    log = "Seq\tStarttime\tJobRuntime\tExitval\tSignal\n" + "".join(f"{n}\t179550{n}000.5\t7.5\t{codes}\n" for n, codes in enumerate(("0\t0", "1\t0", "0\t9")))
+    assert "1 ok, 2 failed" in append(log, *suggested(append, log), "--dry-run").stdout

@@ -45,7 +45,7 @@ struct EarlierImport {
             let effect =
                 isDryRun
                 ? "would be recorded twice: keep the earlier flags"
-                : "are now recorded twice: remove one set with `daybook erase`"
+                : "are now recorded twice: remove one set with `daybook erase`. Erased rows cannot be imported again with the same flags"
             Warnings.print(
                 "warning: line \(event.line) seems to have been imported before, as \(earlier). Other "
                     + "names, cells or keys give a row another id. If these are the same runs, they "

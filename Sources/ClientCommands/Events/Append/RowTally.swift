@@ -11,11 +11,19 @@ struct RowTally {
     /// unique_ids that are remembered. Repetitions of further ones are not noticed.
     private static let idLimit: Int = 2_000_000
 
-    /// Follows the name of a list in a path. `--columns` cannot name what is in one.
+    /// Follows the name of a list in a path. No name in `--columns` stands for all of its elements.
     private static let listMark: String = "[]"
 
     private enum Kind { case status, success, error, other }
-    private typealias Member = (name: String, text: String, isNested: Bool)
+
+    private struct Member {
+        let name: String
+        let text: String
+        let isNested: Bool
+
+        /// Whether it is neither empty nor JSON in a text.
+        var isPlain: Bool { !"[{".contains(text.first ?? "[") }
+    }
 
     private struct Finding {
         let line: UInt64
@@ -32,7 +40,7 @@ struct RowTally {
     private var unknownStatuses: [String: Finding] = [:]
     /// New rows that count as ok and have no status. Known ones would warn in each import of a growing log.
     private var withoutStatus: Finding?
-    /// Statuses that say that their run is ok. A 1 may be a count.
+    /// Rows that count as ok and have a status that says so.
     private var goodStatusCount: UInt64 = 0
     /// By the name of the member.
     private var ignoredFailures: [String: Finding] = [:]
@@ -85,12 +93,8 @@ struct RowTally {
             let objects: [Int] = notes.map { document.elements(of: $0) } ?? []
             let all = objects.flatMap { members(of: $0, bytes) }
             inspect(all, decision.outcome, line: event.line)
-            if decision.outcome == .ok, hasColumns, !isDuplicate,
-                !all.contains(where: { statesResult($0.name) })
-            {
-                withoutStatus =
-                    withoutStatus ?? Finding(line: event.line, text: "a missing status as ok")
-                withoutStatus?.count += 1
+            if decision.outcome == .ok, hasColumns {
+                countGoodRow(all, line: event.line, isNew: !isDuplicate)
             }
         }
         guard let id = member("unique_id"), let start = member("start_time") else { return }
@@ -139,17 +143,41 @@ struct RowTally {
         longNote = Finding(line: event.line, text: options.column(of: longest.name))
     }
 
-    /// Whether a member is a status, a success or an exit code. The level of a log's line says too little.
-    private mutating func statesResult(_ path: String) -> Bool {
-        let name = Self.lastName(of: path)
-        let key = name.lowercased().filter { $0 != "_" }
-        return key == "exitcode" || key != "level" && [.status, .success].contains(kind(of: name))
+    /// Counts a row that is ok by whether it has a status.
+    private mutating func countGoodRow(_ members: [Member], line: UInt64, isNew: Bool) {
+        // The level of a log's line says too little about a run.
+        let statuses = members.filter {
+            [.status, .success].contains(kind(of: Self.lastName(of: $0.name)))
+                && Self.lastName(of: $0.name).lowercased() != "level"
+        }
+        let own = statuses.filter { !$0.isNested && $0.isPlain }
+        // `files_ok` with a 1 is a count.
+        if own.contains(where: { isGood($0) && ($0.text != "1" || !$0.name.contains("_")) }) {
+            goodStatusCount += 1
+        }
+        // `inspect` names no other statuses than the row's own, so these must all be good.
+        guard isNew, own.isEmpty, statuses.isEmpty || !statuses.allSatisfy({ isGood($0) }),
+            !members.contains(where: {
+                $0.text == "0"
+                    && [$0.name, options.column(of: $0.name)].contains {
+                        ColumnHints($0).isExitCode
+                    }
+            })
+        else { return }
+        withoutStatus = withoutStatus ?? Finding(line: line, text: "a missing status as ok")
+        withoutStatus?.count += 1
+    }
+
+    private mutating func isGood(_ status: Member) -> Bool {
+        StatusWords.isGood(status.text) || StatusWords.outcome(ofHTTP: status.text) == .ok
+            || kind(of: Self.lastName(of: status.name)) == .success
+                && ["1", "yes", "y", "t"].contains(status.text.lowercased())
     }
 
     /// Looks for members that say something else than the outcome.
     private mutating func inspect(_ members: [Member], _ outcome: EventOutcome, line: UInt64) {
         var (failures, isVouched): ([(name: String, text: String)], Bool) = ([], false)
-        var all = members.filter { !"[{".contains($0.text.first ?? "[") }
+        var all = members.filter(\.isPlain)
         let parts = outcome == .ok && hasColumns ? all.filter(\.isNested) : []
         all.removeAll(where: \.isNested)
         if outcome == .failed {
@@ -159,25 +187,19 @@ struct RowTally {
                 return
             }
         }
-        for (name, text, _) in all {
-            let kind = kind(of: name)
+        for member in all {
+            let (name, text, kind) = (member.name, member.text, kind(of: member.name))
             // `rows_ok` is a count.
             if kind == .success, Int(text) ?? 0 > 1 { continue }
             if kind == .status || kind == .success {
-                let isTrue =
-                    kind == .success && ["true", "1", "yes", "y", "t"].contains(text.lowercased())
-                let isHTTPSuccess = StatusWords.outcome(ofHTTP: text) == .ok
-                hasHTTPSuccess = hasHTTPSuccess || isHTTPSuccess
-                let agrees =
-                    outcome == .ok
-                    ? isTrue || StatusWords.isGood(text) || isHTTPSuccess
-                    : StatusWords.isUnfinished(text)
+                hasHTTPSuccess = hasHTTPSuccess || StatusWords.outcome(ofHTTP: text) == .ok
+                let agrees = outcome == .ok ? isGood(member) : StatusWords.isUnfinished(text)
                 isVouched = isVouched || agrees
-                if agrees, outcome == .ok, text != "1", statesResult(name) { goodStatusCount += 1 }
                 guard !agrees else { continue }
                 noteAdvice(on: name, text, countedAs: outcome)
                 let cause = outcome == .failed ? " for the error beside it" : ""
-                let quoted = "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
+                let quoted =
+                    "\(name) “\(Table.shorten(text, to: 40))” as \(outcome.name)\(cause)"
                 // `CANCELLED by 17` and `CANCELLED by 18` are one status.
                 let key = "\(name) \(outcome) \(text.prefix(40).split(separator: " ").first ?? "")"
                 Self.count(Finding(line: line, text: quoted), as: key, in: &unknownStatuses)
@@ -232,8 +254,12 @@ struct RowTally {
         }
     }
 
-    /// A failure in `execution_result` is worth a warning even beside the status `completed`.
-    private static func isResult(_ name: String) -> Bool { name.lowercased().hasSuffix("result") }
+    /// A failure in `execution_result` or `result_text` is worth a warning even beside the status `completed`.
+    private static func isResult(_ name: String) -> Bool {
+        let key = name.lowercased().filter(\.isLetter)
+        return key.hasSuffix("result")
+            || ["resulttext", "resultsummary", "resultmessage"].contains(key)
+    }
 
     private static func lastName(of path: String) -> String {
         String(path.split(separator: ".").last ?? "")
@@ -270,7 +296,8 @@ struct RowTally {
                 let text =
                     document.string(value, from: bytes.span)
                     ?? String(decoding: bytes[document[value].range], as: UTF8.self)
-                found.append(((path + [name]).joined(separator: "."), text, !path.isEmpty))
+                let fullName = (path + [name]).joined(separator: ".")
+                found.append(Member(name: fullName, text: text, isNested: !path.isEmpty))
             }
         }
         return found
@@ -378,7 +405,7 @@ struct RowTally {
                 ? "change the status of such runs in the file"
                 : options.advice(toUse: name, as: target)
             Warnings.print(
-                "warning: \(name) reports a failure, such as “\(finding.text)”, in runs that do not "
+                "warning: \(name) seems to report a failure, such as “\(finding.text)”, in runs that do not "
                     + "count as failed (\(rows(finding))). If it should decide, \(advice)")
         }
         if let longNote {
