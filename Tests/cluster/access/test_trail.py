@@ -215,7 +215,7 @@ class TestEveryChange:
         cluster.init_node(4, "--join")
         cluster.start(4)
         cluster.until_equal()
-        until(lambda: members(cluster)[4]["reachable"], 60, "node 4 has joined")
+        until(lambda: (node := members(cluster)[4])["reachable"] and node["lag_entries"] == 0, 60, "the leader knows that node 4 has caught up")
         walk("POST /v1/cluster/members/promote", {"node": 4}, "", role=("learner", "voter"))
         leader = cluster.leader()
         other = leader % 3 + 1
