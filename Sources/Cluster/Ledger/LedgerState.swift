@@ -21,10 +21,12 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case removals = 6
     /// That of logs with the fourth rules.
     case fourthRules = 7
-    /// That of logs with the fifth rules; open until the next release.
+    /// That of logs with the fifth rules.
     case fifthRules = 8
+    /// The format of logs with rules 6; open until the next release.
+    case sixthRules = 9
 
-    package static let current = StateFormat.fifthRules
+    package static let current = StateFormat.sixthRules
 
     /// What logs with these rules have: the same bytes on every replica, whatever its release.
     package init(of rules: LogRules) {
@@ -35,6 +37,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
             case .v3: .removals
             case .v4: .fourthRules
             case .v5: .fifthRules
+            case .v6: .sixthRules
             }
     }
 

@@ -14,8 +14,10 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v5 = 5
     /// Release 0.3.0: probes, leases, aggregates, complete exports.
     case v6 = 6
-    /// Open until the next release (docs/reference/versions.md).
+    /// Release 0.4.0: stored targets, sign-in, `drop-damaged`.
     case v7 = 7
+    /// Open until the next release (docs/reference/versions.md).
+    case v8 = 8
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -42,8 +44,10 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v3 = 3
     /// Release 0.3.0: compressed segments, removal records, expiry, case holds, monitors.
     case v4 = 4
-    /// Open until the next release.
+    /// Release 0.4.0: erasures in steps, quiet times, ping keys, stored targets, sign-in.
     case v5 = 5
+    /// Open until the next release.
+    case v6 = 6
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -55,6 +59,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v3: .v5
         case .v4: .v6
         case .v5: .v7
+        case .v6: .v8
         }
     }
 
