@@ -17,8 +17,9 @@ package final class DirectoryFiles: StoredFiles {
     private static let cutByteCount = 512 * 1_024
 
     package let path: String
+    package let blockBytes: Int = 4_096
     package var reservedBytes: UInt64 = 0
-    /// Called when the disk has no room for a write or a new file, which is repeated if it returns true.
+    /// Called when the disk has no room for a write or a new name, which is repeated if it returns true.
     /// Unlike a failed sync, that leaves nothing unknown: all of the bytes are written again.
     package var waitForRoom: (() -> Bool)?
 
@@ -194,9 +195,13 @@ package final class DirectoryFiles: StoredFiles {
         precondition(!isReadOnly, "rename \(name) in a directory that is only read")
         openFiles[name] = nil
         openFiles[newName] = nil
-        let result = unsafe renameat(
-            directory.number, checkedName(name), directory.number, checkedName(newName))
-        _ = try checkErrno(result, "rename", name)
+        var result: Int32
+        repeat {
+            result = unsafe renameat(
+                directory.number, checkedName(name), directory.number, checkedName(newName))
+            if result < 0 { result = -errno }
+        } while -result == ENOSPC && waitForRoom?() == true
+        _ = try check(result, "rename", name)
     }
 
     package func remove(_ names: [String]) throws(DiskError) {
