@@ -142,14 +142,13 @@ struct DirectoryTests {
         }
     }
 
-    @Test func `a file that cannot be read stops the start, as what it is`() throws {
+    @Test func `a file that cannot be read stops the start as damaged`() throws {
         var log = try TestLog()
         try log.append([10, nil, 20])
         for name in try log.disk.list() {
             let disk = SimulatedDisk(copying: log.disk)
             disk.unreadableFile = name
-            #expect(
-                failure(of: disk) == .disk(DiskError(operation: "read", file: name, code: 5)))
+            #expect(corruptFile(of: disk) == name)
         }
     }
 }

@@ -13,7 +13,10 @@ extension NodeServer {
     static func write(_ recovered: Recovered, to log: ServerLog) {
         if let cut = recovered.cut {
             log.write(
-                .warning, "cut a torn write, which was never acknowledged",
+                .warning,
+                cut.defect == .badBlock
+                    ? "replaced a bad block after the log's end; no event is lost, but check the disk"
+                    : "cut a torn write, which was never acknowledged",
                 [
                     ("file", cut.file), ("offset", "\(cut.offset)"),
                     ("found", cut.defect.text),

@@ -45,7 +45,7 @@ extension Maintainer {
         try onDisk { disk throws(DiskError) in
             for number in digests.chunks.indices where !bad.contains(number) {
                 let range = digests.range(of: number)
-                let bytes = try disk.read(file, at: range.lowerBound, count: range.count)
+                let bytes = try disk.readIntact(file, at: range.lowerBound, count: range.count)
                 try disk.writeUnsynced([bytes], to: file, at: range.lowerBound)
             }
         }

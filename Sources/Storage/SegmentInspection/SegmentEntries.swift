@@ -77,7 +77,7 @@ package struct SegmentEntries {
     package mutating func next(_ bytes: Span<UInt8>) -> Step? {
         if saysHeader, let headerDefect {
             saysHeader = false
-            return .damage(0..<min(position, bytes.count), .header(headerDefect))
+            return Self.damage(0..<min(position, bytes.count), .header(headerDefect), in: bytes)
         }
         guard !isOver else { return nil }
         if isSealed { return finishSealed(bytes) }
@@ -128,7 +128,7 @@ package struct SegmentEntries {
         isOver = true
         guard position < bytes.count else { return nil }
         // The cut to length is the last step of a seal.
-        if isOpenAllowed, Self.lastNonZero(bytes, from: position) == position { return nil }
+        if isOpenAllowed, BadBlocks.isBlank(bytes.extracting(position..<bytes.count)) { return nil }
         return .damage(position..<bytes.count, .bytesAfterSeal)
     }
 
@@ -143,14 +143,20 @@ package struct SegmentEntries {
         if let next = nextEntry(bytes, from: begin + EntryHeader.alignment, to: used) {
             position = next
             previous = nil
-            return .damage(begin..<next, defect)
+            return Self.damage(begin..<next, defect, in: bytes)
         }
         isOver = true
         if isOpenAllowed {
             unfinished = begin..<used
             return nil
         }
-        return .damage(begin..<bytes.count, defect)
+        return Self.damage(begin..<bytes.count, defect, in: bytes)
+    }
+
+    private static func damage(
+        _ range: Range<Int>, _ defect: LogDefect, in bytes: Span<UInt8>
+    ) -> Step {
+        .damage(range, BadBlocks.overlap(range, of: bytes) ? .badBlock : defect)
     }
 
     /// Where a good entry of a higher index lies, at a multiple of 8.

@@ -8,6 +8,7 @@ extension LogDefect {
         switch self {
         case .header(let defect): "segment header: \(defect.text)"
         case .entry(let defect): "entry: \(defect.text)"
+        case .badBlock: "the disk cannot read a block (input/output error)"
         case .discontinuity(let found, let after):
             "entry \(found.index) of term \(found.term) does not continue entry \(after.index)"
         case .mismatch(let found, let expected):

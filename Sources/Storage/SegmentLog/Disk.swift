@@ -36,11 +36,18 @@ package protocol Disk {
     /// return. Fails with EEXIST when the name is taken.
     func create(_ name: String, byteCount: Int) throws(DiskError)
 
-    /// The bytes at `offset`; fewer than `count` only at the end of the file.
+    /// The bytes at `offset`; fewer than `count` only at the end of the file. `CompressedDisk`
+    /// returns filler for `BadBlocks`, so the caller must verify the bytes.
     func read(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
+
+    /// As `read`, but a bad block is an error: for bytes that are written back unverified.
+    func readIntact(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
     /// One gathered write, durable on return; grows the file when it reaches beyond its end.
     func write(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError)
+
+    /// As `write`, but a bad block is an error: for appends, whose first block holds earlier entries.
+    func writeOnce(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError)
 
     /// Cuts the file, or grows it with zeros. Durable on return.
     func resize(_ name: String, byteCount: Int) throws(DiskError)
@@ -78,6 +85,14 @@ extension Disk {
 
     package func tableDamage(of name: String) throws(DiskError) -> Int? { nil }
 
+    package func readIntact(
+        _ name: String, at offset: Int, count: Int
+    ) throws(DiskError) -> [UInt8] { try read(name, at: offset, count: count) }
+
+    package func writeOnce(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError) {
+        try write(parts, to: name, at: offset)
+    }
+
     /// Unlinks the file. The directory is synced on return.
     package func remove(_ name: String) throws(DiskError) { try remove([name]) }
 
@@ -87,7 +102,7 @@ extension Disk {
         let chunk = 4 * 1_024 * 1_024
         var offset = 0
         while offset < byteCount {
-            let bytes = try read(name, at: offset, count: min(chunk, byteCount - offset))
+            let bytes = try readIntact(name, at: offset, count: min(chunk, byteCount - offset))
             guard !bytes.isEmpty else {
                 throw DiskError(operation: "rewrite", file: name, code: DiskError.noData)
             }

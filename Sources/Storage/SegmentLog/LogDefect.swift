@@ -8,6 +8,8 @@ package enum LogDefect: Error, Equatable, Sendable {
     case name
     case header(SegmentHeaderDefect)
     case entry(EntryDefect)
+    /// The disk cannot read a block at or after this place.
+    case badBlock
     /// A sound entry that does not continue the one before it.
     case discontinuity(found: LogPosition, after: LogPosition)
     /// A sound entry, but not the one that the catalogue has at this place.

@@ -140,7 +140,7 @@ package struct LogWriter<D: Disk> {
     ) throws(DiskError) {
         if let header = first.opens { try open(header) }
         do {
-            try disk.write(parts, to: first.file, at: first.offset)
+            try disk.writeOnce(parts, to: first.file, at: first.offset)
         } catch {
             guard PlantedBug.failedSyncBelieved.isPlanted, error.code == 5 else { throw error }
         }

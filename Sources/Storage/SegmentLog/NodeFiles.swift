@@ -37,7 +37,9 @@ package enum NodeFiles {
 extension DiskError {
     /// ENOENT
     package static let absent: Int32 = 2
+    /// EIO
+    package static let inputOutput: Int32 = 5
 
-    /// The medium does not give the bytes back (EIO), or the file is gone (ENOENT).
-    package var isUnreadable: Bool { code == 5 || code == Self.absent }
+    /// The file is gone, or EIO hit what `BadBlocks` does not cover: an inode, or the tree's hashes.
+    package var isUnreadable: Bool { code == Self.inputOutput || code == Self.absent }
 }

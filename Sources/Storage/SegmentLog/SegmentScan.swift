@@ -23,7 +23,8 @@ struct SegmentScan {
     ) throws(RecoveryFailure) -> End {
         let expected = SegmentHeader(clusterID: catalogue.clusterID, after: catalogue.lastHeader)
         if let defect = headerDefect(bytes, expected: expected) {
-            return .bad(defect.place, offset: 0, .header(defect))
+            let isBad = BadBlocks.overlap(0..<1, of: bytes)
+            return .bad(defect.place, offset: 0, isBad ? .badBlock : .header(defect))
         }
         var offset = SegmentHeader.encodedSize
         while offset < bytes.count {
@@ -33,7 +34,8 @@ struct SegmentScan {
             } catch {
                 if isZero(bytes.extracting(offset..<bytes.count)) { return .open }
                 let place: TailPlace = bytes.hasSoundChecksum(at: offset) ? .unknown : .bad
-                return .bad(place, offset: offset, .entry(error))
+                let isBad = BadBlocks.overlap(offset..<bytes.count, of: bytes)
+                return .bad(place, offset: offset, isBad ? .badBlock : .entry(error))
             }
             guard header.follows(catalogue.lastHeader), expected.canHold(header, at: offset) else {
                 return .bad(
@@ -63,7 +65,7 @@ struct SegmentScan {
 
     private func afterSeal(_ bytes: Span<UInt8>, at offset: Int) throws(RecoveryFailure) -> End {
         if offset == bytes.count { return .sealed }
-        guard isZero(bytes.extracting(offset..<bytes.count)) else {
+        guard BadBlocks.isBlank(bytes.extracting(offset..<bytes.count)) else {
             throw .corrupt(file: name, offset: offset, defect: .bytesAfterSeal)
         }
         return .sealedUncut

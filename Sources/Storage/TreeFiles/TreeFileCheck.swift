@@ -39,7 +39,7 @@ package struct TreeFileCheck {
             try compare(head, levelCount: levelCount, present, StoredHashes(disk))
         } catch {
             switch error {
-            case .disk(let error) where error.code != DiskError.absent: throw error
+            case .disk(let error) where !error.isUnreadable: throw error
             case .disk(let error): damaged.append(error.file)
             case .corrupt(let file, _, _): damaged.append(file)
             }

@@ -45,12 +45,7 @@ struct TreeHead: Equatable {
 
     /// nil if it is missing or damaged.
     static func load(from disk: some Disk) throws(DiskError) -> TreeHead? {
-        do throws(DiskError) {
-            return try disk.smallFile(FileName.treeHead).flatMap { TreeHead($0.span) }
-        } catch {
-            guard error.isUnreadable else { throw error }
-            return nil
-        }
+        try disk.smallFile(FileName.treeHead).flatMap { TreeHead($0.span) }
     }
 
     var encoded: [UInt8] {

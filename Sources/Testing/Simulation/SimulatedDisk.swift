@@ -45,6 +45,10 @@ extension CompressedDisk where Files == SimulatedFiles {
         uncached.zeroSector(sector, of: name)
     }
 
+    package func breakSector(_ sector: Int, of name: String) {
+        uncached.breakSector(sector, of: name)
+    }
+
     package func overwrite(_ bytes: [UInt8], of name: String, at offset: Int) {
         uncached.overwrite(bytes, of: name, at: offset)
     }

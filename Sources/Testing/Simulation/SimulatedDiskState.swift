@@ -13,6 +13,8 @@ struct SimulatedDiskState {
         var hasUnsyncedSize = false
         /// The smallest size since a size was durable: a cut is not undone by growing again.
         var smallestSize = Int.max
+        /// Sectors that fail with EIO until they are overwritten whole or cut off.
+        var badSectors: [Int] = []
     }
 
     /// What `settle` makes durable: exactly what the last operation answers for, and no more.
@@ -67,6 +69,15 @@ struct SimulatedDiskState {
 
     func number(of name: String) -> Int? { cachedNames[name] }
 
+    func hasBadSector(_ name: String, in range: Range<Int>) -> Bool {
+        guard !range.isEmpty, let number = cachedNames[name] else { return false }
+        return files[number]?.badSectors.contains { Self.sectors(range).contains($0) } ?? false
+    }
+
+    mutating func addBadSector(_ sector: Int, to name: String) {
+        change(name) { $0.badSectors.append(sector) }
+    }
+
     // MARK: - Changes of the page cache
 
     mutating func create(_ name: String, byteCount: Int) {
@@ -93,6 +104,7 @@ struct SimulatedDiskState {
             }
             file.cached.replaceSubrange(offset..<end, with: bytes)
             file.noteUnsynced(sectors)
+            file.badSectors.removeAll { sectors.contains($0) }
         }
         pending = cachedNames[name].map { [.sectors(file: $0, sectors)] } ?? []
     }
@@ -104,6 +116,7 @@ struct SimulatedDiskState {
             file.smallestSize = min(file.smallestSize, byteCount)
             if byteCount < size {
                 file.cached.removeSubrange(byteCount...)
+                file.badSectors.removeAll { $0 * SimulatedDisk.sectorSize >= byteCount }
             } else {
                 file.cached.append(contentsOf: [UInt8](repeating: 0, count: byteCount - size))
             }

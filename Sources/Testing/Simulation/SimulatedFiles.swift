@@ -27,9 +27,12 @@ package final class SimulatedFiles: StoredFiles {
     private var postponesNext = false
     /// Bytes in all files together; beyond it operations fail with ENOSPC. nil: no bound.
     package var capacity: Int?
+    package var blockBytes: Int { Self.sectorSize }
     package var reservedBytes: UInt64 = 0
     /// Every read of this file fails with EIO.
     package var unreadableFile: String?
+    /// Reads that have failed at a bad sector.
+    package private(set) var failedReadCount: Int = 0
     /// How often each file was read, while that is counted (not nil).
     package var readCounts: [String: Int]?
     /// Operations so far that change something. Reads do not count.
@@ -86,6 +89,13 @@ package final class SimulatedFiles: StoredFiles {
             let begin = sector * Self.sectorSize
             for offset in begin..<min(begin + Self.sectorSize, bytes.count) { bytes[offset] = 0 }
         }
+    }
+
+    /// The sector's bytes are lost. Reads of it fail with EIO, and so do changes of a part of it.
+    package func breakSector(_ sector: Int, of name: String) {
+        let lost = [UInt8](repeating: BadBlocks.filler, count: Self.sectorSize)
+        overwrite(lost, of: name, at: sector * Self.sectorSize)
+        state.addBadSector(sector, to: name)
     }
 
     /// Puts `bytes` over what is there, durably; no further than the file reaches.
@@ -163,7 +173,12 @@ package final class SimulatedFiles: StoredFiles {
         }
         readCounts?[name, default: 0] += 1
         guard offset < bytes.count else { return [] }
-        return Array(bytes[offset..<min(bytes.count, offset + count)])
+        let range = offset..<min(bytes.count, offset + count)
+        guard !state.hasBadSector(name, in: range) else {
+            failedReadCount += 1
+            throw DiskError(operation: "read", file: name, code: DiskError.inputOutput)
+        }
+        return Array(bytes[range])
     }
 
     package func create(_ name: String, byteCount: Int) throws(DiskError) {
@@ -180,6 +195,7 @@ package final class SimulatedFiles: StoredFiles {
         let size = try existingByteCount("write", name)
         try checkReserve(writing: parts, to: name)
         let end = parts.reduce(offset) { $0 + $1.count }
+        try demandGoodSectors(around: [offset, end], "write", name)
         try perform("write", name, growth: max(0, end - size)) {
             $0.write(parts, to: name, at: offset)
         }
@@ -201,6 +217,7 @@ package final class SimulatedFiles: StoredFiles {
         let size = try existingByteCount("write", name)
         try checkReserve(writing: parts, to: name)
         let end = parts.reduce(offset) { $0 + $1.count }
+        try demandGoodSectors(around: [offset, end], "write", name)
         try perform("write", name, growth: max(0, end - size), isSynced: false) {
             $0.write(parts, to: name, at: offset)
         }
@@ -213,6 +230,7 @@ package final class SimulatedFiles: StoredFiles {
 
     package func cutUnsynced(_ name: String, byteCount: Int) throws(DiskError) {
         let size = try existingByteCount("cut", name)
+        if byteCount < size { try demandGoodSectors(around: [byteCount], "cut", name) }
         try perform("cut", name, growth: 0, isSynced: false) {
             $0.resize(name, byteCount: min(size, byteCount))
         }
@@ -226,6 +244,7 @@ package final class SimulatedFiles: StoredFiles {
 
     package func resize(_ name: String, byteCount: Int) throws(DiskError) {
         let size = try existingByteCount("resize", name)
+        try demandGoodSectors(around: [byteCount], "resize", name)
         try perform("resize", name, growth: max(0, byteCount - size)) {
             $0.resize(name, byteCount: byteCount)
         }
@@ -280,6 +299,16 @@ package final class SimulatedFiles: StoredFiles {
         try demandRunning(operation, name)
         guard let bytes = state.cached(name) else { throw missing(operation, name) }
         return bytes.count
+    }
+
+    /// The kernel has to read a sector before it changes a part of it.
+    private func demandGoodSectors(
+        around edges: [Int], _ operation: String, _ name: String
+    ) throws(DiskError) {
+        for edge in edges
+        where edge % Self.sectorSize != 0 && state.hasBadSector(name, in: edge..<(edge + 1)) {
+            throw DiskError(operation: operation, file: name, code: DiskError.inputOutput)
+        }
     }
 
     private func demandRunning(_ operation: String, _ name: String) throws(DiskError) {

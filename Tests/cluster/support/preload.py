@@ -6,9 +6,9 @@ from pathlib import Path
 from support.harness import require
 
 
-def build_library(folder: Path) -> dict[str, str]:
+def build_library(folder: Path, name: str = "failing_calls") -> dict[str, str]:
     """Returns the environment that loads it."""
-    library = folder / "failing_calls.so"
-    source = Path(__file__).parent / "failing_calls.c"
+    library = folder / f"{name}.so"
+    source = Path(__file__).parent / f"{name}.c"
     subprocess.run([require("clang"), "-O1", "-shared", "-fPIC", "-o", library, source], check=True)
     return {"LD_PRELOAD": str(library)}

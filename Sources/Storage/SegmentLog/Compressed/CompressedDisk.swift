@@ -4,6 +4,7 @@ import Compression
 // - offsets and lengths are those of the uncompressed bytes, whichever way a segment is stored
 // - a read returns bytes of one file: if another thread or process replaced it, the read is repeated
 // - a damaged chunk reads as zeros, like a lost sector, and nothing damaged is cached
+// - a bad block reads as filler (`BadBlocks`), or damages the chunks that it touches
 // - a whole chunk is always read from the disk, so that scrubbing never checks the cache
 
 /// What tells a file from the one that had its name before.
@@ -22,6 +23,9 @@ package struct FileStatus: Equatable, Sendable {
 package protocol StoredFiles: Disk, AnyObject {
     /// While this is not 0, a write fails with ENOSPC unless as much is free beside its own length.
     var reservedBytes: UInt64 { get set }
+
+    /// The unit in which reads fail.
+    var blockBytes: Int { get }
 
     /// Bytes that may still be written to the file system, and bytes of all of it.
     func room() throws(DiskError) -> (free: UInt64, total: UInt64)
@@ -96,7 +100,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
 
     package func read(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8] {
         guard FileName.mayBeCompressed(name) else {
-            return try files.read(name, at: offset, count: count)
+            return try files.readAroundBadBlocks(name, at: offset, count: count)
         }
         while true {
             let cached: Known? = known[name]
@@ -108,7 +112,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
                 if let layout = file.layout {
                     try read(self.file(name, layout, file.status), offset, count, &isDamaged)
                 } else {
-                    try files.read(name, at: offset, count: count)
+                    try files.readAroundBadBlocks(name, at: offset, count: count)
                 }
             let status: FileStatus? = try files.status(of: name)
             // Damage counts only under a layout that was just read.
@@ -119,6 +123,18 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
                 return bytes
             }
         }
+    }
+
+    package func readIntact(
+        _ name: String, at offset: Int, count: Int
+    ) throws(DiskError) -> [UInt8] {
+        guard let file = try compressed(name)?.file else {
+            return try files.read(name, at: offset, count: count)
+        }
+        var isDamaged = false
+        let bytes = try read(file, offset, count, &isDamaged)
+        if isDamaged { throw DiskError(operation: "read", file: name, code: DiskError.inputOutput) }
+        return bytes
     }
 
     private func read(
@@ -181,12 +197,12 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         of name: String, _ status: FileStatus
     ) throws(DiskError) -> (CompressedLayout?, isCertain: Bool) {
         let size: Int = CompressedLayout.Header.encodedSize
-        let first: [UInt8] = try files.readUnlessUnreadable(name, at: 0, count: size)
+        let first: [UInt8] = try files.readIfPresent(name, at: 0, count: size)
         if CompressedLayout.Header.isUncompressed(first) { return (nil, true) }
         var header: CompressedLayout.Header? = CompressedLayout.Header(first)
         if header == nil, status.byteCount > size {
             header = CompressedLayout.Header(
-                try files.readUnlessUnreadable(name, at: status.byteCount - size, count: size))
+                try files.readIfPresent(name, at: status.byteCount - size, count: size))
             if header?.storedByteCount != status.byteCount { header = nil }
         }
         guard let header else { return (nil, false) }
@@ -220,6 +236,11 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
 
     package func write(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError) {
         let (parts, offset) = try stored(parts, of: name, at: offset)
+        try files.writeOverBadBlocks(parts, to: name, at: offset)
+    }
+
+    package func writeOnce(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError) {
+        let (parts, offset) = try stored(parts, of: name, at: offset)
         try files.write(parts, to: name, at: offset)
     }
 
@@ -227,7 +248,7 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         _ parts: [[UInt8]], to name: String, at offset: Int
     ) throws(DiskError) {
         let (parts, offset) = try stored(parts, of: name, at: offset)
-        try files.writeUnsynced(parts, to: name, at: offset)
+        try files.writeOverBadBlocks(parts, to: name, at: offset, isSynced: false)
     }
 
     /// What to write in the stored file, and where.
@@ -252,7 +273,9 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
             }
             try file.expand()
         }
-        try files.resize(name, byteCount: byteCount)
+        try files.changeOverBadBlocks(name, edges: [byteCount]) { () throws(DiskError) in
+            try files.resize(name, byteCount: byteCount)
+        }
     }
 
     package func cutUnsynced(_ name: String, byteCount: Int) throws(DiskError) {
@@ -260,7 +283,9 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
             forget(name)
             try file.expand()
         }
-        try files.cutUnsynced(name, byteCount: byteCount)
+        try files.changeOverBadBlocks(name, edges: [byteCount]) { () throws(DiskError) in
+            try files.cutUnsynced(name, byteCount: byteCount)
+        }
     }
 
     /// A compressed file is emptied, or it would be decompressed only to be overwritten.

@@ -1,7 +1,7 @@
 import Compression
 
 /// One compressed segment on a disk that shows files as they are stored.
-struct CompressedFile<Files: Disk> {
+struct CompressedFile<Files: StoredFiles> {
     let name: String
     let layout: CompressedLayout
     /// The length that the file has, which damage may have changed.
@@ -15,7 +15,7 @@ struct CompressedFile<Files: Disk> {
     /// The chunk's uncompressed bytes; nil if its frame is damaged.
     func chunk(_ number: Int) throws(DiskError) -> [UInt8]? {
         let frame: CompressedLayout.Frame = layout.frames[number]
-        let bytes: [UInt8] = try files.read(
+        let bytes: [UInt8] = try files.readAroundBadBlocks(
             name, at: frame.range.lowerBound, count: frame.range.count)
         guard CompressedLayout.checksum(of: bytes) == frame.checksum else { return nil }
         return zstd.decompress(bytes, byteCount: layout.range(of: number).count)
@@ -30,7 +30,9 @@ struct CompressedFile<Files: Disk> {
 
     /// Writes damaged headers and tables again, and cuts what follows the last. Durable on return.
     func repairTables() throws(DiskError) {
-        for copy in try damagedCopies() { try files.write([copy.bytes], to: name, at: copy.offset) }
+        for copy in try damagedCopies() {
+            try files.writeOverBadBlocks([copy.bytes], to: name, at: copy.offset)
+        }
         guard storedByteCount > layout.header.storedByteCount else { return }
         try files.resize(name, byteCount: layout.header.storedByteCount)
     }
@@ -38,7 +40,7 @@ struct CompressedFile<Files: Disk> {
     private func damagedCopies() throws(DiskError) -> [(offset: Int, bytes: [UInt8])] {
         var damaged: [(offset: Int, bytes: [UInt8])] = []
         for copy in layout.copies
-        where try files.readUnlessUnreadable(name, at: copy.offset, count: copy.bytes.count)
+        where try files.readIfPresent(name, at: copy.offset, count: copy.bytes.count)
             != copy.bytes
         {
             damaged.append(copy)
@@ -68,7 +70,7 @@ struct CompressedFile<Files: Disk> {
             for number in 0..<ChunkDigests.chunkCount(of: byteCount) {
                 let range: Range<Int> = layout.range(of: number)
                 let bytes: [UInt8] =
-                    try readableChunk(number) ?? [UInt8](repeating: 0, count: range.count)
+                    try chunk(number) ?? [UInt8](repeating: 0, count: range.count)
                 try files.writeUnsynced([bytes], to: temporary, at: range.lowerBound)
             }
             try files.sync([temporary])
@@ -76,13 +78,6 @@ struct CompressedFile<Files: Disk> {
         } catch {
             if error.code == DiskError.noSpace { try? files.remove(temporary) }
             throw error
-        }
-    }
-
-    private func readableChunk(_ number: Int) throws(DiskError) -> [UInt8]? {
-        do { return try chunk(number) } catch {
-            guard error.isUnreadable else { throw error }
-            return nil
         }
     }
 }

@@ -48,12 +48,12 @@ struct CompressedLayout: Equatable {
     }
 
     /// Reads the first good table.
-    init(_ header: Header, of name: String, on files: some Disk) throws(DiskError) {
+    init(_ header: Header, of name: String, on files: some StoredFiles) throws(DiskError) {
         self.header = header
         let copyBytes: Int = Self.copyBytes(for: header.byteCount)
         var found: [Frame]?
         for offset in [Header.encodedSize, header.storedByteCount - copyBytes] where found == nil {
-            let table: [UInt8] = try files.readUnlessUnreadable(
+            let table: [UInt8] = try files.readIfPresent(
                 name, at: offset, count: copyBytes - Header.encodedSize)
             found = Self.frames(in: table, header)
         }
@@ -143,13 +143,13 @@ extension CompressedLayout.Header {
     }
 }
 
-extension Disk {
-    /// As `read`, but empty where the medium does not return the bytes, or the file is gone.
-    func readUnlessUnreadable(
+extension StoredFiles {
+    /// Empty if the file is gone.
+    func readIfPresent(
         _ name: String, at offset: Int, count: Int
     ) throws(DiskError) -> [UInt8] {
-        do { return try read(name, at: offset, count: count) } catch {
-            guard error.isUnreadable else { throw error }
+        do { return try readAroundBadBlocks(name, at: offset, count: count) } catch {
+            guard error.code == DiskError.absent else { throw error }
             return []
         }
     }
