@@ -198,8 +198,9 @@ let package = Package(
         module(
             "Restoration",
             imports: [
-                "Bytes", "Crypto", "RevisionTables", "Ledger", "Records", "Replica",
-                "SegmentInspection", "SegmentLog", "Transparency",
+                "Bytes", "Compaction", "Crypto", "RevisionTables", "Ledger", "Maintenance",
+                "Records", "Replica", "SegmentInspection", "SegmentLog", "Transparency",
+                "TreeFiles",
             ]),
         module(
             "ClusterClient",

@@ -173,7 +173,9 @@ struct RestorationTests {
         let log = try parent()
         for file in log.manifest.segments.map(\.file) {
             let count = try #require(log.disk.contents(of: file)).count
-            for byte in stride(from: 0, to: count, by: 7) {
+            for byte in stride(
+                from: SegmentHeader.encodedSize, to: count - EntryHeader.encodedSize, by: 7)
+            {
                 let damaged = log
                 let copy = SimulatedDisk(copying: damaged.disk)
                 copy.flipBit(byte * 8 + 3, of: file)
@@ -184,11 +186,11 @@ struct RestorationTests {
                     _ = try restoration.run { _ in }
                     Issue.record("\(file) at \(byte)")
                 } catch {
-                    guard case .damaged(let named, let offset, _) = error else {
+                    guard case .lost(let loss) = error else {
                         Issue.record("\(file) at \(byte): \(error)")
                         continue
                     }
-                    #expect(named == file && offset <= byte)
+                    #expect(loss.gaps.map(\.file) == [file])
                 }
                 #expect(try target.byteCount(of: FileName.identity) == nil)
             }
@@ -237,15 +239,16 @@ struct RestorationTests {
         #expect(try damage(copy).contains { $0.reason == LogDefect.otherEntries.text })
     }
 
-    @Test func `a full disk and a missing state are said`() throws {
+    @Test func `a full disk is reported, and a missing state is rebuilt`() throws {
         let log = try parent()
         #expect(throws: RestorationFailure.self) {
             try restore(log, onto: SimulatedDisk(capacity: 1_500))
         }
-        try log.disk.remove(FileName.state(log.manifest.lastIndex))
-        #expect(
-            throws: RestorationFailure.noState(file: FileName.state(log.manifest.lastIndex))
-        ) { try restore(log) }
+        let whole = try restore(log).restored
+        for segment in log.manifest.segments.reversed() {
+            try log.disk.remove(FileName.state(segment.lastIndex))
+            #expect(try restore(log).restored == whole)
+        }
     }
 
     @Test func `a backup of a later release is named for what it is`() throws {
@@ -300,16 +303,6 @@ struct RestorationTests {
             #expect(part.size.value == until)
             #expect(try damage(target).isEmpty)
         }
-    }
-
-    @Test func `damage ends a node's tail, and is named`() throws {
-        let (log, disk) = try lostNode(archived: 1)
-        let open = log.openSegment
-        disk.flipBit((open.bytes.count - 9) * 8, of: open.name)
-        let (restored, target) = try restoreNode(disk)
-        #expect(restored.size.value == log.ledger.nextSequence.value - 1)
-        #expect(restored.cut?.contains(open.name) == true)
-        #expect(try damage(target).isEmpty)
     }
 
     @Test func `the older of two state tables is enough, and damage of the archive is refused`()

@@ -3,6 +3,7 @@ import Crypto
 import Diagnosis
 import Linux
 import Records
+import Restoration
 import SegmentInspection
 import SegmentLog
 import Transparency
@@ -72,19 +73,20 @@ package struct OpenedBackup {
             note = try SignedNote.load(from: directory.disk)
             validation = try EventValidation(directory.disk, isNode: false)
         } catch { throw directory.failure(error) }
-        if let note, note.checkpoint == nil {
-            throw CommandFailure(
-                .refused,
-                "\(path(of: TreeCheck.checkpointName)) is not signed with \(TreeCheck.keyName): "
-                    + "one of them is damaged. Use another backup, or move `checkpoint` away to "
-                    + "restore without verifying the events against it")
-        }
+        let tree = try? EventHashes.storedRoot(on: directory.disk)
+        if let note, note.checkpoint == nil { try reportUnsignedCheckpoint(hasTree: tree != nil) }
         if let root = validation.ownRoot, validation.audit.isUnchecked(root) {
             StandardStream.error.write(
                 "warning: \(path(of: TreeCheck.checkpointName)) ends among expired events, so no "
                     + "event was compared with it\n")
         }
         if let until, until <= validation.intactEnd { return }
+        if needsSalvage(validation, until: until),
+            let log = try? ClosedLog(on: directory.disk, isNode: false)
+        {
+            let roots = [validation.ownRoot, tree].compactMap { $0 }
+            return try validate(log, against: roots, until: until, isSigned: note != nil)
+        }
         if let finding = validation.audit.findings.first, validation.audit.contradicted.isEmpty,
             validation.unreadable == nil
         {
@@ -112,6 +114,66 @@ package struct OpenedBackup {
             StandardStream.error.write(
                 "warning: \(path(of: unreadable.file)) is damaged, so the events before it "
                     + "were not compared with the checkpoint\n")
+        }
+    }
+
+    /// Warns if the tree can take the place of the checkpoint, and refuses otherwise.
+    private func reportUnsignedCheckpoint(hasTree: Bool) throws(CommandFailure) {
+        let text =
+            "\(path(of: TreeCheck.checkpointName)) is not signed with \(TreeCheck.keyName): "
+            + "one of them is damaged"
+        guard hasTree else {
+            throw CommandFailure(
+                .refused,
+                "\(text). Use another backup, or move `checkpoint` away to restore without "
+                    + "verifying the events against it")
+        }
+        StandardStream.error.write(
+            "warning: \(text), so the events are compared only with the backup's unsigned tree\n")
+    }
+
+    /// Whether damage kept `validation` from checking all that the restore will take over.
+    private func needsSalvage(_ validation: EventValidation, until: UInt64?) -> Bool {
+        if let damaged = validation.audit.unreadable {
+            return until ?? .max > damaged.firstSequence
+        }
+        guard let last = try? Manifest.load(from: directory.disk, SHA256())?.segments.last else {
+            return true
+        }
+        return (try? StateTableFile.load(last, from: directory.disk, SHA256())) == nil
+    }
+
+    /// Checks what is left of a damaged backup. The tree's hashes stand for the lost events.
+    private func validate(
+        _ log: ClosedLog, against roots: [TreeRoot], until: UInt64?, isSigned: Bool
+    ) throws(CommandFailure) {
+        let lacksHashes = log.loss.firstLostHash != nil
+        var audit = StoreAudit(
+            state: log.state, of: log.manifest, roots: lacksHashes && !isSigned ? [] : roots,
+            signedSize: checkpoint?.root.size ?? 0)
+        audit.lost = log.loss.gaps.map(\.sequences).filter { !$0.isEmpty }
+        for file in log.segments {
+            audit.read(
+                file, bytes: try? log.bytes(of: file, on: directory.disk), from: directory.disk)
+            guard let found = audit.unreadable else { continue }
+            throw CommandFailure(.refused, "\(path(of: found.file)) is damaged \(found.reason)")
+        }
+        guard audit.contradicted.isEmpty else {
+            throw CommandFailure(
+                .refused,
+                lacksHashes
+                    ? "\(name) has lost events and their hashes, so the others cannot be verified. Use "
+                        + "another backup, or move `checkpoint` away and restore with --drop-damaged"
+                    : "\(name) is damaged, and the rest contradicts its own checkpoint or tree. "
+                        + "Nothing was restored. Use another backup")
+        }
+        if let finding = audit.findings.first, until ?? .max > finding.firstSequence {
+            try refuse(finding, isSigned: isSigned)
+        }
+        for finding in audit.unprovenRemovals {
+            StandardStream.error.write(
+                "warning: \(path(of: finding.file)): \(finding.reason). The record may be among "
+                    + "the lost events\n")
         }
     }
 

@@ -42,6 +42,8 @@ struct StoreAudit {
     private var leaf: Leaf = .init(hash: SHA256())
     private let times: StoredTimeCheck = .init()
     private var stateIndex: LogIndex
+    /// The sequences that a restore gives up because of damage, in log order.
+    var lost: [Range<Sequence>] = []
 
     /// Reads a directory, whose node may run. The checkpoint covers the first `signedSize` events.
     static func run(
@@ -84,8 +86,18 @@ struct StoreAudit {
 
     /// In log order. Stubs are judged only if all records after them were read.
     var findings: [Finding] {
-        let removals: [Finding] = unreadable == nil ? stubs.segments.compactMap(tampering) : []
+        let judged = stubs.segments.filter { unreadable == nil && !mayHaveLostRecord($0) }
+        let removals = judged.compactMap(tampering)
         return (wrongFields + removals).sorted { $0.firstSequence < $1.firstSequence }
+    }
+
+    /// Stubs without a record that the `lost` events may explain.
+    var unprovenRemovals: [Finding] {
+        stubs.segments.filter(mayHaveLostRecord).compactMap(tampering)
+    }
+
+    private func mayHaveLostRecord(_ segment: StubAccount.Segment) -> Bool {
+        lost.last?.upperBound ?? .zero > segment.file.descriptor?.firstSequence ?? .zero
     }
 
     /// Whether this copy of the log must have a record for the segment's stubs. A backup can hold a
@@ -128,11 +140,16 @@ struct StoreAudit {
     /// Leaves out the events before `sequence`. Only for an audit without roots.
     mutating func skip(to sequence: Sequence) { nextSequence = sequence.value }
 
-    /// Reads the next segment; `name` replaces the name of its file.
-    mutating func read(_ file: SegmentFile, named name: String? = nil, from disk: DirectoryDisk) {
+    /// Reads the next segment; `name` replaces the name of its file, and `bytes` its contents.
+    mutating func read(
+        _ file: SegmentFile, named name: String? = nil, bytes: [UInt8]? = nil,
+        from disk: DirectoryDisk
+    ) {
         let start: UInt64 = nextSequence
         do throws(ReadFailure) {
-            if let descriptor = file.descriptor {
+            if let bytes {
+                try add(bytes, of: file)
+            } else if let descriptor = file.descriptor {
                 try read(file, descriptor, named: name ?? file.name, from: disk)
             } else {
                 try readTail(file, from: disk)
@@ -180,6 +197,15 @@ struct StoreAudit {
     ) throws(ReadFailure) {
         let bytes: [UInt8]
         do { bytes = try SegmentBytes.read(file, from: disk) } catch { throw .disk(error) }
+        try add(bytes, of: file)
+    }
+
+    private mutating func add(_ bytes: [UInt8], of file: SegmentFile) throws(ReadFailure) {
+        if let descriptor = file.descriptor,
+            descriptor.nextSequence.value - descriptor.firstSequence.value > 8 * UInt64(bytes.count)
+        {
+            throw .corrupt(file: file.name, offset: 0, defect: .otherEntries)
+        }
         var entries = SegmentEntries(bytes.span, file: file)
         while let step = entries.next(bytes.span) {
             switch step {
@@ -216,7 +242,9 @@ struct StoreAudit {
                 stubs.add(stub, at: sequence, in: file)
                 if !builder.isDone { builder.append(leaf.hash(entry: stub.leafEntry)) }
             case .pruned(let run):
-                stubs.add(run, after: lastRecordedAt, in: file)
+                if !lost.contains(where: { $0.contains(sequence) }) {
+                    stubs.add(run, after: lastRecordedAt, in: file)
+                }
                 for subtree in run.subtrees where !builder.isDone {
                     builder.append(subtree.hash, height: subtree.height)
                 }

@@ -27,7 +27,7 @@ package struct Flag: Sendable {
     var hasVariable: Bool = true
 
     /// The same flag for the command line only, where a forgotten variable would change the result.
-    var withoutVariable: Flag {
+    package var withoutVariable: Flag {
         var flag: Flag = self
         flag.hasVariable = false
         return flag

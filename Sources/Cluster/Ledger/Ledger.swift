@@ -224,6 +224,11 @@ package struct Ledger {
         // Only archived segments have it, and those are never applied.
         case .pruned: throw .unknownKind(header.index, header.kind)
         }
+        advance(past: header)
+    }
+
+    /// Makes an entry the last one applied, whether or not it had an effect.
+    package mutating func advance(past header: EntryHeader) {
         applied = header.index
         nextSequence = header.nextSequence
         lastTimestamp = header.timestamp.advanced(byMicroseconds: max(header.recordCount - 1, 0))
@@ -307,6 +312,13 @@ package struct Ledger {
             let command = try? DirectoryCommand(&cursor, entry.bytes.span), cursor.remaining == 0,
             command.isBookkeeping == (header.recordCount == 0), !command.change.isDerived
         else { throw .malformed(header.index, offset: start) }
+        try apply(command, at: header, offset: start)
+    }
+
+    /// `start` is the command's offset in its entry.
+    mutating func apply(
+        _ command: DirectoryCommand, at header: EntryHeader, offset start: Int
+    ) throws(Defect) {
         switch command.change {
         case .compact, .addHold, .removeHold: return applyRetention(command, at: header)
         case .erase, .eraseRecords, .eraseBatch: throw .malformed(header.index, offset: start)

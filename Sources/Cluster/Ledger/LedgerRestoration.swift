@@ -21,7 +21,7 @@ extension Ledger {
             directory.insert(genesis.administrator)
         }
         let known = rules
-        if known.version >= .v5 { inheritedKey = subjectKey }
+        if known.version >= .v5, subjectKey != Self.lostSecretDigest { inheritedKey = subjectKey }
         begin(genesis, origin: origin ?? genesis.clusterID)
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()

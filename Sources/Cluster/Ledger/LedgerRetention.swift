@@ -119,7 +119,7 @@ extension Ledger {
 
     /// Hides administrative records. Earlier commands may quote the same text, and no index knows
     /// which: like the deletion of a user, this has the leader search all segments.
-    private mutating func eraseRecords(_ erasure: Erasure, at header: EntryHeader) {
+    mutating func eraseRecords(_ erasure: Erasure, at header: EntryHeader) {
         let sequences: [Sequence] = erasure.records.filter { !retention.isHidden($0) }
         retention.erase(erasure, sequences: sequences, at: header) { _ in false }
         retention.deletedUsers(at: header.index)

@@ -18,8 +18,7 @@ struct LostRevisions {
         guard let until else { return }
         for file in log.segments {
             guard let descriptor = file.descriptor, descriptor.nextSequence > until,
-                let bytes = log.closedBytes(of: file.name)
-                    ?? (try? SegmentBytes.contents(of: file, on: disk))
+                let bytes = try? log.bytes(of: file, on: disk)
             else { continue }
             try? file.forEachEvent(in: bytes) { stored, sequence, _ in
                 guard sequence >= until, let (id, revision) = Self.revision(of: stored, in: bytes),
@@ -39,7 +38,7 @@ struct LostRevisions {
     }
 
     /// nil for administrative, erased and expired events.
-    private static func revision(
+    static func revision(
         of stored: StoredRecords.Stored, in bytes: [UInt8]
     ) -> ([UInt8], Revision)? {
         switch stored {

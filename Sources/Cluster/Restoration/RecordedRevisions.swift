@@ -18,51 +18,25 @@ final class RecordedRevisions: ArchiveIndex {
     /// All archived rows of the unique_ids that the tail erases, oldest first.
     private var erased: [RevisionKey: [RevisionRow]] = [:]
 
-    /// Collects the rows in `archive` of every unique_id that an entry in `tail` erases.
+    /// Collects the rows before `tail` of every unique_id that an entry in `tail` erases.
     func findErased(
-        by tail: ArraySlice<SegmentFile>, in archive: ArraySlice<SegmentFile>, on disk: some Disk
+        by tail: [SegmentFile], in source: SourceSegments, on disk: some Disk
     ) throws(RestorationFailure) {
         for file in tail {
-            let bytes: [UInt8] = try Self.read(file, from: disk)
-            var entries = SegmentEntries(bytes.span, file: file)
-            // Damage ends the tail. It is reported when the entries are applied.
-            while case .entry(let entry, let offset) = entries.next(bytes.span) {
-                guard let id = Self.erasedID(of: entry, at: offset, in: bytes.span) else {
-                    continue
-                }
+            for entry in try file.entries(in: source.bytes(of: file, on: disk)) {
+                guard let id = entry.erasure?.uniqueID else { continue }
                 erased[RevisionKey(id.span, 0..<id.count, seed: seed)] = []
             }
         }
         guard !erased.isEmpty else { return }
-        for file in archive {
-            let bytes: [UInt8] = try Self.read(file, from: disk)
+        for file in source.files.dropLast(tail.count) {
+            let bytes = try source.bytes(of: file, on: disk)
             try file.forEachEvent(in: bytes) { stored, sequence, _ in
                 guard let (key, revision) = revision(of: stored, in: bytes.span) else { return }
                 erased[key]?.append(
                     RevisionRow(key: key, sequence: sequence, revision: revision, digest: .zero))
             }
         }
-    }
-
-    private static func read(
-        _ file: SegmentFile, from disk: some Disk
-    ) throws(RestorationFailure) -> [UInt8] {
-        do { return try SegmentBytes.read(file, from: disk) } catch { throw .source(error) }
-    }
-
-    private static func erasedID(
-        of entry: EntryHeader, at offset: Int, in bytes: Span<UInt8>
-    ) -> [UInt8]? {
-        let start: Int = offset + entry.bodyRange.lowerBound
-        let end: Int = offset + entry.bodyRange.upperBound
-        guard entry.kind == .erase,
-            let record = try? RecordView(decoding: bytes, at: start, end: end)
-        else { return nil }
-        var cursor = ByteCursor(record.range.upperBound..<end)
-        guard case .erase(let erasure)? = try? ControlPayload(.erase, &cursor, bytes) else {
-            return nil
-        }
-        return erasure.uniqueID
     }
 
     /// nil for what the index has no row of: administrative, erased and expired events.

@@ -9,7 +9,8 @@ package import SegmentLog
 // Invariants:
 // - what is written depends on the backup, the genesis and the options alone: every member of the new
 //   cluster makes the same log of them
-// - entries of the parent are taken over bit by bit, but for the one that `until` cuts in two
+// - entries of the parent are taken over bit by bit, but for the one that `until` cuts in two, and
+//   for the checksums in a damaged segment
 // - the identity is not written here: until it is there, nothing that was written counts
 
 /// Makes the log of a new cluster out of a backup of another one, or of the directory of its last node.
@@ -25,14 +26,17 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private let isNode: Bool
     private let until: Sequence?
     private let keepsTokens: Bool
+    private let dropsDamaged: Bool
     private let hash = SHA256()
 
     /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `isNode`:
     /// the source is the directory of a node, not a backup.
     package init(
         from source: Source, isNode: Bool = false, to target: Target,
-        founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool
+        founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool,
+        dropsDamaged: Bool = false
     ) throws(ByteDefect) {
+        self.dropsDamaged = dropsDamaged
         self.isNode = isNode
         self.source = source
         self.target = target
@@ -44,7 +48,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
 
     /// Writes segments, state table and manifest. `progress` is told of bytes that were read.
     package func run(progress: (Int) -> Void) throws(RestorationFailure) -> Restored {
-        let log = try isNode ? ClosedLog(node: source, hash) : ClosedLog(backup: source, hash)
+        let log = try ClosedLog(on: source, isNode: isNode)
+        let loss = log.loss.before(until)
+        guard loss.isEmpty || dropsDamaged else { throw .lost(loss) }
         let parent = log.manifest
         guard parent.clusterID != genesis.clusterID else { throw .sameCluster }
         if let until, until > parent.nextSequence { throw .beyondEnd(parent.nextSequence) }
@@ -56,8 +62,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
             lost: LostRevisions(in: log, on: source, until: until))
         for file in log.segments {
             guard let descriptor = file.descriptor, open == nil else { break }
-            let closed = log.closedBytes(of: file.name)
-            let bytes = if let closed { closed } else { try segment(file, descriptor, of: parent) }
+            let bytes = try segment(file, descriptor, of: log)
             progress(bytes.count)
             try kept.add(bytes, of: file)
             if let until, descriptor.nextSequence > until {
@@ -74,10 +79,11 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 header: SegmentHeader(
                     clusterID: genesis.clusterID, after: manifest.segments.last?.seal),
                 before: manifest.segments.last?.seal)
-        let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root())
+        let origin = Restored.Parent(log, size: end.nextSequence, root: kept.root(), loss: loss)
         let losses = Restored.Losses(
             of: ledger, end: origin.size, keepsTokens: keepsTokens,
-            compacted: kept.lost.sequences, expiredEvents: kept.expiredCount)
+            compacted: kept.lost.sequences,
+            expiredEvents: kept.expiredCount - min(loss.eventCount, kept.expiredCount))
         ledger.reopenErasures(of: kept.unremoved, compactedThrough: parent.compactedThrough)
         let lastKeptAt: Timestamp? = end.lastTimestamp.map { max($0, kept.lastPrunedAt ?? $0) }
         end.append(founding(on: origin, after: end))
@@ -98,7 +104,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
         return Restored(
             manifest: manifest, parent: origin, losses: losses,
             lastRecordedAt: parent.segments.last?.seal.timestamp, lastKeptAt: lastKeptAt,
-            cut: log.cut)
+            tornWrite: log.source.tornWrite, isStateSalvaged: log.isStateSalvaged)
     }
 
     // MARK: - The parent
@@ -106,12 +112,10 @@ package struct Restoration<Source: Disk, Target: Disk> {
     /// The bytes of an archived segment: those that the manifest names, and they hold what it says. Whoever
     /// made a backup can make digests that fit any bytes.
     private func segment(
-        _ file: SegmentFile, _ descriptor: SegmentDescriptor, of parent: Manifest
+        _ file: SegmentFile, _ descriptor: SegmentDescriptor, of log: ClosedLog
     ) throws(RestorationFailure) -> [UInt8] {
-        let bytes = try reading { () throws(DiskError) in
-            try SegmentBytes.contents(of: file, on: source)
-        }
-        guard let bytes else { throw .damaged(file, 0, .missing) }
+        let parent = log.manifest
+        let bytes = try log.bytes(of: file, on: source)
         var entries = SegmentEntries(
             bytes.span, file: file, expected: descriptor.header(after: file.previous))
         var last: (entry: EntryHeader, offset: Int)?
@@ -241,12 +245,6 @@ package struct Restoration<Source: Disk, Target: Disk> {
         _ = try writing { () throws(DiskError) in
             try SegmentCompression(of: segment, on: target).run(isNode: true)
         }
-    }
-
-    private func reading<Value>(
-        _ work: () throws(DiskError) -> Value
-    ) throws(RestorationFailure) -> Value {
-        do { return try work() } catch { throw .source(error) }
     }
 
     private func writing<Value>(

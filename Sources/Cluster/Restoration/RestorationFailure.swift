@@ -6,13 +6,13 @@ package import SegmentLog
 package enum RestorationFailure: Error, Equatable, Sendable {
     case source(DiskError)
     case target(DiskError)
-    /// There is no whole manifest, or it lists no segment.
+    /// Neither a manifest nor a segment shows a log.
     case noBackup
     /// A segment is not the one that the manifest names, from this offset on.
     case damaged(file: String, offset: Int, reason: String)
-    /// The state table of the last segment is missing or not whole.
-    case noState(file: String)
-    /// A later release wrote the state table.
+    /// Damage has cost something, and `dropsDamaged` was not given.
+    case lost(LogLoss)
+    /// A later release wrote the state table or the segment.
     case newer(file: String)
     /// The events end before the sequence that was asked for.
     case beyondEnd(Sequence)

@@ -17,8 +17,13 @@ package struct Restored: Equatable, Sendable {
     /// The time at which the kept part of the source ends; nil if no entry was kept. Earlier than
     /// `lastRecordedAt` if `until` left events out.
     package let lastKeptAt: Timestamp?
-    /// Which damage ended the log of a node; nil when it was whole.
-    package let cut: String?
+    /// Where the log of a node ended with a write that was never acknowledged.
+    package let tornWrite: String?
+    /// Whether the state was rebuilt across gaps or stubs.
+    package let isStateSalvaged: Bool
+
+    /// What was left out because of damage; nil if the log was whole.
+    package var cut: String? { parent.loss.isEmpty ? tornWrite : parent.loss.summary }
 
     /// The log that was backed up.
     package struct Parent: Equatable, Sendable {
@@ -27,17 +32,20 @@ package struct Restored: Equatable, Sendable {
         package let state: Digest
         /// The events that were taken over, and the root of their tree in Base64.
         package let size: Sequence
-        package let root: String
+        /// nil if hashes are lost: the restored tree is then not the parent's.
+        package let root: String?
+        package let loss: LogLoss
         /// Events of the source that `until` left out.
         package let droppedEvents: UInt64
         /// The size and root of its newest checkpoint; nil if it has signed none.
         let checkpoint: TreeRoot?
 
-        init(_ log: ClosedLog, size: Sequence, root: Digest) {
+        init(_ log: ClosedLog, size: Sequence, root: Digest, loss: LogLoss) {
+            self.loss = loss
             clusterID = log.manifest.clusterID
             state = log.stateDigest
             self.size = size
-            self.root = Self.base64(root)
+            self.root = loss.firstLostHash == nil ? Self.base64(root) : nil
             droppedEvents = log.manifest.nextSequence.value - size.value
             checkpoint = log.ledger.checkpoint
         }
@@ -50,12 +58,21 @@ package struct Restored: Equatable, Sendable {
             let signed: String? = checkpoint.map {
                 "{\"size\":\($0.size),\"root\":\"\(Self.base64($0.hash))\"}"
             }
-            let members: [String] = [
+            let quotedRoot = root.map { "\"\($0)\"" } ?? "null"
+            var members: [String] = [
                 "\"parent_cluster\":\"\(clusterID.publicName)\"", "\"parent_size\":\(size)",
                 "\"parent_state_sha256\":\"\(state)\"", "\"tokens_kept\":\(keepsTokens)",
-                "\"parent_log\":\"\(logName)\"", "\"parent_root\":\"\(root)\"",
+                "\"parent_log\":\"\(logName)\"", "\"parent_root\":\(quotedRoot)",
                 "\"parent_checkpoint\":\(signed ?? "null")", "\"dropped_events\":\(droppedEvents)",
             ]
+            if !loss.isEmpty || loss.mayIncludeCommands {
+                let firstLostHash = loss.firstLostHash.map { "\($0)" } ?? "null"
+                members += [
+                    "\"lost_events\":\(loss.eventCount)", "\"loss_is_exact\":\(loss.isExact)",
+                    "\"commands_may_be_lost\":\(loss.mayIncludeCommands)",
+                    "\"hashes_lost_from\":\(firstLostHash)",
+                ]
+            }
             return "{" + members.joined(separator: ",") + "}"
         }
 

@@ -1,9 +1,9 @@
 import Bytes
-import Compaction
-import Records
+package import Compaction
+package import Records
 import SegmentInspection
-import SegmentLog
-import Transparency
+package import SegmentLog
+package import Transparency
 import TreeFiles
 
 // Invariants:
@@ -11,8 +11,8 @@ import TreeFiles
 // - lost events keep their hashes from the tree, so the root and all other proofs stay the same
 // - the result follows from the file's bytes, the manifest and the root: nodes with the same damage agree
 
-/// Sorts a damaged segment into intact and lost entries, for the policy `drop-damaged`.
-struct SegmentSalvage<D: Disk> {
+/// Sorts a damaged segment into intact and lost entries, for the policy `drop-damaged` and for restores.
+package struct SegmentSalvage<D: Disk> {
     /// Of one pruned entry, which has to stay below `Limits.entryBytes`.
     private static var subtreeLimit: Int { Limits.entryBytes / 64 }
 
@@ -21,6 +21,19 @@ struct SegmentSalvage<D: Disk> {
     let manifest: Manifest
     let tree: TreeRoot
     let disk: D
+    /// Provides the hashes that the tree does not vouch for. Without it, the salvage fails there.
+    private let fallback: ((Range<Sequence>) -> [Subtree])?
+
+    package init(
+        input: CompactionInput, manifest: Manifest, tree: TreeRoot, disk: D,
+        fallback: ((Range<Sequence>) -> [Subtree])? = nil
+    ) {
+        self.input = input
+        self.manifest = manifest
+        self.tree = tree
+        self.disk = disk
+        self.fallback = fallback
+    }
 
     private var segment: SegmentDescriptor { input.segment }
 
@@ -28,6 +41,11 @@ struct SegmentSalvage<D: Disk> {
         _ compaction: SegmentCompaction<D>, isWritten: Bool
     ) throws(ReadFailure) -> SegmentCompaction<D>.Output {
         let bytes = try readableBytes()
+        return try compaction.salvage(entries(in: bytes), in: bytes, isWritten: isWritten)
+    }
+
+    /// The intact and lost entries of the file's `bytes`, without a gap up to the SEAL.
+    package func entries(in bytes: [UInt8]) throws(ReadFailure) -> [SalvagedEntry] {
         var found: [SalvagedEntry] = []
         var last = input.before?.seal
         var entries = SegmentEntries(bytes.span, file: SegmentFile(segment, after: input.before))
@@ -43,7 +61,7 @@ struct SegmentSalvage<D: Disk> {
             found += try lost(after: last, before: segment.seal)
             found.append(.lost(segment.seal, [], lastRecordedAt: segment.seal.timestamp))
         }
-        return try compaction.salvage(found, in: bytes, isWritten: isWritten)
+        return found
     }
 
     /// The file, with zeros for what the disk does not give back.
@@ -116,6 +134,13 @@ struct SegmentSalvage<D: Disk> {
 
     private func hashes(of sequences: Range<Sequence>) throws(ReadFailure) -> [Subtree] {
         guard !sequences.isEmpty else { return [] }
+        do { return try verifiedHashes(of: sequences) } catch {
+            guard let fallback, error.isCorrupt || error.isUnreadable else { throw error }
+            return fallback(sequences)
+        }
+    }
+
+    private func verifiedHashes(of sequences: Range<Sequence>) throws(ReadFailure) -> [Subtree] {
         let leaves = sequences.lowerBound.value..<sequences.upperBound.value
         let nodes = try VerifiedHashes(StoredHashes(disk), root: tree).nodes(in: leaves)
         guard nodes.first?.first == leaves.lowerBound, nodes.last?.end == leaves.upperBound else {

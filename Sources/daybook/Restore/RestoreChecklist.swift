@@ -7,6 +7,8 @@ import Restoration
 /// What a restore did not bring back, and what the operator has to do about it.
 struct RestoreChecklist {
     private static let columns: Int = 100
+    /// Further ranges of lost sequences are only counted.
+    private static let shownGaps: Int = 10
 
     private(set) var items: [String] = []
 
@@ -15,6 +17,7 @@ struct RestoreChecklist {
         _ restored: Restored, lostNode: String?, hasNewTLS: Bool, targetKey: SecretKey?,
         keyPlace: String
     ) {
+        addDamage(of: restored)
         addHistory(of: restored, lostNode)
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
@@ -22,6 +25,40 @@ struct RestoreChecklist {
     }
 
     var text: String { "\nNot restored:\n" + items.map(Self.wrapped).joined() }
+
+    private mutating func addDamage(of restored: Restored) {
+        let loss = restored.parent.loss
+        if !loss.isEmpty { items.append("\(loss.summary). All intact events were kept.") }
+        let ranges = loss.gaps.map(\.sequences).filter { !$0.isEmpty }
+        if !ranges.isEmpty {
+            let shown = ranges.prefix(Self.shownGaps).map {
+                "\($0.lowerBound) to \($0.upperBound.value - 1)"
+            }
+            let more = ranges.count > shown.count ? " and others" : ""
+            items.append(
+                "The lost sequences (\(shown.joined(separator: ", "))\(more)) read as expired, and "
+                    + "an earlier revision may now be an event's newest. Have clients post again.")
+        }
+        if loss.mayIncludeCommands {
+            items.append(
+                "Warning: the damage may have cost a revocation or an erasure. Check tokens, users, "
+                    + "legal holds and erasures, and repeat what is missing.")
+        }
+        if let first = loss.firstLostHash {
+            items.append(
+                "Hashes of lost events, from sequence \(first) on. Later events keep their sequences, "
+                    + "but are recorded anew in another tree: old checkpoints do not prove them.")
+        }
+        if loss.lostState != nil {
+            items.append(
+                "Settings that only the state table had. Check sinks, subscriptions, monitors, alert "
+                    + "rules, and users of single sign-on.")
+        }
+        if restored.isStateSalvaged {
+            items.append("Positions of sinks and subscriptions: they may deliver events again.")
+        }
+        if let torn = restored.tornWrite { items.append("\(torn), which was never acknowledged.") }
+    }
 
     private mutating func addHistory(of restored: Restored, _ lostNode: String?) {
         let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
@@ -38,7 +75,6 @@ struct RestoreChecklist {
             let events: String = kept.map { "Events recorded after \($0)" } ?? "All events"
             items.append("\(events). Have clients post again; duplicates are detected.")
         }
-        if let cut = restored.cut { items.append("\(cut): everything after it is missing.") }
         if case let dropped = restored.parent.droppedEvents, dropped > 0 {
             items.append(
                 "--until left out \(Counted.text(dropped, "event")), from sequence "

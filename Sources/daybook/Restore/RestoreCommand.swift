@@ -28,6 +28,7 @@ enum RestoreCommand {
                     isRequired: true),
                 .value("until", "SEQ", "leave out the events from this sequence number on"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
+                DamagedSource.flag,
                 RestoredTargets.flag,
                 .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
                 .value("node", "ID", "id of the member to restore (default: 1)"),
@@ -207,7 +208,8 @@ enum RestoreCommand {
         }
         if let cut = restored.cut { object.member("damage", cut, to: &output) }
         object.member("parent_log", restored.parent.logName, to: &output)
-        object.member("parent_root", restored.parent.root, to: &output)
+        if let root = restored.parent.root { object.member("parent_root", root, to: &output) }
+        restored.parent.loss.addMembers(to: &object, &output)
         object.member("dropped_events", restored.parent.droppedEvents, to: &output)
         object.member("checklist", checklist.items, to: &output)
         object.close(to: &output)

@@ -20,6 +20,7 @@ final class RestoreSource {
     private let backup: OpenedBackup
     private let until: UInt64?
     private let keepsTokens: Bool
+    private let dropsDamaged: Bool
     private let byteCount: Int
     private let lock: FileLock?
 
@@ -34,11 +35,13 @@ final class RestoreSource {
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
         byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
         try backup.validate(until: until)
-        if let until {
-            do throws(RestorationFailure) {
-                try RestorePoint.validate(Sequence(until), on: backup.directory.disk)
-            } catch { throw Self.failure(error, path, "", output: "") }
-        }
+        let dropsDamaged = arguments.isSet(DamagedSource.flag.name)
+        do throws(RestorationFailure) {
+            let disk = backup.directory.disk
+            if let until { try RestorePoint.validate(Sequence(until), on: disk) }
+            if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
+        } catch { throw Self.failure(error, path, "", output: "") }
+        self.dropsDamaged = dropsDamaged
         isOpen = true
         self.path = path
         self.output = output
@@ -74,7 +77,7 @@ final class RestoreSource {
     func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
         let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
             from: backup.directory.disk, isNode: lostNode != nil, to: target, founding: genesis,
-            until: until.map { Sequence($0) }, keepsTokens: keepsTokens)
+            until: until.map { Sequence($0) }, keepsTokens: keepsTokens, dropsDamaged: dropsDamaged)
         var progress = ScanProgress("restoring", total: byteCount)
         defer { progress.clear() }
         let restored: Restored
@@ -180,7 +183,7 @@ final class RestoreSource {
         func system(_ error: DiskError, _ path: String) -> String {
             "\(SystemError(call: "\(error.operation) \(path)/\(error.file)", code: error.code))"
         }
-        let incomplete = incomplete(output)
+        let incomplete = output.isEmpty ? "" : incomplete(output)
         return switch failure {
         case .source(let error): CommandFailure(.local, system(error, backup) + incomplete)
         case .target(let error): CommandFailure(.local, system(error, data) + incomplete)
@@ -189,8 +192,8 @@ final class RestoreSource {
             CommandFailure(
                 .refused, "\(backup)/\(file) is damaged at offset \(offset): \(reason)" + incomplete
             )
-        case .noState(let file):
-            CommandFailure(.refused, "\(backup)/\(file) is missing or damaged" + incomplete)
+        case .lost(let loss):
+            CommandFailure(.refused, DamagedSource.refusal(loss, in: backup) + incomplete)
         case .newer(let file):
             CommandFailure(
                 .refused,

@@ -24,7 +24,7 @@ struct AddHosts {
     static func run(
         _ names: String, in directory: String, port: UInt16?, days: Int, _ arguments: Arguments
     ) throws -> ExitCode {
-        for flag in ["hosts", "restore", "until", "keep-tokens", "target-key"]
+        for flag in ["hosts", "restore", "until", "keep-tokens", "drop-damaged", "target-key"]
         where arguments.origins[flag] == .flag {
             throw UsageError("--\(flag) is for a new cluster and cannot be used with --add-host")
         }

@@ -74,6 +74,9 @@ enum SetupCommand {
         guard arguments.origins["target-key"] != .flag else {
             throw UsageError("--target-key needs --restore")
         }
+        guard !arguments.isSet(DamagedSource.flag.name) else {
+            throw UsageError("--drop-damaged needs --restore")
+        }
         guard arguments.value("until") == nil, !arguments.isSet("keep-tokens") else {
             throw UsageError("--until and --keep-tokens need --restore")
         }
@@ -206,6 +209,7 @@ extension SetupCommand {
                 .value("restore", "BACKUP", "start the cluster from this backup"),
                 .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
                 .toggle("keep-tokens", "with --restore: keep the old cluster's tokens valid"),
+                DamagedSource.flag,
                 RestoredTargets.flag,
             ],
             examples: [

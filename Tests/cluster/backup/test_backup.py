@@ -199,12 +199,11 @@ class TestBackupAndRestore:
             flip_stored(path, size // 2 if name != "backup" else 2)
             out = daybook("verify", spare, code=1).stdout
             assert name in out and "DAMAGED" in out, f"{name}: {out}"
-            if name.endswith((".segment", ".state")):
+            if name == FIRST_SEGMENT:
                 data = scratch / "from-damaged"
                 said = daybook("restore", spare, "--data", data, code=1).stderr
-                assert name in said and "remove it" in said, f"{name}: {said}"
-                assert not os.path.exists(data / "identity")
-                shutil.rmtree(data)
+                assert name in said and "--drop-damaged" in said, f"{name}: {said}"
+                assert not data.exists()
             flip_stored(path, size // 2 if name != "backup" else 2)
         daybook("verify", spare)
 

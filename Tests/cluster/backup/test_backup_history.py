@@ -96,16 +96,26 @@ class TestEditedEvents:
             box.run("verify", source).expect(1, "DAMAGED  checkpoint")
             box.run("restore", source, "--data", box.fresh("part")).expect(1, "contradicts")
 
+    @pytest.mark.parametrize("pattern", ["0*.segment", "*.state", "log.vkey"])
+    def test_damage_does_not_hide_an_edit(self, box, made, pattern):
+        edited = box.fresh("edited", made.good)
+        edit(edited, made.salt)
+        flip(min(edited.glob(pattern)), 70)
+        box.run("restore", edited, "--data", box.root / "new", "--drop-damaged").expect(1)
+        assert not (box.root / "new").exists()
+
     def test_verify_doctor_and_restore_agree_on_a_backup_without_its_key(self, box, made):
         copy = box.fresh("edited", made.good)
         (copy / "log.vkey").unlink()
         box.run("verify", copy).expect(1, "DAMAGED  log.vkey")
         box.run("doctor", copy, "--to", "none").expect(1, "log.vkey")
-        box.run("restore", copy, "--data", box.fresh("part")).expect(1, "log.vkey")
+        box.run("restore", copy, "--data", box.fresh("part")).expect(0, "log.vkey")
 
-    def test_a_checkpoint_with_a_wrong_signature_is_refused_with_a_way_out(self, box, made):
+    def test_a_checkpoint_with_a_wrong_signature_is_refused_unless_the_tree_is_left(self, box, made):
         copy = box.fresh("edited", made.good)
         flip(copy / "checkpoint", (copy / "checkpoint").stat().st_size - 20)
+        box.run("restore", copy, "--data", box.fresh("part")).expect(0, "unsigned tree")
+        (copy / "tree").unlink()
         box.run("restore", copy, "--data", box.fresh("part")).expect(1, "move `checkpoint` away")
         (copy / "checkpoint").unlink()
         box.run("restore", copy, "--data", box.fresh("part")).expect(0)

@@ -410,9 +410,7 @@ def test_setup_writes_nothing_for_a_wrong_backup_or_option(scratch, old):
 
 
 def test_serve_does_not_start_empty_on_a_failed_restore(scratch, old):
-    shutil.copytree(old.backup, scratch / "damaged")
-    max((scratch / "damaged").glob("*.state")).unlink()
-    run("restore", scratch / "damaged", "--data", scratch / "failed", code=1)
+    run("restore", old.backup, "--data", scratch / "failed", "--node", 2, code=4)
     port = allocate(1)
     with Daybook("serve", "--data", scratch / "failed", "--listen", f"127.0.0.1:{port}") as server:
         until(lambda: server.has_exited() or is_ready(port), 60, "it exits")

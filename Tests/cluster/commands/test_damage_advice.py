@@ -78,7 +78,7 @@ def test_intact_events_are_copied_before_a_backup_is_advised(stopped, tmp_path, 
         new = tmp_path / f"new-{number}"
         restored = daybook("restore", source, "--data", new, "--keep-tokens").output
         assert int(re.search(r"with the (\d+) events", restored)[1]) >= 600
-        assert "everything after it is missing" not in " ".join(restored.split())
+        assert "cannot be read" not in " ".join(restored.split())
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
 
 @pytest.mark.parametrize(
     ("harm", "words"),
-    [(Path.unlink, "had stored entries up to"), (lambda path: flip(path, 100), "is damaged at offset")],
+    [(Path.unlink, "perhaps later ones"), (lambda path: flip(path, 100), "cannot be read")],
     ids=["lost", "damaged"],
 )
 def test_a_restore_says_what_the_last_segment_lacks(stopped, tmp_path, harm, words):
@@ -123,7 +123,7 @@ def test_a_restore_says_what_the_last_segment_lacks(stopped, tmp_path, harm, wor
     harm(max(stopped.files().glob("0*.segment")))
     for said in advices(stopped, starts=False):
         assert "--data NEW --keep-tokens" in said
-    done = daybook("restore", stopped.data(), "--data", tmp_path / "new", "--json").json
+    done = daybook("restore", stopped.data(), "--data", tmp_path / "new", "--drop-damaged", "--json").json
     assert words in done["damage"]
 
 

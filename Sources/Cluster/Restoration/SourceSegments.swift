@@ -1,0 +1,231 @@
+import Bytes
+import Crypto
+import Maintenance
+import Records
+import SegmentInspection
+import SegmentLog
+
+// Invariants:
+// - `manifest` covers every entry that is known to have been durable, in sealed segments
+// - intact entries keep their index, sequence and time; lost ones become pruned entries
+// - nothing is written: the open segment and repaired segments are kept in memory
+
+/// The segments of a backup or a node, with the tail closed and damage cut out.
+struct SourceSegments {
+    private enum Contents {
+        case stored(SegmentFile)
+        case made([UInt8])
+        /// Fails only a restore that needs this segment.
+        case unusable(RestorationFailure)
+    }
+
+    /// Segments that the source's manifest did not list have zeros as the digest of their state table.
+    private(set) var manifest: Manifest
+    private(set) var gaps: [LogLoss.Gap] = []
+    /// Where the log ends with a write that was never acknowledged.
+    private(set) var tornWrite: String?
+    /// By the segment's first index.
+    private var contents: [LogIndex: Contents] = [:]
+
+    var files: [SegmentFile] { SegmentFiles.archive(manifest, among: []) }
+
+    var firstFailure: RestorationFailure? {
+        for segment in manifest.segments {
+            if case .unusable(let failure) = contents[segment.firstIndex] { return failure }
+        }
+        return nil
+    }
+
+    init(on disk: some Disk, isNode: Bool) throws(RestorationFailure) {
+        let found: SegmentFiles
+        do { found = try SegmentFiles(disk: disk) } catch { throw .source(error) }
+        guard let cluster = found.manifest?.clusterID ?? Self.clusterID(of: found, on: disk) else {
+            throw .noBackup
+        }
+        manifest = found.manifest ?? Manifest(clusterID: cluster)
+        for file in found.segments {
+            do { try addListed(file, from: disk) } catch {
+                contents[file.firstIndex] = .unusable(error)
+            }
+        }
+        if isNode && !manifest.voidsTail || found.manifest == nil {
+            let durable = Self.durableIndex(on: disk, isNode: isNode)
+            while try addUnlisted(of: found, durable: durable, from: disk) {}
+        }
+        guard !manifest.segments.isEmpty else { throw .noBackup }
+    }
+
+    /// The contents of one of `files`.
+    func bytes(of file: SegmentFile, on disk: some Disk) throws(RestorationFailure) -> [UInt8] {
+        switch contents[file.firstIndex] ?? .stored(file) {
+        case .made(let bytes): return bytes
+        case .unusable(let failure): throw failure
+        case .stored(let stored):
+            return Array(try Self.read(stored, disk).prefix(file.descriptor?.byteCount ?? .max))
+        }
+    }
+
+    mutating func setStateTable(_ digest: Digest, of file: SegmentFile) {
+        guard let old = file.descriptor else { return }
+        let new = SegmentDescriptor(
+            header: old.header(after: file.previous), seal: old.seal, byteCount: old.byteCount,
+            digest: old.digest, stateTable: digest)
+        manifest.replace(with: [new], through: .zero)
+    }
+
+    // MARK: - The archive
+
+    private mutating func addListed(
+        _ file: SegmentFile, from disk: some Disk
+    ) throws(RestorationFailure) {
+        guard let segment = file.descriptor else { return }
+        let stored = try Self.read(file, disk, of: segment.clusterID)
+        let header = segment.header(after: file.previous).encoded
+        let bytes = header + stored.prefix(segment.byteCount).dropFirst(header.count)
+        if Self.digest(of: bytes) == segment.digest {
+            contents[file.firstIndex] = stored.starts(with: header) ? .stored(file) : .made(bytes)
+            return
+        }
+        var entries = SegmentEntries(bytes.span, file: file)
+        while let step = entries.next(bytes.span) {
+            guard case .damage = step else { continue }
+            return try repair(CompactionInput(segment, after: file.previous), bytes, on: disk)
+        }
+        // Valid checksums with another digest are an edit, and no damage.
+        throw .damaged(file, 0, .digest)
+    }
+
+    private mutating func repair(
+        _ input: CompactionInput, _ bytes: [UInt8], on disk: some Disk
+    ) throws(RestorationFailure) {
+        do throws(ReadFailure) {
+            let made = try SegmentRepair(on: disk).run(input, bytes: bytes, of: manifest)
+            manifest.replace(with: [made.segment], through: .zero)
+            contents[made.segment.firstIndex] = .made(made.bytes)
+            gaps += made.gaps
+        } catch {
+            switch error {
+            case .disk(let cause): throw .source(cause)
+            case .corrupt(let file, let offset, let defect):
+                throw .damaged(file: file, offset: offset, reason: defect.text)
+            }
+        }
+    }
+
+    // MARK: - Segments that no manifest lists
+
+    /// Adds the segment that follows `manifest`; false if the log ends with it or before it.
+    private mutating func addUnlisted(
+        of found: SegmentFiles, durable: LogIndex?, from disk: some Disk
+    ) throws(RestorationFailure) -> Bool {
+        let before = manifest.segments.last
+        let file = found.segment(manifest.lastIndex.next)
+        let cluster = found.manifest?.clusterID
+        var stored: [UInt8] = []
+        if let file { stored = try Self.read(file, disk, of: cluster) }
+        var segment = UnlistedSegment(
+            file, bytes: stored, header: header(of: file, stored), before: before?.seal,
+            durable: file?.isLast == true ? durable : nil)
+        var known = segment.storedSeal
+        for later in found.segments where known == nil && later.firstIndex > segment.nextIndex {
+            known = segment.close(before: later, try Self.read(later, disk, of: cluster))
+        }
+        guard let seal = known ?? closeLast(&segment, durable: durable, on: disk) else {
+            return false
+        }
+        let descriptor = SegmentDescriptor(
+            header: segment.header, seal: seal, byteCount: segment.bytes.count,
+            digest: Self.digest(of: segment.bytes), stateTable: .zero)
+        manifest.append(descriptor, runs: segment.runs)
+        if !segment.isContiguous {
+            try repair(CompactionInput(descriptor, after: before), segment.bytes, on: disk)
+        } else if let file, stored == segment.bytes {
+            contents[descriptor.firstIndex] = .stored(file)
+        } else {
+            contents[descriptor.firstIndex] = .made(segment.bytes)
+        }
+        if known == nil, gaps.last?.lastIndex.next == seal.index {
+            gaps[gaps.count - 1].isOpenEnded = true
+        }
+        return known != nil
+    }
+
+    /// The header that the next segment must have. After a restore, segments are of several clusters.
+    private func header(of file: SegmentFile?, _ stored: [UInt8]) -> SegmentHeader {
+        let found = try? SegmentHeader(verifying: stored.span)
+        var compaction: CompactedHeader?
+        if let file, (1..<UInt32.max).contains(file.generation) {
+            compaction =
+                found?.compaction
+                ?? CompactedHeader(
+                    generation: file.generation, cut: .zero, compaction: .zero, sealChecksum: 0,
+                    sealCount: 1)
+        }
+        return SegmentHeader(
+            clusterID: found?.clusterID ?? manifest.clusterID, after: manifest.segments.last?.seal,
+            compaction: compaction)
+    }
+
+    /// Seals the end of the log; nil if no entry was durable in this segment.
+    private mutating func closeLast(
+        _ segment: inout UnlistedSegment, durable: LogIndex?, on disk: some Disk
+    ) -> EntryHeader? {
+        // Without a persist record, a torn write cannot be told from damage.
+        let end = durable ?? (segment.hasRemains ? segment.nextIndex : .zero)
+        if end >= segment.nextIndex {
+            let sequence = SegmentRepair(on: disk).endOfLeaves(from: segment.nextSequence)
+            return segment.close(at: end.next, before: sequence)
+        }
+        if segment.hasRemains {
+            let name = FileName.segment(segment.header.firstIndex)
+            tornWrite = "\(name) ends with an incomplete write at offset \(segment.bytes.count)"
+        }
+        return segment.last == nil ? nil : segment.close()
+    }
+
+    // MARK: - Reading
+
+    /// The last entry that may have been acknowledged; nil if no file says so.
+    private static func durableIndex(on disk: some Disk, isNode: Bool) -> LogIndex? {
+        let names = (try? disk.list()) ?? []
+        var indexes = isNode ? [] : names.compactMap(FileName.state(named:))
+        if isNode, let name = NodeFiles.persistName(among: names),
+            let bytes = try? disk.smallFile(name), let end = NodeFiles.persist(bytes).1
+        {
+            indexes.append(end.position.index)
+            if end.isOpen, let faulty = try? LogDirectory.inspect(disk: disk).faulty {
+                indexes.append(faulty.lastPosition.index)
+            }
+        }
+        return indexes.filter { $0.value < LogIndex.limit }.max()
+    }
+
+    private static func clusterID(of found: SegmentFiles, on disk: some Disk) -> Identifier? {
+        for file in found.segments.reversed() {
+            guard let bytes = try? disk.read(file.name, at: 0, count: file.headerByteCount),
+                let header = try? SegmentHeader(verifying: bytes.span)
+            else { continue }
+            return header.clusterID
+        }
+        return (try? disk.smallFile(FileName.identity)).flatMap(NodeFiles.identity)?.clusterID
+    }
+
+    /// Empty if the file is missing, or if another segment has taken its name.
+    private static func read(
+        _ file: SegmentFile, _ disk: some Disk, of cluster: Identifier? = nil
+    ) throws(RestorationFailure) -> [UInt8] {
+        let bytes: [UInt8]
+        do { bytes = try SegmentBytes.contents(of: file, on: disk) ?? [] } catch {
+            throw .source(error)
+        }
+        guard let header = try? SegmentHeader(verifying: bytes.span) else { return bytes }
+        let isOwn = header.clusterID == cluster ?? header.clusterID
+        return isOwn && header.firstIndex == file.firstIndex ? bytes : []
+    }
+
+    private static func digest(of bytes: [UInt8]) -> Digest {
+        var hasher = ChunkHasher()
+        hasher.update(bytes.span, in: 0..<bytes.count)
+        return hasher.finish().root(SHA256())
+    }
+}

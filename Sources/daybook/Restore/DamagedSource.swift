@@ -1,0 +1,32 @@
+import ClientCommands
+import JSON
+import Records
+import Restoration
+import SegmentLog
+
+/// The consent that a restore needs to leave out what is damaged.
+enum DamagedSource {
+    static let flag: Flag = Flag.toggle(
+        "drop-damaged", "restore all intact events, and give up those that cannot be read"
+    ).withoutVariable
+
+    /// Throws what the restoration would throw without the flag, before any file is made.
+    static func refuse(_ disk: some Disk, isNode: Bool, until: UInt64?) throws(RestorationFailure) {
+        let loss = try ClosedLog(on: disk, isNode: isNode).loss.before(until.map { Sequence($0) })
+        guard loss.isEmpty else { throw .lost(loss) }
+    }
+
+    static func refusal(_ loss: LogLoss, in source: String) -> String {
+        "in \(source), \(loss.summary). Nothing was restored. Use an intact copy, or add "
+            + "--drop-damaged to restore everything else"
+    }
+}
+
+extension LogLoss {
+    func addMembers(to object: inout JSONObjectWriter, _ output: inout [UInt8]) {
+        object.member("lost_events", eventCount, to: &output)
+        object.member("loss_is_exact", isExact, to: &output)
+        object.member("commands_may_be_lost", mayIncludeCommands, to: &output)
+        if let firstLostHash { object.member("hashes_lost_from", firstLostHash.value, to: &output) }
+    }
+}
