@@ -27,17 +27,19 @@ struct ClusterCommandTests {
             let name = text.ranges(of: "\"upgrade\":").first?.upperBound ?? text.startIndex
             return String(text[name...].prefix { $0 != "}" })
         }
+        let newest = LogRules.newest.rawValue
         lead(rules: .v1)
         #expect(
-            upgrade() == #"{"rules":1,"since":1,"newest_rules":5,"waits_for":["#
+            upgrade() == #"{"rules":1,"since":1,"newest_rules":\#(newest),"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it.","#
                 + #""Node 3 is not heard: start it, or remove it from the cluster."]"#)
         lead(rules: .newest)
         #expect(
-            upgrade() == #"{"rules":5,"since":1,"newest_rules":5,"waits_for":["#
+            upgrade() == #"{"rules":\#(newest),"since":1,"newest_rules":\#(newest),"waits_for":["#
                 + #""Node 2 runs an older release: upgrade it."]"#, "it is refused")
         client.opened(NodeID(2))
-        #expect(upgrade() == #"{"rules":5,"since":1,"newest_rules":5,"waits_for":[]"#)
+        #expect(
+            upgrade() == #"{"rules":\#(newest),"since":1,"newest_rules":\#(newest),"waits_for":[]"#)
     }
 
     /// Node 1 leads; nodes that are no voters learn.

@@ -32,8 +32,8 @@ from support.wire import CREATE, event, post, replay
 FRESH = bool(os.environ.get("DAYBOOK_TEST_FRESH"))
 APT = ("apt-get", "--quiet", "--yes", "--no-install-recommends")
 IMAGE_NAME = "localhost/daybook:latest"
-# The versions of the packages that were made of releases 0.2.0 and 0.3.0.
-RELEASED_PACKAGES = ("0.1.0+750", "0.3.0~dev+1232.commit.41a9b0a6b5f3")
+# The versions of the packages that were made of releases 0.2.0 to 0.4.0.
+RELEASED_PACKAGES = ("0.1.0+750", "0.3.0~dev+1232.commit.41a9b0a6b5f3", "0.4.0~dev+1636.commit.4561cab89c38")
 
 
 @pytest.fixture(scope="class")

@@ -10,6 +10,7 @@ from pathlib import Path
 from support import outputs, sink_payloads
 from support.cluster import TIMEOUT, Cluster
 from support.harness import FILES, until
+from support.mock_provider import MockProvider
 from support.stores import APPLICATION, EMAIL, Json, RecordedStore
 
 ALERT_RULES = 'from = audit@example.com\nalert = script_name is "Payroll" -> ops@example.com\n'
@@ -18,8 +19,12 @@ SERVE_FLAGS = ("--segment-bytes", "262144", "--checkpoint-every-s", "1")
 TOKEN_FLAGS = ("--application", APPLICATION, "--permission", "audit_events_fmp/*", "--permission", "events/*")
 # Beside the data directory and the application's token.
 ARCHIVED = (
-    *("backup", "spool", "pw", "more.ndjson", "rules"),
+    *("backup", "spool", "pw", "more.ndjson", "rules", "ping.key", "jobs.csv"),
     *("log.vkey", "event.tlog-proof", "period.tar", "receipt.tar"),
+)
+IMPORT_FLAGS = (
+    *("--columns", "script_name=job,start_time=started,duration=seconds,outcome=state"),
+    *("--set", "host_name=nas", "--set", "file_name=jobs", "--derive-id"),
 )
 # Commands whose output, and queries whose number of matches, `state.json` keeps.
 LISTINGS = ("monitor list", "incidents", "hold list")
@@ -41,6 +46,13 @@ def add_access(store: Cluster) -> None:
     store.run("application", "update", APPLICATION, "--time-zone", "Europe/Vienna")
     for email in (EMAIL, "deleted@example.com"):
         store.run("user", "create", email, "--record", "employee", "--password-file", password)
+
+
+def add_secrets(store: Cluster) -> None:
+    with MockProvider(store.directory / "provider") as provider:
+        store.restart(1, *provider.flags)
+        store.call("PUT", "/v1/sso", provider.settings())
+        store.run("target", "create", "phone", "--kind", "json", input=f"{provider.origin}/sample-secret")
 
 
 def add_events(store: Cluster) -> None:
@@ -73,6 +85,13 @@ def add_readers(store: Cluster) -> None:
     store.run("alert", "set", store.directory / "rules")
 
 
+def add_sources(store: Cluster) -> None:
+    key, table = store.directory / "ping.key", store.directory / "jobs.csv"
+    store.run("token", "create", "--ping", "--application", APPLICATION, "--name", "web1", "--out", key)
+    table.write_text("job;started;seconds;state\nCopy;2026-10-13 04:00:00;5;FAIL\n", encoding="utf-8")
+    store.run("append", table, *IMPORT_FLAGS, token=store.token)
+
+
 def add_incident(store: Cluster) -> None:
     store.run("monitor", "create", "ledger", "--query", "script:Ledger")
     spool = ("--spool", store.directory / "sent")
@@ -99,6 +118,7 @@ def state(store: Cluster) -> Json:
         for kind, rows in outputs.positions(store).items()
     }
     return {
+        "import": IMPORT_FLAGS,
         "listed": {command: outputs.listing(store, command) for command in LISTINGS},
         "counts": {query: outputs.count(store, query) for query in QUERIES},
         **positions,
@@ -113,8 +133,10 @@ def record_store(release: Path) -> None:
         Cluster(Path(directory), serve=True, flags=SERVE_FLAGS, token_flags=TOKEN_FLAGS) as store,
     ):
         add_access(store)
+        add_secrets(store)
         add_events(store)
         add_readers(store)
+        add_sources(store)
         add_incident(store)
         add_proofs(store)
         store.run("backup", store.directory / "backup")

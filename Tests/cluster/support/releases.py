@@ -30,6 +30,7 @@ RELEASES = (
     Release("0.1.0", "db317537952fb317d377af7772318e388d276e3d", protocol=4, rules=2),
     Release("0.2.0", "eb5b249db3067a51a20add8421d1de8e507a3ad1", protocol=5, rules=3),
     Release("0.3.0", "41a9b0a6b5f33801b5048c021402782ac1d3f124", protocol=6, rules=4),
+    Release("0.4.0", "4561cab89c38b5d416f16e3f891cc1e385afc8d5", protocol=7, rules=5),
 )
 BY_VERSION = {release.version: release for release in RELEASES}
 # A release never changes, so all clones share its build.

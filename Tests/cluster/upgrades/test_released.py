@@ -243,6 +243,26 @@ def test_a_spooled_run_is_sent(unpacked):
     assert outputs.count(unpacked, "script:Spooled") == 1
 
 
+@each_store(since="0.4.0")
+def test_an_imported_table_is_recognized(store):
+    flags = store.recorded_json("state.json")["import"]
+    totals = store.run("append", store.directory / "jobs.csv", *flags, "--json", token=store.token).json
+    assert (totals["recorded"], totals["duplicates"]) == (0, store.read("jobs.csv").count("\n"))
+
+
+@each_store(since="0.4.0")
+def test_the_target_and_the_provider_are_kept(store):
+    assert "phone" in store.run("target", "list").stdout
+    assert "127.0.0.1" in store.run("sso", "show", "--json").stdout
+
+
+@each_release(since="0.4.0")
+def test_a_ping_key_works_after_the_upgrade(unpacked):
+    unpacked.start_all()
+    unpacked.finish_upgrade()
+    assert ask(unpacked.port, "GET", f"/ping/{unpacked.read('ping.key')}/mirror").body == b"OK"
+
+
 # Outputs
 
 
@@ -288,7 +308,7 @@ def test_no_column_file_is_written_before_finish(store):
     assert list(store.data().rglob("*.columns")) == []
 
 
-@each_store(WRITTEN)
+@each_store(WRITTEN, before="0.4.0")
 def test_no_ping_key_is_made_before_finish(store):
     response = store.ask(
         "POST", "/api/v1/tokens/create", {"kind": "ping", "application": APPLICATION, "name": "a"}

@@ -1,7 +1,7 @@
 """Three nodes and a gateway of a release are upgraded one by one under load, with kills and a way back,
 until the upgrade is finished and that release is refused.
 
-`pytest -k from_0_3_0` selects the upgrade from one release.
+`pytest -k from_0_4_0` selects the upgrade from one release.
 """
 
 import contextlib
@@ -411,10 +411,18 @@ class RollingUpgrade:
         print(f"{len(load.acknowledged)} events, {load.retries} posted again")
 
 
+class TestFrom_0_4_0(RollingUpgrade):
+    version = "0.4.0"
+
+
+@pytest.mark.long
+@pytest.mark.long_only
 class TestFrom_0_3_0(RollingUpgrade):
     version = "0.3.0"
 
 
+@pytest.mark.long
+@pytest.mark.long_only
 class TestFrom_0_2_0(RollingUpgrade):
     version = "0.2.0"
 
