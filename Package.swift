@@ -244,8 +244,8 @@ let package = Package(
             imports: [
                 "Bytes", "CCommit", "CConsole", "Crypto", "Diagnosis", "EventFiles", "ExportFormat",
                 "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Maintenance",
-                "Monitoring", "Queries", "Records", "Replica", "Restoration", "SegmentInspection",
-                "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
+                "Monitoring", "PeerWire", "Queries", "Records", "Replica", "Restoration",
+                "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(

@@ -49,6 +49,7 @@ struct RecordedFramesTests {
         if version != .v5 { absent.insert(.subscriptionUses) }
         if version < .v6 { absent.formUnion([.probe, .fitnessReport, .gatewayPresence]) }
         if version < .v6 { absent.insert(.leaseRequests) }
+        if version < .v8 { absent.insert(.tokenReset) }
         // The recorder crashes no node.
         absent.insert(.readCrashed)
         let last = version <= .v5 ? FrameKind.directoryPart.rawValue : .max
@@ -90,6 +91,9 @@ struct RecordedFramesTests {
             return Sample.written { read.append(to: &$0) }
         case .fetched:
             let read = try Fetched(range, bytes)
+            return Sample.written { read.append(to: &$0) }
+        case .tokenReset:
+            let read = try TokenReset(range, bytes)
             return Sample.written { read.append(to: &$0) }
         case .compactionReport:
             let read = try CompactionReport(range, bytes)

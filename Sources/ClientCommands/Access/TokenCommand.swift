@@ -56,10 +56,7 @@ package enum TokenCommand {
 
     static func create(_ arguments: Arguments) throws -> ExitCode {
         let body = try parameters(arguments)
-        let path = arguments.value("out")
-        if let path, SmallFile.exists(path) {
-            throw CommandFailure(.local, "\(path) exists already: choose a new file for --out")
-        }
+        let path = try newFile(arguments)
         let answer = try DirectoryCall.call("tokens", "create", body, arguments)
         let data = try DirectoryCall.data(answer)
         let id = answer.text("id", data)
@@ -90,6 +87,15 @@ package enum TokenCommand {
         return .done
     }
 
+    /// The value of `--out`, checked before a token is made for it.
+    static func newFile(_ arguments: Arguments) throws(CommandFailure) -> String? {
+        guard let path = arguments.value("out") else { return nil }
+        guard !SmallFile.exists(path) else {
+            throw CommandFailure(.local, "\(path) exists already: choose a new file for --out")
+        }
+        return path
+    }
+
     static func list(_ arguments: Arguments) throws -> ExitCode {
         try DirectoryCall.list(
             "tokens", arguments,
@@ -105,7 +111,25 @@ package enum TokenCommand {
         let arguments: Arguments = try arguments.resolvingName(in: [.tokens])
         try revoke(arguments.positional[0], arguments)
         StandardStream.output.write("revoked \(arguments.positional[0])\n")
+        if (try? wasLastFullToken(arguments.positional[0], arguments)) == true {
+            Warnings.print(
+                "warning: that was the last administrator's token with full access and no expiry. If "
+                    + "no administrator can log in, run `daybook token reset --data DIR` on a server"
+            )
+        }
         return .done
+    }
+
+    private static func wasLastFullToken(_ id: String, _ arguments: Arguments) throws -> Bool {
+        var (wasFull, hasOther) = (false, false)
+        try DirectoryCall.pages("tokens", arguments, filters: ["kind:admin"]) { answer, rows in
+            for row in rows where answer.texts("permissions", row).contains("*") {
+                guard answer.member("expires_at", row) == nil else { continue }
+                if answer.text("id", row) == id { wasFull = true }
+                if answer.member("revoked_at", row) == nil { hasOther = true }
+            }
+        }
+        return wasFull && !hasOther
     }
 
     static func revoke(_ id: String, _ arguments: Arguments) throws {
@@ -164,6 +188,11 @@ package enum TokenCommand {
                 )
             }
         }
+        show(secret, id: id, writtenTo: path, arguments)
+    }
+
+    static func show(_ secret: String, id: String, writtenTo path: String?, _ arguments: Arguments)
+    {
         if arguments.isSet("json") {
             var line: [UInt8] = []
             var object = JSONObjectWriter(to: &line)

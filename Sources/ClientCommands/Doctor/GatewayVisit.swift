@@ -140,8 +140,8 @@ struct GatewayVisit {
                 name: "token-single",
                 problem: "The cluster has only one administrator token, and no administrator user.",
                 meaning:
-                    "If the token is lost, nobody can administer the cluster. Keep a second one "
-                    + "elsewhere."
+                    "If the token is lost, only `daybook token reset` on a server gives a new one. "
+                    + "Keep a second one elsewhere."
                     + (isAtLimit ? " The limit of tokens leaves no room for it yet." : ""),
                 command: examination.daybook(isAtLimit ? "token list" : create))
         ]

@@ -23,6 +23,8 @@ package enum FrameKind: UInt8, Sendable {
     case fitnessReport = 29
     /// `PeerVersion.v6`.
     case probe = 30
+    /// `PeerVersion.v8`.
+    case tokenReset = 31
     // From a gateway or tool to a node.
     case submit = 32
     case query = 33

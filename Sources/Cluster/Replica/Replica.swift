@@ -34,6 +34,8 @@ package struct Replica {
     var mailing = PendingMail()
     var subscribing = PendingSubscriptionUses()
     var leases: LeaseKeeper = .init()
+    /// The newest request of `daybook token reset`, and the node on which it was made.
+    var pendingReset: (reset: TokenReset, node: NodeID)?
 
     var reads = PendingReads()
 
@@ -158,6 +160,7 @@ package struct Replica {
             case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)
             case .fitnessReport:
                 log.placement.note(try FitnessReport(payload, bytes), of: peer, now: turn.now)
+            case .tokenReset: receive(try TokenReset(payload, bytes), from: peer, disk: disk)
             case .sealRequest:
                 let position = try SealRequest(payload, bytes).through
                 if log.catalogue.archive.lastPosition < position { log.extendArchive(&turn) }
@@ -257,6 +260,7 @@ package struct Replica {
         advanceLeases(&turn)
         heed(&turn)
         answerSubmits(&turn)
+        proposeTokenReset(&turn)
         administrate(&turn)
         integrity.recorder.propose(&log, &turn)
         signing.proposeKey(&log, &turn)

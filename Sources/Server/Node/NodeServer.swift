@@ -34,6 +34,7 @@ package struct NodeConfiguration: Sendable {
     package var security = PeerSecurity.plain
     /// Is told how the node is.
     package var monitor: NodeMonitor?
+    package var tokenCheck: TokenCheck?
 
     package init(directory: String) { self.directory = directory }
 
@@ -89,6 +90,8 @@ package final class NodeServer {
     private var measuredAt = Instant.zero
     private let monitor: NodeMonitor?
     private var certificateWatch = CertificateWatch()
+    private var ownerRequests: OwnerRequests = .init()
+    private var tokenCheck: TokenCheck?
     /// As long as this server lives: two on one directory are refused.
     private let lock: FileLock
 
@@ -161,6 +164,7 @@ package final class NodeServer {
         if let address { log.write(.info, "listens", [("address", address)]) }
         try connections.poller.register(
             inbox.wakeup.descriptor, token: Self.mailboxToken, interest: .read)
+        tokenCheck = configuration.tokenCheck
     }
 
     static var now: Instant { Instant(nanoseconds: Clock.monotonicNanoseconds()) }
@@ -184,6 +188,7 @@ package final class NodeServer {
 
     /// Runs turns until it is stopped. Throws when the node cannot go on.
     package func run() throws -> Ending {
+        ownerRequests.listen(for: lock, log)
         replica.observeReads(ReadCrash.blame)
         // Reads never touch the connections, so these are intact when one crashes the loop.
         return try ReadCrash.report(by: connections.reportCrash, during: runTurns)
@@ -219,7 +224,11 @@ package final class NodeServer {
             }
             followMembers(now: now)
             connections.advance(for: self, now: now)
+            ownerRequests.poll(for: lock, &replica, &turn)
             replica.endTurn(&turn)
+            if tokenCheck != nil, read({ $0.serves }) {
+                tokenCheck.take()?.run(in: replica.ledger.directory, at: turn.wall)
+            }
             wantsTurn = turn.wantsTurn
             try carryOut(now: now)
             if let fatalFailure {

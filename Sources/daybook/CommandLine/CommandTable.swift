@@ -14,9 +14,9 @@ enum CommandTable {
             "Scripts and monitors", ScriptsCommand.commands, DismissCommand.commands,
             MonitorCommand.commands, IncidentCommand.commands),
         group(
-            "Access", LoginCommand.commands, TokenCommand.commands, UserCommand.commands,
-            RoleCommand.commands, ApplicationCommand.commands, CanCommand.commands,
-            ProviderCommand.commands),
+            "Access", LoginCommand.commands, TokenCommand.commands, TokenResetCommand.commands,
+            UserCommand.commands, RoleCommand.commands, ApplicationCommand.commands,
+            CanCommand.commands, ProviderCommand.commands),
         group(
             "Alerts and sinks", TargetCommand.commands, TargetKeyCommand.commands,
             AlertCommand.commands, NotificationCommand.commands,

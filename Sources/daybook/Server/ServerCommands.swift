@@ -297,33 +297,16 @@ enum ServerCommands {
 
     /// One process: a one-node cluster and its gateway, joined by a socket pair.
     static func serve(_ arguments: Arguments) throws {
-        try runEmbedded(arguments, isDemo: false) { (url: String, tokenPath: String, _) in
-            ServerLog.announce(
-                StandardStream.error.isTerminal
-                    ? greeting(url: url, tokenPath: tokenPath)
-                    : "daybook serves \(url), with a console at /console/; "
-                        + "administrator's token: \(tokenPath)\n")
+        let greeting = ServeGreeting(directory: try required(arguments, "data"))
+        try runEmbedded(arguments, isDemo: false, greeting: greeting) { url, _, _ in
+            greeting.print(url: url)
         }
-    }
-
-    /// What `serve` says on a terminal. The administrator may have moved the token's file away.
-    private static func greeting(url: String, tokenPath: String) -> String {
-        let login: String = """
-            To log in as the administrator, paste the token from the file \(tokenPath)
-
-            For commands in another terminal, first run:
-              export DAYBOOK_TO=\(ShellWord.quoted(url)) DAYBOOK_TOKEN_FILE=\(ShellWord.quoted(tokenPath))
-
-            """
-        return "Daybook is running. Open \(url)/console/ in a browser.\n"
-            + (SmallFile.exists(tokenPath) ? login : "")
-            + "\nCtrl-C stops the server. Its data is kept.\n"
     }
 
     /// Runs what `serve` runs, until a signal or `stop` ends it. `ready` is called once the gateway
     /// listens, and no request is served before it returns.
     static func runEmbedded(
-        _ arguments: Arguments, isDemo: Bool,
+        _ arguments: Arguments, isDemo: Bool, greeting: ServeGreeting? = nil,
         ready: (_ url: String, _ tokenPath: String, _ stop: @escaping @Sendable () -> Void) throws
             -> Void
     ) throws {
@@ -373,6 +356,7 @@ enum ServerCommands {
         gatewayConfiguration.makesTargetKey = true
         var nodeConfiguration = NodeConfiguration(directory: data)
         nodeConfiguration.inProcess = true
+        nodeConfiguration.tokenCheck = greeting?.makeTokenCheck()
         nodeConfiguration.settings = try replicaSettings(arguments)
         nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
         let files = try webFiles(arguments)

@@ -42,6 +42,7 @@ class TestFirstVisit:
         with visit.page("", "") as page:
             expect(page.get_by_role("dialog")).not_to_contain_text("no users")
             page.get_by_text("Forgot your password?").click()
+            expect(page.get_by_text("daybook token reset")).to_be_visible()
             visit.look(page, "login")
             press(page, "Use a token")
             expect(page.get_by_role("dialog")).to_contain_text("/var/lib/daybook/admin-token")
@@ -223,3 +224,20 @@ def test_tokens_expire_when_the_form_says_and_the_list_marks_them(visit):
         expect(row_with(page, "trial")).to_contain_text("soon")
         expect(row_with(page, "auditor")).not_to_contain_text("soon")
         visit.look(page, "people")
+
+
+def test_revoking_the_last_full_token_warns_and_changes_shows_a_reset(visit):
+    visit.add_user("ada@example.com", cluster_administrator=True)
+    with visit.page(visit.log_in("ada@example.com"), "#/people") as page:
+        dialog = page.get_by_role("dialog")
+        press(row_with(page, "founding administrator"), "Revoke")
+        expect(dialog).to_contain_text("daybook token reset")
+        visit.look(page, "revoke-last-token")
+        visit.server.offline("token", "reset", "--data", visit.server.data())
+        page.reload()
+        press(row_with(page, "founding administrator"), "Revoke")
+        expect(dialog).not_to_contain_text("daybook token reset")
+        press(dialog, "Cancel")
+        page.goto(visit.address("#/changes"))
+        expect(row_with(page, "token-reset")).to_contain_text("administrator (reset on node 1)")
+        visit.save(page, "changes-token-reset")

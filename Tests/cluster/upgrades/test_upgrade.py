@@ -342,6 +342,17 @@ class RollingUpgrade:
         check_features(cluster, load)
         cluster.until_same_files()
 
+    def test_a_token_reset_needs_a_new_leader_and_old_nodes_apply_it(self, cluster):
+        reset = ("token", "reset", "--data", cluster.data(cluster.nodes_of(NEW)[0]), "--wait", "2")
+
+        def attempt(release):
+            cluster.lead(release)
+            return cluster.offline(*reset, code=None)
+
+        token = until(lambda: attempt(NEW).stdout.strip(), TIMEOUT, "a new leader makes the token")
+        until(lambda: "older release" in attempt(OLD).stderr, TIMEOUT, "the old leader is named")
+        cluster.run("token", "create", "--kind", "admin", token=token)
+
     def test_a_node_goes_back_to_the_old_release_on_its_files(self, cluster, load):
         cluster.change(cluster.nodes_of(NEW)[0], OLD, signal.SIGKILL)
         load.until_more(200)

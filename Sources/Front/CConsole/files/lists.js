@@ -65,9 +65,10 @@ export async function showSinks(signal) {
  * Asks before something is done, in the words of what will happen.
  * @param {string} question
  * @param {string} yes
+ * @param {import("./dom.js").Child} [warning]
  */
-export function agreed(question, yes) {
-  const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "question" }, make("h1", { id: "question" }, question),
+export function agreed(question, yes, warning) {
+  const dialog = /** @type {HTMLDialogElement} */ (make("dialog", { "aria-labelledby": "question" }, make("h1", { id: "question" }, question), warning,
     make("form", { method: "dialog", class: "actions" }, make("button", { value: "yes", class: "main" }, yes), make("button", { value: "" }, "Cancel"))));
   document.body.append(dialog);
   dialog.showModal();

@@ -130,15 +130,20 @@ async function logInWithPassword(given, preferred) {
   }
 }
 
+const resetHelp = () => [
+  make("p", null, "If the token is lost or revoked, the person who installed Daybook gets a new one with this command on the server:"),
+  make("pre", null, "sudo daybook token reset \\\n  --data /var/lib/daybook")];
+
 const passwordHelp = () => make("div", { class: "help" },
   make("p", null, make("b", null, "Just installed Daybook? "), "To create the first user, click “Use a token” and paste the token from the file admin-token."),
   make("details", null, make("summary", null, "Forgot your password?"),
-    make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, click “Use a token”, log in, and set a new password for yourself.")));
+    make("p", null, "Ask your administrator to set a new one under Settings > People. If you are the administrator, click “Use a token”, log in, and set a new password for yourself."),
+    resetHelp()));
 
 const tokenHelp = () => make("div", { class: "help" },
   make("p", null, "The administrator's token is in the file ", make("code", null, "admin-token"), " in Daybook's data folder on the server, usually:"),
   make("pre", null, "/var/lib/daybook/admin-token"),
-  make("p", null, "If you cannot find the file, ask the person who installed Daybook."));
+  resetHelp());
 
 /** @param {Provider} provider */
 const providerHelp = ({ allowsPasswords, label }) => make("div", { class: "help" },

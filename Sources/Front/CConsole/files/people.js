@@ -73,7 +73,7 @@ export async function showPeople(signal) {
     table(["Name", "May", "Application", "Made", "Last used", "Expires", ""], tokens.map((token) => [
       make("span", null, token.name || token.id, token.maker_deleted && remark("made by a deleted user", "warn")), tokenPurpose(token),
       token.application ? applicationCell(token, applications) : "all", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
-      token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token))]), none(seesTokens, "tokens")),
+      token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token, tokens))]), none(seesTokens, "tokens")),
     make("details", { class: "people-roles", open: areRolesOpen }, make("summary", null, make("h2", null, "Roles")),
       note("Roles decide in detail what people may do. You rarely need to change them."),
       make("div", { class: "actions" }, button("roles/create", "Add a role", () => editRole(null, applications))),

@@ -171,9 +171,15 @@ export const connectHint = () => make("p", null, make("a", { href: "#/connect", 
   " FileMaker or a cron job with ready-made scripts and commands.");
 
 /** @param {Row} token */
-export async function revokeToken(token) {
+const isLastingAdministrator = (token) => token.kind === "admin" && token.permissions.includes("*") && !token.expires_at;
+
+/** @param {Row} token @param {Row[]} tokens all that are not revoked */
+export async function revokeToken(token, tokens) {
+  const warning = isLastingAdministrator(token) && tokens.filter(isLastingAdministrator).length === 1 && make("p", null,
+    make("b", { class: "warn" }, "This is the last token with full access that does not expire. "),
+    "If no administrator can log in later, the only way back in is to run ", make("code", null, "daybook token reset"), " on the server.");
   const effect = isExpired(token) ? "It has already expired, so this only removes it from the list." : "Programs that use it lose access at once. This cannot be undone.";
-  if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke")) return false;
+  if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke", warning)) return false;
   await call("tokens/revoke", { id: token.id });
   say("Revoked");
   return true;

@@ -64,6 +64,12 @@ int daybook_connect(const uint8_t *address, uint32_t length);
 /// 0 when connected, else the negated error of the attempt.
 int daybook_connect_result(int descriptor);
 int daybook_socket_pair(int descriptors[2]);
+/// Listens on, or connects to, the abstract socket that is named after the open `file`.
+int daybook_owner_socket(int file, int listens);
+/// Sends one message, and `file` with it.
+long daybook_owner_send(int descriptor, int file, const uint8_t *bytes, size_t count);
+/// Receives one message. -EACCES unless it came with a writable descriptor of `file`.
+long daybook_owner_receive(int descriptor, int file, uint8_t *bytes, size_t capacity);
 long daybook_receive(int descriptor, void *buffer, size_t count);
 long daybook_send(int descriptor, const void *buffer, size_t count);
 int daybook_shutdown_write(int descriptor);
