@@ -170,10 +170,10 @@ package struct OpenedBackup {
         if let finding = audit.findings.first, until ?? .max > finding.firstSequence {
             try refuse(finding, isSigned: isSigned)
         }
-        for finding in audit.unprovenRemovals {
+        if let first = audit.unprovenRemovals.first?.firstSequence {
             StandardStream.error.write(
-                "warning: \(path(of: finding.file)): \(finding.reason). The record may be among "
-                    + "the lost events\n")
+                "warning: some removed events, from sequence \(first) on, match no removal record. "
+                    + "The damage can explain that, but an edit cannot be ruled out\n")
         }
     }
 

@@ -8,6 +8,8 @@ package struct LogLoss: Equatable, Sendable {
     package struct Gap: Equatable, Sendable {
         package let file: String
         package let sequences: Range<Sequence>
+        /// Less than the number of `sequences` if some had expired.
+        let eventCount: Int
         let lastIndex: LogIndex
         /// The first event whose hash is not in the tree files either.
         let firstLostHash: Sequence?
@@ -36,10 +38,8 @@ package struct LogLoss: Equatable, Sendable {
     /// Whether the whole log can be restored without `--drop-damaged`.
     package var isEmpty: Bool { gaps.isEmpty && lostState == nil && skippedCommands == 0 }
 
-    /// The lost sequences, including those of administrative events and stubs.
-    package var eventCount: UInt64 {
-        gaps.reduce(0) { $0 + $1.sequences.upperBound.value - $1.sequences.lowerBound.value }
-    }
+    /// The lost events, including administrative ones and stubs.
+    package var eventCount: UInt64 { UInt64(gaps.reduce(0) { $0 + $1.eventCount }) }
 
     /// false if more may be lost than `eventCount` says.
     package var isExact: Bool { lostState == nil && !gaps.contains(where: \.isOpenEnded) }

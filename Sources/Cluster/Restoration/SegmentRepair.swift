@@ -94,7 +94,7 @@ struct SegmentRepair<D: Disk> {
             }
             return LogLoss.Gap(
                 file: file, sequences: entry.firstSequence..<entry.nextSequence,
-                lastIndex: entry.index,
+                eventCount: subtrees.count { $0.height == 0 }, lastIndex: entry.index,
                 firstLostHash: subtrees.first { $0.hash == placeholder }?.first)
         }
     }

@@ -219,3 +219,49 @@ def test_a_torn_write_needs_no_flag(original, tmp_path):
         file.write(b"\x01\x02 half of an entry")
     result = restore(copy, tmp_path / "new", [])
     assert result["parent_size"] == original.commands.stop and "incomplete write" in result["damage"]
+
+
+@pytest.mark.parametrize("kind", ["genesis", "delete"])
+def test_the_only_segment_may_be_damaged(start_cluster, tmp_path, kind):
+    server = start_cluster(serve=True)
+    post(server, range(60))
+    rows = readable(server)
+    server.stop()
+    (path,) = shutil.copytree(server.files(), tmp_path / "source").glob("0*.segment")
+    damaged = b"" if kind == "delete" else bytes(128) + path.read_bytes()[128:]
+    lost = touched(path, damaged)
+    path.write_bytes(damaged)
+    serve(server, path.parent, lost)
+    post(server, range(100, 101))
+    assert_works(server, rows * (kind == "genesis") + readable(server)[-1:], [])
+
+
+@pytest.mark.parametrize("pattern", ["*.state", "0*.segment", "manifest.*"])
+def test_holds_and_voided_tokens_outlast_an_expiry_and_an_earlier_restore(start_cluster, tmp_path, pattern):
+    server = start_cluster(serve=True, flags=FLAGS, fake_clock=True)
+    post(server, range(300))
+    server.run("hold", "add", "e1", "--reason", "a case")
+    server.advance(40)
+    server.run("compact", "--policy", "expire:30", "--wait")
+    server.stop()
+    first, voided = server.data().rename(server.directory / "first"), server.admin_token
+
+    def start_from(*words):
+        result = server.offline("restore", *words, "--data", server.data(), "--json").json
+        server.admin_token = (server.data() / "admin-token").read_text().strip()
+        server.start_all()
+        return result
+
+    start_from(first)
+    post(server, range(300, 340))
+    rows = [row for row in readable(server) if pattern != "0*.segment" or row["unique_id"] != "e1"]
+    server.run("backup", tmp_path / "backup")
+    server.stop()
+    shutil.rmtree(server.data())
+    for path in sorted((tmp_path / "backup").glob(pattern))[: 1 if pattern == "0*.segment" else None]:
+        path.write_bytes(b"junk")
+    result = start_from(tmp_path / "backup", "--keep-tokens", "--drop-damaged")
+    assert result["loss_is_exact"] == (pattern != "*.state") and result["lost_events"] < 20
+    assert [row["unique_id"] for row in server.run("hold", "list", "--json").rows] == ["e1"]
+    assert server.ask("GET", "/v1/events", token=voided).status == 401
+    assert_works(server, rows, [])
