@@ -218,8 +218,8 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} had other events than the majority.
           description: >-
-            It has replaced its log, and no event is lost. Its checksums were right, so somebody
-            may have changed its files.
+            It now has the majority's events. Disks were rolled back, or files were changed. A log
+            that it has set aside may have the only copy of some events.
           runbook_url: docs/guides/runbooks.md#a-node-had-other-events
 
       - alert: DaybookWitnessConflict  # witness-conflict

@@ -110,7 +110,7 @@ package enum UserCommand {
         let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
         let end =
             state.forgetsUsers
-            ? ", and no file of a node that answers has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
+            ? ", and \(CheckedNodes(state).noFile) has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
             : "; address and names stay in the files until `daybook upgrade finish`"
         let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
         StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")

@@ -1,3 +1,4 @@
+import Bytes
 import Diagnosis
 import JSON
 
@@ -12,10 +13,13 @@ struct CheckedNodes {
     private var pending: [(id: UInt64, reason: String)] = []
     /// Nodes that left the cluster while the command waited. They count as unchecked.
     private let removed: [UInt64]
+    /// Stores that no compaction changes. Their nodes count as unchecked, and are not waited for.
+    let setAside: [ReportedStore]
 
     init(_ cluster: ClusterState) {
         let status: JSONAnswer = cluster.answer
         removed = cluster.removedNodes
+        setAside = ReportedStore.all(in: status)
         let root: Int = status.document.root
         let log: Int? = status.member("compaction", root)
         let done: UInt64 = log.flatMap { UInt64(status.text("done_through", $0)) } ?? 0
@@ -59,6 +63,12 @@ struct CheckedNodes {
             + unchecked.map { "; node \($0) does not answer" }.joined()
     }
 
+    /// The subject of a sentence that says where something is gone.
+    var noFile: String {
+        setAside.isEmpty
+            ? "no file of a node that answers" : "no file in use by a node that answers"
+    }
+
     /// A line for each node that may still have `what`.
     func warnings(mayHave what: String) -> String {
         unchecked.map { id in
@@ -67,16 +77,26 @@ struct CheckedNodes {
             + removed.map { id in
                 "node \(id) was removed meanwhile and may still have \(what): delete its "
                     + "directory\n"
-            }.joined()
+            }.joined() + setAsideWarnings(mayHave: what)
+    }
+
+    func setAsideWarnings(mayHave what: String) -> String {
+        setAside.map { store in
+            "not finished: the set-aside store \(Printable.text(store.path)) of node \(store.node) "
+                + "may still have \(what). Recover what you need from it, and delete it\n"
+        }.joined()
     }
 
     func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
+        let unfinished = Set(unchecked + removed + setAside.map(\.node))
         let lists: [(name: StaticString, ids: [UInt64])] = [
-            ("checked_nodes", checked), ("unchecked_nodes", (unchecked + removed).sorted()),
+            ("checked_nodes", checked.filter { !unfinished.contains($0) }),
+            ("unchecked_nodes", unfinished.sorted()),
         ]
         for (name, ids) in lists {
             object.name(name, to: &output)
             output += "[\(ids.map { String($0) }.joined(separator: ","))]".utf8
         }
+        if !setAside.isEmpty { object.member("set_aside", setAside.map(\.path), to: &output) }
     }
 }

@@ -189,6 +189,7 @@ struct RunSummary {
         object.member("bytes_before", before, to: &line)
         object.member("bytes_after", after, to: &line)
         object.member("events_expired", expired, to: &line)
+        if policy == "drop-damaged" { object.member("events_dropped", expired, to: &line) }
         files.append(&object, to: &line)
         if !reasons.isEmpty {
             object.member("because", reasons.joined(separator: "; "), to: &line)

@@ -68,6 +68,7 @@ enum CompactionPreview {
 /// What all pages of an estimate come to.
 struct EstimateSum {
     private var rows: [String] = []
+    private var drop: DropSum = .init()
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
     /// Those of `gone` that expire.
@@ -82,6 +83,7 @@ struct EstimateSum {
     init() {}
 
     mutating func add(_ answer: JSONAnswer) {
+        drop.add(answer)
         for segment in answer.elements("segments", answer.document.root) {
             let number = { UInt64(answer.text($0, segment)) ?? 0 }
             rows.append(answer.raw(segment))
@@ -100,7 +102,7 @@ struct EstimateSum {
         }
     }
 
-    var text: String { table.text() + summary }
+    var text: String { table.text() + drop.text + summary }
 
     var summary: String {
         "\(Counted.text(rows.count, "segment")): "
@@ -113,6 +115,6 @@ struct EstimateSum {
     func json(_ policy: String) -> String {
         "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
             + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"
-            + "\"bytes_after\":\(after)}\n"
+            + "\"bytes_after\":\(after)\(drop.members)}\n"
     }
 }

@@ -47,7 +47,7 @@ package enum EraseCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         do {
             let code = try erase(arguments)
-            if !arguments.isSet("dry-run") { OrphanedHosts.warn(try HTTPClient(arguments)) }
+            if !arguments.isSet("dry-run") { try warnOfRemains(arguments) }
             return code
         } catch let failure as CommandFailure where failure.code == .notReady {
             // A leader that cannot read the event responds as if it were not ready.
@@ -59,6 +59,18 @@ package enum EraseCommand {
                 "the cluster serves, but no node can read the entries \(view.lostEntries). An event "
                     + "in their segment cannot be erased: run `daybook doctor` (\(failure))")
         }
+    }
+
+    /// Says on standard error where erased data may remain. `--wait` has named set-aside stores already.
+    private static func warnOfRemains(_ arguments: Arguments) throws {
+        let client = try HTTPClient(arguments)
+        guard let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        else { return }
+        if !arguments.isSet("wait") {
+            let nodes = CheckedNodes(ClusterState(answer: status))
+            StandardStream.error.write(nodes.setAsideWarnings(mayHave: "the bytes"))
+        }
+        OrphanedHosts.warn(status, client)
     }
 
     private static func erase(_ arguments: Arguments) throws -> ExitCode {
@@ -231,7 +243,7 @@ package enum EraseCommand {
     /// The end of a sentence that says how far it is, and a line for each unchecked node.
     private static func ending(_ files: CheckedNodes?, bytes: String = "the bytes") -> String {
         guard let files else { return "; the bytes are being taken out of the files\n" }
-        return ", and no file of a node that answers has \(bytes)\n"
+        return ", and \(files.noFile) has \(bytes)\n"
             + files.warnings(mayHave: bytes)
     }
 

@@ -6,9 +6,7 @@ import Linux
 /// Hosts that have no event left, while a notification about a wrong setting still names them.
 enum OrphanedHosts {
     /// Names them on standard error after an erasure. Their names get into no record of a read.
-    static func warn(_ client: HTTPClient) {
-        guard let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
-        else { return }
+    static func warn(_ status: JSONAnswer, _ client: HTTPClient) {
         let hosts = status.elements("doubted_settings", status.document.root).map {
             status.text("host_name", $0)
         }

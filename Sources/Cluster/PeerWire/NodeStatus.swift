@@ -107,6 +107,11 @@ package struct NodeStatus: Equatable, Sendable {
     // From `PeerVersion.v7` on.
     package var shortage: RoomShortage?
 
+    // From `PeerVersion.v8` on.
+    package var setAside: [SetAsideStatus] = []
+    /// The node ignores the leader, whose log contradicts its own.
+    package var contradictsLeader: Bool = false
+
     package init(node: NodeID) {
         self.node = node
         role = .follower
@@ -180,12 +185,26 @@ package struct NodeStatus: Equatable, Sendable {
         storage.compaction.figures.expired = try cursor.integer(bytes)
         storage.compaction.total.expired = try cursor.integer(bytes)
         storage.compaction.caseHolds = try cursor.integer(bytes)
+        try readOptionalParts(&cursor, bytes)
+        try cursor.finish()
+    }
+
+    private mutating func readOptionalParts(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
         let present: UInt8 = try cursor.integer(bytes)
-        guard present < 4 else { throw ByteDefect(offset: cursor.offset - 1) }
+        guard present < 16 else { throw ByteDefect(offset: cursor.offset - 1) }
         if present & 1 != 0 { space = try SpaceUsage(&cursor, bytes) }
         if present & 2 != 0 { shortage = try RoomShortage(&cursor, bytes) }
+        if present & 4 != 0 {
+            let count = Int(try cursor.integer(bytes, as: UInt8.self))
+            guard (1...SetAsideStatus.limit).contains(count) else {
+                throw ByteDefect(offset: cursor.offset - 1)
+            }
+            for _ in 0..<count { setAside.append(try SetAsideStatus(&cursor, bytes)) }
+        }
+        contradictsLeader = present & 8 != 0
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
-        try cursor.finish()
     }
 
     package func append(to payload: inout [UInt8], speaking version: PeerVersion = .newest) {
@@ -241,10 +260,20 @@ package struct NodeStatus: Equatable, Sendable {
         payload.append(littleEndian: storage.compaction.figures.expired)
         payload.append(littleEndian: storage.compaction.total.expired)
         payload.append(littleEndian: storage.compaction.caseHolds)
+        appendOptionalParts(to: &payload, speaking: version)
+    }
+
+    private func appendOptionalParts(to payload: inout [UInt8], speaking version: PeerVersion) {
         let shortage = version >= .v7 ? shortage : nil
-        payload.append((space == nil ? 0 : 1) | (shortage == nil ? 0 : 2))
+        let stores = setAside.prefix(version >= .v8 ? SetAsideStatus.limit : 0)
+        var present: UInt8 = (space == nil ? 0 : 1) | (shortage == nil ? 0 : 2)
+        if !stores.isEmpty { present |= 4 }
+        if version >= .v8, contradictsLeader { present |= 8 }
+        payload.append(present)
         space?.append(to: &payload)
         shortage?.append(to: &payload)
+        if !stores.isEmpty { payload.append(UInt8(stores.count)) }
+        for store in stores { store.append(to: &payload) }
         columns?.append(to: &payload)
     }
 }

@@ -105,6 +105,8 @@ package struct CompactionEstimate: Equatable, Sendable {
     package var rows: [Row] = []
     /// The place of the segment behind the last row; zero behind the last of all.
     package var next: UInt64 = 0
+    /// From `PeerVersion.v8` on; nil unless events would be dropped.
+    package var drop: DropPreview?
 
     package init() {}
 
@@ -121,6 +123,7 @@ package struct CompactionEstimate: Equatable, Sendable {
         }
         guard cursor.remaining > 0 else { return }
         for offset in rows.indices { rows[offset].figures.expired = try cursor.integer(bytes) }
+        if cursor.remaining > 0 { drop = try DropPreview(&cursor, bytes) }
     }
 
     func append(to payload: inout [UInt8]) {
@@ -133,7 +136,8 @@ package struct CompactionEstimate: Equatable, Sendable {
             row.figures.append(to: &payload)
         }
         // Only gateways that know the policy `expire` ask for it.
-        guard rows.contains(where: { $0.figures.expired > 0 }) else { return }
+        guard drop != nil || rows.contains(where: { $0.figures.expired > 0 }) else { return }
         for row in rows { payload.append(littleEndian: row.figures.expired) }
+        drop?.append(to: &payload)
     }
 }

@@ -1,5 +1,6 @@
 import BugZoo
 import Bytes
+import Compaction
 package import Consensus
 package import Ledger
 package import Maintenance
@@ -22,6 +23,7 @@ package struct Replica {
     var tree = TreeWatch()
     var integrity: IntegrityWatch
     var signing: SigningWatch
+    var divergence: Divergence?
 
     // Events and bookkeeping that came to a leader.
     /// In the order in which they came.
@@ -55,6 +57,8 @@ package struct Replica {
     package var elsewhere: [Member] = []
     /// As in `NodeStatus`; only told of.
     package var certificateEnd: Int64 = 0
+    /// The set-aside stores on this host, for the status.
+    package var setAside: [FoundStore] = []
 
     /// A node as it starts, from what its disk holds: the state at the newest SEAL whose table is
     /// whole, or the genesis; entries after it are applied in the first turns. `index` has tables
@@ -111,7 +115,9 @@ package struct Replica {
                 if case .skipped(let segment) = report {
                     _ = archive.repair(unreadable: segment, &log, &turn)
                 }
-                if administration.looked(report, &turn) { archive.compacting.sweepIsDue = true }
+                if administration.looked(report, log, &turn) {
+                    archive.compacting.sweepIsDue = true
+                }
             }
         case .tree(let report):
             tree.grew(report, log, &turn)
@@ -120,6 +126,11 @@ package struct Replica {
         case .refusedFetched(let alteration):
             archive.maintained(report, &log, &turn)
             integrity.noteRefusal(alteration, log, &turn)
+        case .fetchedDiverges:
+            archive.maintained(report, &log, &turn)
+            if let leader = log.consensus.leader, leader != log.identity.nodeID {
+                noteDivergence(Divergence(leader: leader, term: log.consensus.term), &turn)
+            }
         case .scrubbed(_, _, _, _, let result):
             archive.maintained(report, &log, &turn)
             integrity.take(result, isUrgent: false, &tree, &log, &turn)
@@ -155,6 +166,7 @@ package struct Replica {
                 }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
+                resolveDivergence(by: health, of: peer, &turn)
                 integrity.note(health, of: peer, now: turn.now)
                 signing.note(health, of: peer, &turn)
             case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)
@@ -178,6 +190,7 @@ package struct Replica {
     ) throws {
         let isFull = kind == .appendRequest && log.isFull(for: payload.count)
         var received = try ConsensusFrames.read(kind, payload, bytes)
+        if try diverges(received, from: peer, &turn) { return }
         if isFull || archive.isSwapping { received.dropEntries() }
         try log.receive(received, from: peer, &turn)
         if case .appendRequest(let request) = received.message, request.term == log.consensus.term {
@@ -201,7 +214,8 @@ package struct Replica {
     package mutating func cluster(
         _ command: ClusterCommand, from client: ClientID, _ turn: inout Turn
     ) {
-        administration.take(.cluster(command), from: client, &log, &turn)
+        let version = clients.first { $0.id == client }?.version ?? .newest
+        administration.take(.cluster(command), from: client, speaking: version, &log, &turn)
         heed(&turn)
     }
 
@@ -281,6 +295,7 @@ package struct Replica {
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
         }
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
+        administration.compactions.dropped = archive.compacting.parts.last?.tally.dropped
         archive.repair(&log, &turn)
         administration.compactions.advance(&log, &turn)
         archive.sendFetches(log, &turn)

@@ -38,6 +38,8 @@ package struct RemovalRecord: Equatable, Sendable {
     /// Whether this record's entry and the earlier ones record every stub of the log.
     package let isBaselineComplete: Bool
     package let ranges: [RemovalRange]
+    /// What a step of `drop-damaged` gave up. It is written for people, and not read back.
+    package var dropped: DroppedEvents?
 
     package init(
         cause: String, cut: Sequence, timeBound: Timestamp?, isBaselineComplete: Bool = false,
@@ -82,6 +84,7 @@ package struct RemovalRecord: Equatable, Sendable {
             }
             bounds.close(to: &text)
         }
+        dropped?.append(in: &object, to: &text)
         if isBaselineComplete { object.member("baseline", "complete", to: &text) }
         object.name("ranges", to: &text)
         var array = JSONArrayWriter(to: &text)

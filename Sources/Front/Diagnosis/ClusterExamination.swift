@@ -39,7 +39,7 @@ package struct ClusterExamination {
     package var warnings: [String] {
         SigningFindings(self).warnings
             + CompactionObstacles(status: answer).scheduleWarnings.map(LinkText.sentence)
-            + LimitWarnings(answer).warnings
+            + LimitWarnings(answer).warnings + setAsideWarnings
     }
 
     /// Each gateway has its own witnesses. These are the findings of one beside the first.
@@ -104,6 +104,7 @@ package struct ClusterExamination {
         for node in nodes where !isReachable(node) { lookAtSilence(of: node) }
         for node in nodes where isReachable(node) { lookAtLog(of: node) }
         lookAtLinks()
+        lookAtSetAsideStores()
         lookAtDamage()
         findings += SigningFindings(self).findings
         for node in nodes where isReachable(node) {
@@ -155,7 +156,7 @@ package struct ClusterExamination {
     // MARK: Leader and nodes
 
     private var answeringVoters: Int { voters.count(where: isReachable) }
-    private var majority: Int { voters.count / 2 + 1 }
+    var majority: Int { voters.count / 2 + 1 }
 
     /// Whether events are taken and will be: a leader that lost its majority takes a moment to notice.
     package var isSteady: Bool { answer.isTrue("serves", root) && answeringVoters >= majority }
@@ -242,7 +243,10 @@ package struct ClusterExamination {
     /// Whether it has the log that it should have.
     private mutating func lookAtLog(of node: Int) {
         let state = view.node(number("id", node))
-        if answer.isTrue("disk_went_back", node) {
+        let refusers = refusers(of: number("id", node))
+        if let state, hasDiverged(state) { return findings.append(diverged(state, node)) }
+        guard !refusers.contains(where: hasDiverged) else { return }
+        if answer.isTrue("disk_went_back", node) || !refusers.isEmpty {
             findings.append(
                 Finding(
                     .diskWentBack, node: id(node),

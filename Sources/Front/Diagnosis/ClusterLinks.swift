@@ -59,6 +59,7 @@ extension ClusterExamination {
     mutating func lookAtLinks() {
         for (first, second) in view.pairs(linked: false) {
             guard first.answersLeader != false, second.answersLeader != false,
+                !first.refusedDisks.contains(second.id), !second.refusedDisks.contains(first.id),
                 let row = row(first.id)
             else { continue }
             let phrases = LinkText.cuts(among: [first, second])

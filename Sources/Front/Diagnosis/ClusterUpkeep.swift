@@ -46,11 +46,9 @@ extension ClusterExamination {
                         + "first at sequence \(number("differed_from", node)), and has "
                         + "repaired its log.",
                     meaning:
-                        "The majority's events are intact. Events from that sequence on that only "
-                        + "this node had are gone. Its checksums were valid, so its files were "
-                        + "edited, or restored from a different backup than the other nodes. "
-                        + "Keep that backup. The administrative event nodes/repair has the "
-                        + "hashes.",
+                        "Readers may have seen both versions. The checksums were valid, so this is no "
+                        + "disk fault: disks were rolled back, or files were replaced or changed. "
+                        + "The administrative event nodes/repair has the hashes.",
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {

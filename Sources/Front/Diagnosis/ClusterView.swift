@@ -24,6 +24,9 @@ package struct ClusterView {
         /// For events or for background work.
         package let lacksRoom: Bool
         package let diskWentBack: Bool
+        /// Nodes that this one refuses, because they have lost entries that they acknowledged.
+        let refusedDisks: [UInt64]
+        let contradictsLeader: Bool
         package let isTransferring: Bool
         /// The newest compaction that its files show.
         package let compactedThrough: UInt64
@@ -178,6 +181,8 @@ extension ClusterView.Node {
         let isMeasured = (answer.number("disk_total_bytes", row) ?? 0) > 0
         hasDiskRoom = isMeasured ? !answer.isTrue("disk_low", row) : nil
         diskWentBack = answer.isTrue("disk_went_back", row)
+        refusedDisks = answer.numbers("refused_disks", row)
+        contradictsLeader = answer.isTrue("contradicts_leader", row)
         isTransferring = answer.member("takeover", row) != nil
         compactedThrough =
             answer.member("compaction", row).flatMap { answer.number("swapped_through", $0) } ?? 0

@@ -16,6 +16,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case diskDamages = "disk-damages"
     case filesAltered = "files-altered"
     case eventsDiffered = "events-differed"
+    case logDiverged = "log-diverged"
+    case logSetAside = "log-set-aside"
     case witnessConflict = "witness-conflict"
     case witnessFailing = "witness-failing"
     case logKeyMissing = "log-key-missing"
@@ -30,6 +32,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case compactionFailed = "compaction-failed"
     case retentionSuspended = "retention-suspended"
     case erasuresPending = "erasures-pending"
+    case erasureUnfinished = "erasure-unfinished"
     case mailStuck = "mail-stuck"
     case notificationsUnread = "notifications-unread"
     case sinkSkipped = "sink-skipped"
@@ -48,7 +51,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     var isCritical: Bool {
         [
             .noMajority, .noLeader, .leaderNotServing, .leaderUnreached, .diskFull, .damageUnmended,
-            .filesAltered, .eventsDiffered, .witnessConflict,
+            .filesAltered, .eventsDiffered, .witnessConflict, .logDiverged,
         ].contains(self)
     }
 
@@ -62,7 +65,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .diskWentBack: "a-disk-was-set-back"
         case .damageUnmended, .damageUnderRepair, .diskDamages: "damaged-files"
         case .filesAltered: "altered-files"
-        case .eventsDiffered: "a-node-had-other-events"
+        case .eventsDiffered, .logDiverged, .logSetAside: "a-node-had-other-events"
         case .witnessConflict: "the-log-conflicts-with-a-witness"
         case .witnessFailing: "a-witness-does-not-sign"
         case .logKeyMissing, .logKeysDiffer, .signingStalled: "checkpoints-are-not-signed"
@@ -70,7 +73,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .clockApart, .logAhead: "a-wrong-clock"
         case .certificateRunsOut: "expired-certificates"
         case .compactionFailed: "a-compaction-does-not-complete"
-        case .erasuresPending: "an-erasure-waits"
+        case .erasuresPending, .erasureUnfinished: "an-erasure-waits"
         case .mailStuck: "mail-waits"
         case .notificationsUnread: "unread-notifications"
         case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"

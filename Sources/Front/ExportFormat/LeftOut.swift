@@ -53,7 +53,7 @@ extension ExpiryHorizon {
     /// For people.
     package var warning: String {
         "events recorded through \(RFC3339.text(recordedThrough)) (before sequence \(before)) "
-            + "may have expired"
+            + "may have expired or been dropped as damaged"
     }
 
     /// Appends the member `expired`.

@@ -18,6 +18,10 @@ extension IntegrityNotice {
             log.write(
                 .error, "a peer's files contradict the tree: keeps its own",
                 Alterations(alteration).fields)
+        case .diverged(let leader):
+            log.write(
+                .error, "the leader's log contradicts its own, as after a rollback of disks",
+                [("leader", "\(leader)")])
         case .rebuildsTree:
             log.write(.warning, "the tree's files are damaged: rebuilds them from the log")
         }

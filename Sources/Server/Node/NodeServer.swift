@@ -40,6 +40,18 @@ package struct NodeConfiguration: Sendable {
 
     /// Where a member is that has moved.
     func address(of node: NodeID) -> String? { addresses.first { $0.id == node }?.address }
+
+    /// nil if no port is opened.
+    func listenAddress(of node: NodeID, among members: [Member]) throws(NodeFailure) -> String? {
+        guard !inProcess else { return nil }
+        let recorded = members.first { $0.id == node }?.address
+        guard let found = listen ?? address(of: node) ?? recorded else {
+            throw NodeFailure(
+                "node \(node) has no address because its log does not list it "
+                    + "as a member: pass --listen HOST:PORT")
+        }
+        return found
+    }
 }
 
 /// A running node: one event loop that owns all sockets and the replica, one log-writer thread, one
@@ -50,7 +62,7 @@ package final class NodeServer {
         case failed(DiskError)
         case maintained(Result<MaintenanceReport, ReadFailure>)
         case read(ReaderThread.Result)
-        case surveyed(SpaceSurvey.Result?)
+        case surveyed(SpaceSurvey.Result?, setAside: [FoundStore]?)
         case stop
     }
 
@@ -71,6 +83,7 @@ package final class NodeServer {
     let reader: ReaderThread
     let maintenance: MaintenanceThread
     private let space: SpaceThread
+    private let commitMarks: CommitMarkThread
     private let room: RoomWait
     private let clientWrites = ClientWrites()
     var replica: Replica
@@ -126,10 +139,12 @@ package final class NodeServer {
             try DirectoryDisk(path: configuration.directory),
             try DirectoryDisk(path: configuration.directory),
         ]
+        var settings = configuration.settings
+        settings.commitMark = CommitMark.load(from: disk)
         replica = try Replica(
             recovered: recovered, source: ArchiveSource(disk: sources[0]),
             index: DiskArchiveIndex(index, disk: sources[1]),
-            settings: configuration.settings, key: RandomBytes.make(count: KeyStream.keyByteCount),
+            settings: settings, key: RandomBytes.make(count: KeyStream.keyByteCount),
             seed: RandomBytes.makeSeed(), now: Self.now)
         logThread = try LogThread(
             directory: configuration.directory, settings: configuration.settings.log,
@@ -147,18 +162,13 @@ package final class NodeServer {
         reader = try ReaderThread(
             directory: configuration.directory, columns: configuration.settings.columns
         ) { inbox.put(.read($0)) }
-        space = try SpaceThread(directory: configuration.directory) { inbox.put(.surveyed($0)) }
-        let own = replica.members.first { $0.id == recovered.identity.nodeID }
-        let address =
-            configuration.inProcess
-            ? nil
-            : configuration.listen ?? configuration.address(of: recovered.identity.nodeID)
-                ?? own?.address
-        guard configuration.inProcess || address != nil else {
-            throw NodeFailure(
-                "node \(recovered.identity.nodeID) has no address because its log does not list it "
-                    + "as a member: pass --listen HOST:PORT")
+        space = try SpaceThread(directory: configuration.directory) {
+            inbox.put(.surveyed($0, setAside: $1))
         }
+        commitMarks = try CommitMarkThread(directory: configuration.directory, log: log)
+        try SetAsideLogs.removeUnfinished(in: configuration.directory)
+        replica.setAside = try SetAsideLogs.find(configuration.directory)
+        let address = try configuration.listenAddress(of: identity.nodeID, among: replica.members)
         connections = try NodeConnections(
             address, by: configuration.names, configuration.security, log: log)
         if let address { log.write(.info, "listens", [("address", address)]) }
@@ -258,6 +268,7 @@ package final class NodeServer {
         let (free, total) = try disk.room()
         replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
+        commitMarks.offer(read { $0.commitMark }, now: now)
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)
@@ -282,6 +293,7 @@ package final class NodeServer {
         room.end()
         logThread.stop()
         maintenance.stop()
+        commitMarks.stop(storing: read { $0.commitMark })
         reader.jobs.put(.stop)
     }
 
@@ -317,7 +329,8 @@ package final class NodeServer {
         case .read(.failed(let failed)): replica.readFailed(failed, &turn)
         case .read(.unusableColumns(let files)): replica.note(files)
         case .read(.found(let finding)): replica.noteFetch(finding, &turn)
-        case .surveyed(let result):
+        case .surveyed(let result, let setAside):
+            if let setAside { replica.setAside = setAside }
             space.finish(now: now)
             replica.surveyed(result)
         case .stop: prepareStop(now: now)

@@ -38,6 +38,7 @@ final class RepairServer {
                 ?? shortage.members.row(identity.nodeID)?.address
         else { throw NodeDirectory.explained(failure, in: directory) }
         inbox = try Mailbox<Bool>()
+        if shortage.replacesLog { try SetAsideLogs.keep(directory, log) }
         handshake = Handshake(
             role: .node, clusterID: identity.clusterID, node: identity.nodeID,
             incarnation: identity.incarnation)
@@ -80,7 +81,7 @@ final class RepairServer {
         }
     }
 
-    /// True when nothing is lacking any more.
+    /// True when the node has to open its files again.
     private func carryOut(now: Instant) throws -> Bool {
         for frames in outcome.frames {
             connections.send(frames.bytes, to: frames.destination, for: self, now: now)
@@ -91,6 +92,11 @@ final class RepairServer {
             throw NodeDirectory.failure(failure, in: directory, of: handshake.node)
         }
         defer { outcome.clear() }
+        if outcome.needsSetAside {
+            try SetAsideLogs.keep(directory, log)
+            try CommitMark.remove(from: DirectoryFiles(path: directory))
+            return true
+        }
         if outcome.isMended {
             log.write(
                 .info, "\(what) is whole again",

@@ -4,7 +4,7 @@ import Replica
 
 /// The thread that measures a node's files. A large archive has too many for the event loop.
 final class SpaceThread {
-    typealias Report = @Sendable (SpaceSurvey.Result?) -> Void
+    typealias Report = @Sendable (SpaceSurvey.Result?, _ setAside: [FoundStore]?) -> Void
 
     /// The pause after a survey is this many times its duration, within `pauseNanoseconds`.
     private static let pauseFactor: UInt64 = 200
@@ -30,7 +30,7 @@ final class SpaceThread {
                     report(
                         usage.map {
                             survey.result(files: $0.files, directoryBytes: $0.directoryBytes)
-                        })
+                        }, try? SetAsideLogs.find(directory))
                 }
             }
         }

@@ -20,6 +20,8 @@ struct StartShortage {
     /// What is damaged, in words, and what else to say of it.
     let what: String
     let fields: [(String, String)]
+    /// The repair gives up the whole log for the majority's.
+    var replacesLog: Bool = false
 
     /// Whether a start that ended with `failure` lacks something.
     static func causes(_ failure: any Error) -> Bool {
@@ -72,7 +74,7 @@ struct StartShortage {
         {
             return StartShortage(
                 identity: recovered.identity, members: replacement.members, repair: replacement,
-                what: "the log", fields: [("found", "\(failure)")])
+                what: "the log", fields: [("found", "\(failure)")], replacesLog: true)
         }
         let repair = StartSegmentRepair(
             after: failure, recovered: recovered, disk: disk, settings: configuration.settings,

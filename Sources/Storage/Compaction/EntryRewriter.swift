@@ -85,7 +85,12 @@ struct EntryRewriter {
     mutating func lose(_ subtrees: [Subtree], lastRecordedAt: Timestamp) {
         for subtree in subtrees {
             removals.insert(expired: subtree.sequences)
-            if subtree.height == 0 { tally.expired += 1 } else { tally.stubs += subtree.count }
+            if subtree.height == 0 {
+                tally.expired += 1
+                tally.dropped.append(subtree.first)
+            } else {
+                tally.stubs += subtree.count
+            }
         }
         run.append(unfolded: subtrees, recordedAt: lastRecordedAt)
     }

@@ -1,3 +1,5 @@
+package import Records
+
 /// What a compaction makes, or would make, of one segment.
 package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     /// Records that stay.
@@ -12,6 +14,8 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var redacted = 0
     /// Events and compacted stubs that expire.
     package var expired: Int = 0
+    /// Those of `expired` that were in damaged entries.
+    package var dropped: DroppedEvents = .init()
     /// Entries that an expiry drops, and expired stubs that join a pruned run.
     package var pruned: Int = 0
     package var inputBytes = 0
@@ -24,8 +28,9 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
 
     package var description: String {
         guard changes else { return "\(inputBytes) bytes stay as they are" }
+        let fate = dropped.ranges.isEmpty ? "expire" : "are dropped as damaged"
         return "\(kept) events stay, \(compacted) are compacted away, \(erased) are erased, "
-            + (expired > 0 ? "\(expired) expire, " : "")
+            + (expired > 0 ? "\(expired) \(fate), " : "")
             + "\(stubs) were gone before; \(inputBytes) bytes become \(outputBytes)"
     }
 
@@ -36,6 +41,7 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.erased += right.erased
         left.redacted += right.redacted
         left.expired += right.expired
+        left.dropped.append(contentsOf: right.dropped)
         left.pruned += right.pruned
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes

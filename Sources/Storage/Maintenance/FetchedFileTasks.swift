@@ -98,6 +98,28 @@ extension Maintainer {
         return isWhole ? segments : []
     }
 
+    /// Whether the fetched files have another entry where this node had a committed one. An expired
+    /// entry cannot be compared.
+    func contradictsCommitMark(_ fetched: [SegmentDescriptor]) throws(ReadFailure) -> Bool {
+        guard let mark = CommitMark.load(from: disk), case let index = mark.position.index,
+            let segment = fetched.first(where: { $0.firstIndex <= index && index <= $0.lastIndex })
+        else { return false }
+        do throws(ReadFailure) {
+            var walk = try SegmentWalk(
+                disk, file: FetchedFiles.name(of: segment), byteCount: segment.byteCount,
+                expected: nil)
+            while let entry = try walk.next()?.header {
+                if entry.index >= index {
+                    return entry.kind != .pruned && CommitMark(entry) != mark
+                }
+            }
+        } catch {
+            // Damage since the fetch is repaired like any other.
+            guard error.isCorrupt || error.isUnreadable else { throw error }
+        }
+        return false
+    }
+
     /// Removes all fetched files, or only the `refused` ones if segments were given up for others.
     func removeRefused(_ refused: [SegmentDescriptor]) throws(ReadFailure) {
         try onDisk { disk throws(DiskError) in

@@ -127,6 +127,7 @@ package struct Maintainer<D: Disk> {
     /// its tree is wrong has none open.
     private func refusal(of fetched: [SegmentDescriptor]) throws(ReadFailure) -> MaintenanceReport?
     {
+        if try contradictsCommitMark(fetched) { return .fetchedDiverges }
         guard let tree,
             let found = try KnownLeaves(root: tree.newestRoot, disk: disk).contradiction(
                 in: fetched, replacing: manifest)

@@ -91,6 +91,8 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// Fetched segments contradict the tree, first at this event. Those that do are removed, and the
     /// archive is unchanged.
     case refusedFetched(Alteration)
+    /// Fetched segments have another entry in place of a committed one. The log is unchanged.
+    case fetchedDiverges
     /// There are more steps of the merge.
     case merging
     /// A merge is finished, and its inputs are not removed yet; nil when there is none to do, or no

@@ -56,6 +56,12 @@ package enum FileName {
     /// There while the log is known to have other events than a majority (`DifferenceMark`).
     package static let difference = "differs"
 
+    /// The newest entry known to be committed (`CommitMark`). Only nodes with peers write it.
+    package static let commitMark: String = "committed"
+
+    /// The directory in which a log is being set aside.
+    package static let unfinishedSetAside: String = "set-aside.new"
+
     /// One of the two copies of the manifest.
     package static func manifest(_ copy: Int) -> String { "manifest.\(copy)" }
 

@@ -21,6 +21,12 @@ package enum SetAsideStore {
             .elementsEqual((prefix + timePattern).utf8)
     }
 
+    /// The time in a store's name, as RFC 3339.
+    package static func time(in name: String) -> String {
+        let time = name.dropFirst(prefix.count)
+        return "\(time.prefix(13)):\(time.dropFirst(13).prefix(2)):\(time.dropFirst(15))"
+    }
+
     /// The names of the stores directly in `directory`, oldest first.
     package static func names(in directory: String) throws(SystemError) -> [String] {
         try SmallFile.names(in: directory).filter(isName)

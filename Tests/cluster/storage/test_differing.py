@@ -4,7 +4,7 @@ import re
 from types import SimpleNamespace
 
 import pytest
-from support.altered_nodes import records
+from support.altered_nodes import holds_in_use, records
 from support.cluster import SMALL_SEGMENTS
 from support.harness import until
 from support.load import Load
@@ -62,7 +62,7 @@ def until_repaired(cluster, node, target):
         lambda: cluster.view()[node].get("differed_from") == target.sequence, 60, f"the status names {what}"
     )
     until(is_recorded, 60, f"the repair of {what} is recorded", 0.3)
-    until(lambda: not holding(cluster.data(node), target.forged), 60, f"the edit of {what} is gone", 0.1)
+    until(lambda: not holds_in_use(cluster, node, target.forged), 60, f"the edit of {what} is gone", 0.1)
     line = re.compile(rf"(not the majority's|altered files are repaired).*sequence={target.sequence}\b")
     until(lambda: line.search(cluster.log(node)), 60, f"the node's log names {what}")
 
@@ -120,5 +120,5 @@ class TestEditsWithRightChecksums:
         cluster.run("erase", "old", "--reason", "test", "--wait")
         cluster.stop_all()
         for node in (2, 3):
-            assert holding(cluster.data(node), old.salt[5:]) == []
+            assert not holds_in_use(cluster, node, old.salt[5:])
             cluster.offline("segment", "verify", "--data", cluster.data(node))

@@ -32,6 +32,17 @@ def damage(cluster, place, harm, nodes=(1,)):
     return path.name
 
 
+def dropped(details):
+    ranges = details.get("dropped_sequences", [])
+    return [sequence for part in ranges for sequence in range(part["first"], part["last"] + 1)]
+
+
+def recorded_drops(cluster):
+    records = [row.get("details", {}) for row in cluster.replay("resource=administration")]
+    assert all(details.get("events_dropped", 0) == len(dropped(details)) for details in records)
+    return [sequence for details in records for sequence in dropped(details)]
+
+
 def until_signed(cluster, count=0):
     def is_signed():
         status = cluster.status()
@@ -83,6 +94,9 @@ def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place,
     until_signed(cluster)
     records = [row for row in cluster.replay("resource=administration") if "details" in row]
     assert any(row["details"].get("cause") == "drop-damaged" for row in records)
+    lost = {row["sequence"] for row in before.values()} - {row["sequence"] for row in after}
+    assert recorded_drops(cluster) == dropped(preview) and lost <= set(dropped(preview))
+    assert len(dropped(preview)) == done["events_dropped"]
     cluster.restart(1)
     receipts = cluster.append(event(name, application="planox2") for name in list(before)[::50])
     until_signed(cluster, max(receipt["sequence"] for receipt in receipts) + 1)
@@ -114,6 +128,23 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     done = cluster.run("compact", "--policy", "drop-damaged", "--wait", "--json").json
     # A busy gateway splits a post of 20 events into several entries.
     assert 0 < done["events_expired"] == COUNT - len(cluster.replay()) <= 20
+    assert len(recorded_drops(cluster)) == done["events_dropped"]
+
+
+@pytest.mark.cluster(serve=True, flags=FLAGS)
+def test_the_preview_names_the_holds_that_would_lose_events(cluster):
+    fill(cluster)
+    held = {f"e{number}" for number in range(0, COUNT, 200)}
+    for name in sorted(held):
+        cluster.call("POST", "/v1/holds", {"unique_id": name, "reason": "a case"})
+    cluster.run("hold", "add", "--case", "4711", "--script", "Payroll", "--reason", "audit")
+    damage(cluster, 1, "missing")
+    command = ("compact", "--policy", "drop-damaged")
+    text, preview = cluster.run(*command, "--dry-run").stdout, cluster.run(*command, "--dry-run", "--json").json
+    cluster.run(*command, "--wait")
+    lost = sorted(held - {row["unique_id"] for row in cluster.replay()})
+    assert lost and (preview["held_unique_ids"], preview["case_holds"]) == (lost, ["4711"])
+    assert all(f": {name}\n" in text for name in [*lost, "4711"])
 
 
 @pytest.mark.cluster(flags=(*FLAGS, "--uncompressed-segments", "all"))

@@ -114,7 +114,8 @@ class TestScrubber:
         altered.forge(cluster, (node,), sequences[2], altered.pay_more)
         difference = until_recorded(cluster, node, sequences[2], "content")
         assert difference["expected"] == receipts[2]["leaf_hash"]
-        assert not holds_text(cluster.data(node), "paid 999")
+        assert not altered.holds_in_use(cluster, node, b"paid 999")
+        assert holds_text(max(cluster.data(node).glob("set-aside-*")), "paid 999")
 
     def test_an_event_that_was_replaced_by_a_stub_with_its_leaf_is_repaired(self, cluster, sequences):
         node = follower(cluster)

@@ -9,6 +9,7 @@ from typing import Any
 from support.cluster import Cluster
 from support.harness import until
 from support.mutations import edit_record
+from support.stored_files import holding
 from support.wire import event
 
 Edit = Callable[[bytes, int], bytes]
@@ -59,6 +60,11 @@ def forge(cluster: Cluster, nodes: tuple[int, ...], sequence: int, edit: Edit) -
         cluster.restart(node)
     cluster.leader()
     return segment
+
+
+def holds_in_use(cluster: Cluster, node: int, text: bytes) -> bool:
+    """Whether a file of the node has the text, apart from the logs that repairs have set aside."""
+    return any(not name.startswith("set-aside-") for name in holding(cluster.data(node), text))
 
 
 def records(cluster: Cluster, action: str) -> list[Row]:

@@ -232,7 +232,7 @@ struct Administration {
         case .members: return .members(log.memberReport(now: turn.now))
         case .change(let change): return begin(change, of: command, &stage, &log, &turn)
         case .estimate(let order, let place):
-            return beginEstimate(order, from: place, &stage, log, &turn)
+            return beginEstimate(order, from: place, for: reader, &stage, log, &turn)
         case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)
         case .caseHolds:
             return .caseHolds(
@@ -266,7 +266,11 @@ struct Administration {
                     CommandReply(id: command.id, outcome: result).append(to: &payload)
                 }
             }
-        case (.cluster(let command), .cluster(let result)):
+        case (.cluster(let command), .cluster(var result)):
+            if case .estimate(var page) = result, request.version < .v8 {
+                page.drop = nil
+                result = .estimate(page)
+            }
             turn.send(to: .client(request.client)) { bytes in
                 Frame.append(.clusterAnswer, to: &bytes) { payload in
                     ClusterReply(id: command.id, outcome: result).append(to: &payload)

@@ -31,6 +31,9 @@ struct CompactionLead {
     private var lostOutputs: LostOutputs = .init()
     private var lateCoverage: LateCoverage = .init()
     var scheduled = ScheduledRuns()
+    /// What this node's outputs of the open step give up. `drop-damaged` needs the same outputs of
+    /// all members, so it holds for all.
+    var dropped: DroppedEvents?
 
     mutating func note(_ report: CompactionReport?, of member: NodeID) { reports[member] = report }
 
@@ -120,7 +123,7 @@ struct CompactionLead {
         let coverage: LateCoverage.Result = lateCoverage.advance(open, &log, &turn)
         if let completion {
             switch coverage {
-            case .clear: proposed = completion.propose(&log, &turn) ?? proposed
+            case .clear: proposed = completion.propose(dropping: dropped, &log, &turn) ?? proposed
             case .found:
                 propose(.compactAbandoned(compaction: open.index, .superseded), &log, &turn)
             case .undecided: break

@@ -3,6 +3,7 @@ import Ledger
 import Maintenance
 import PeerWire
 import Records
+import RevisionTables
 import SegmentLog
 
 // What an administrator asks the leader about retention. Nothing here changes the log.
@@ -21,13 +22,16 @@ struct RunningEstimate {
     /// Behind the last segment of all pages.
     let last: Int
     var found = CompactionEstimate()
+    var dropped: DroppedEvents = .init()
+    /// Whose holds the requester may see.
+    let reader: HoldReach
 }
 
 extension Administration {
     /// Has the segments from `place` on looked at, as many as one page takes. One estimate after the other.
     mutating func beginEstimate(
-        _ order: CompactionOrder, from place: UInt64, _ stage: inout Request.Stage,
-        _ log: ReplicatedLog, _ turn: inout Turn
+        _ order: CompactionOrder, from place: UInt64, for reader: HoldReach,
+        _ stage: inout Request.Stage, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         if order.policy == .expire, log.ledger.rules.version < .v4 {
             return .refused(.olderRelease, detail: "Expiry needs `daybook upgrade finish` first.")
@@ -45,8 +49,8 @@ extension Administration {
         let running = RunningEstimate(
             rules: rules, tail: log.tailSegments(through: log.ledger.applied),
             through: log.ledger.applied, next: first,
-            end: min(first + CompactionEstimate.limit, last), last: last)
-        guard first < running.end else { return running.answer }
+            end: min(first + CompactionEstimate.limit, last), last: last, reader: reader)
+        guard first < running.end else { return running.answer(log.ledger) }
         estimate = running
         stage = .estimates
         return nil
@@ -76,7 +80,9 @@ extension Administration {
 
     /// The maintainer has done a task of a question. True when nobody waits for it any more, and what it
     /// reads has to be given up too.
-    mutating func looked(_ report: CompactionTaskReport, _ turn: inout Turn) -> Bool {
+    mutating func looked(
+        _ report: CompactionTaskReport, _ log: ReplicatedLog, _ turn: inout Turn
+    ) -> Bool {
         if case .lookedForUsers(let place, let version, let describesOthers) = report {
             compactions.looked(at: place, version, describesOthers: describesOthers)
             return false
@@ -89,6 +95,7 @@ extension Administration {
         switch report {
         case .planned(let segment, let tally):
             estimate?.next += 1
+            estimate?.dropped.append(contentsOf: tally.dropped)
             if let segment {
                 estimate?.found.rows.append(
                     .init(
@@ -101,7 +108,7 @@ extension Administration {
         // There is more of the index to read before it looks at a segment.
         default: break
         }
-        if let estimate, estimate.next == estimate.end { end(estimate.answer, &turn) }
+        if let estimate, estimate.next == estimate.end { end(estimate.answer(log.ledger), &turn) }
         look(&turn)
         return false
     }
@@ -114,9 +121,34 @@ extension Administration {
 }
 
 extension RunningEstimate {
-    fileprivate var answer: ClusterReply.Outcome {
+    fileprivate func answer(_ ledger: Ledger) -> ClusterReply.Outcome {
         var found = found
         found.next = end < last ? UInt64(end) : 0
+        do { found.drop = try dropPreview(ledger) } catch {
+            return .refused(.damaged, detail: "The index of held events cannot be read: \(error)")
+        }
         return .estimate(found)
+    }
+
+    private func dropPreview(_ ledger: Ledger) throws -> DropPreview? {
+        guard let first = dropped.ranges.first, let last = dropped.ranges.last else { return nil }
+        let span = first.lowerBound..<last.upperBound.advanced(by: 1)
+        let held = try ledger.retention.holds.map(\.uniqueID).filter { id in
+            let key = ledger.index.key(id.span, 0..<id.count)
+            return try ledger.index.revisions(of: key, in: span, limit: .max).contains { revision in
+                dropped.ranges.contains { $0.contains(revision.sequence) }
+            }
+        }
+        var preview = DropPreview()
+        preview.events = dropped
+        preview.heldCount = UInt64(held.count)
+        // An unreadable event does not say to which application its hold belongs.
+        preview.heldIDs = held.prefix(reader.coversAll ? DropPreview.heldLimit : 0).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        for row in ledger.retention.cases.rows where reader.covers(row.hold.scope.owner) {
+            preview.caseHolds.append(String(decoding: row.hold.name, as: UTF8.self))
+        }
+        return preview
     }
 }

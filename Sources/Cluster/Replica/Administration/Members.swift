@@ -275,8 +275,8 @@ extension ReplicatedLog {
             } else if let progress = consensus.progress.first(where: { $0.id == row.id }) {
                 status.durable = progress.matchIndex
                 status.isReachable = consensus.isReachable(row.id, now: now)
-                status.isDistrusted = isDistrusted(row.id, disk: row.incarnation)
             }
+            status.isDistrusted = isDistrusted(row.id, disk: row.incarnation)
             return status
         }
     }

@@ -27,7 +27,9 @@ struct StepCompletion {
     }
 
     /// Proposes the entry and returns its index; nil while it has to wait for a command.
-    func propose(_ log: inout ReplicatedLog, _ turn: inout Turn) -> LogIndex? {
+    func propose(
+        dropping dropped: DroppedEvents?, _ log: inout ReplicatedLog, _ turn: inout Turn
+    ) -> LogIndex? {
         let canBeVoided: Bool = open.compaction.erasureBound == nil
         if removals != nil, canBeVoided,
             log.mayVoidStep(sparingErasures: open.compaction.sparesErasures)
@@ -35,7 +37,15 @@ struct StepCompletion {
             return nil
         }
         reportPassedReaders(&log, &turn)
-        let records: [RemovalRecord] = records(log.ledger)
+        var records = records(log.ledger)
+        if let dropped, dropped.count > 0, log.ledger.rules.version >= .v6 {
+            // The baseline that follows records the ranges.
+            var loss = RemovalRecord(
+                cause: CompactionPolicy.dropDamaged.slug, cut: open.compaction.cut, timeBound: nil,
+                ranges: [])
+            loss.dropped = dropped
+            records.append(loss)
+        }
         var body: [UInt8] = []
         for record in records {
             let offset: Int = body.count

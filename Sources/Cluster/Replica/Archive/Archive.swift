@@ -130,7 +130,7 @@ struct Archive {
             }
         case .installed: turn.wantsReopening = true
         case .gaveUp(let segments): gaveUp(segments, &log, &turn)
-        case .refusedFetched: endRefusedTransfer(log, &turn)
+        case .refusedFetched, .fetchedDiverges: endRefusedTransfer(log, &turn)
         case .notPurged(let byteCount):
             indexTask = nil
             needs.purge = log.neededFree(for: .shrinking, writing: byteCount)

@@ -289,6 +289,7 @@ extension Archive {
         guard
             manifest.lastIndex > log.catalogue.lastIndex
                 || log.catalogue.term(at: manifest.lastIndex) != manifest.segments.last?.seal.term
+                    && manifest.lastIndex > log.knownCommitted
                 || PlantedBug.installGoesBack.isPlanted
         else {
             // Entries have come meanwhile: this log holds all that was fetched, and more.

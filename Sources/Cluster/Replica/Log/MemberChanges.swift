@@ -45,6 +45,11 @@ extension ReplicatedLog {
     /// Voters, this node included where it is one.
     var voters: [NodeID] { consensus.configuration.voters }
 
+    /// Whether the other voters can commit without this node.
+    var othersAreMajority: Bool {
+        voters.count(where: { $0 != identity.nodeID }) > voters.count / 2
+    }
+
     /// An entry is appended. Returns the members that it sets, if it does.
     mutating func noteMembers(_ entry: Entry) -> Membership? {
         guard entry.header.kind == .membership else { return nil }

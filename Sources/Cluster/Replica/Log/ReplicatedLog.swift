@@ -20,6 +20,8 @@ struct ReplicatedLog {
     let identity: DiskIdentity
     var settings: ReplicaSettings
     var consensus: Consensus
+    /// The entry of the `CommitMark` that the start found; zero if the log does not have it.
+    private(set) var committedAtStart: LogIndex = .zero
     var ledger: Ledger
     /// The newest such entry that was applied since the start.
     var undoneCompactions: UndoneCompactions?
@@ -101,6 +103,9 @@ struct ReplicatedLog {
         salts = KeyStream(key: key)
         damaged = recovered.missing.map(\.firstIndex)
         replaced = Set(recovered.replaced.map(\.firstIndex))
+        if let mark = settings.commitMark?.position, catalogue.term(at: mark.index) == mark.term {
+            committedAtStart = mark.index
+        }
     }
 
     private static func core(

@@ -124,10 +124,7 @@ extension Replica {
         status.elsewhere = elsewhere
         status.certificateEnd = certificateEnd
         status.logAhead = logAhead(now: now)
-        status.differedFrom =
-            log.settings.differedFrom
-            ?? integrity.recorder.repairs.map(\.first).first(where: \.kind.isOfEvents)?.sequence
-        status.alteration = integrity.alteration
+        addIntegrity(to: &status)
         status.treeSize = tree.report?.root.size ?? 0
         status.checkpointSize = log.ledger.checkpoint?.size ?? 0
         status.signing = signing.status(
@@ -138,6 +135,17 @@ extension Replica {
             status.withheldDifference = withheld.difference
         }
         return status
+    }
+
+    private func addIntegrity(to status: inout NodeStatus) {
+        status.differedFrom =
+            log.settings.differedFrom
+            ?? integrity.recorder.repairs.map(\.first).first(where: \.kind.isOfEvents)?.sequence
+        status.alteration = integrity.alteration
+        status.contradictsLeader = divergentLeader != nil
+        status.setAside = setAside.map {
+            $0.status(newestErasure: log.ledger.retention.erased.last)
+        }
     }
 
     /// Microseconds that the newest entry's time is ahead of this node's clock. Times only rise: when the

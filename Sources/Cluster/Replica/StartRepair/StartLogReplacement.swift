@@ -15,6 +15,7 @@ import TreeFiles
 // - the node has no Replica meanwhile: it votes for nobody, acknowledges nothing and gives no file away
 // - the archive that replaces the log ends no earlier than that log, by term and index. It is committed, so
 //   it has every entry that this node acknowledged and that can ever count
+// - the driver has set the log aside before the first turn
 // - what differed is stored for the log's record before the wrong files are given up
 // - the mark goes last: after a crash everything is done again, with the chunks that are there
 
@@ -69,7 +70,12 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         fetcher = Fetcher(
             bytesPerSecond: settings.fetchBytesPerSecond,
             answerNanoseconds: settings.consensus.electionTimeoutNanoseconds, seed: seed)
-        goOn(with: DifferenceSearch(from: root))
+        // A shorter tree would seem to differ wherever it lacks a hash.
+        if try EventTree(on: disk, hash).size >= root.size {
+            goOn(with: DifferenceSearch(from: root))
+        } else {
+            askForManifest()
+        }
     }
 
     package var deadline: Instant { fetcher.deadline }
@@ -242,6 +248,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
         try LogDirectory.raiseTerm(of: recovered, to: manifest.lastPosition.term, on: disk)
         try IndexTables.removeAll(on: disk)
         if try disk.byteCount(of: FileName.treeHead) != nil { try disk.remove(FileName.treeHead) }
+        try CommitMark.remove(from: disk)
         _ = try maintainer.perform(.install(manifest, state, erased: []))
         try disk.remove(FileName.difference)
         phase = .done

@@ -49,6 +49,9 @@ package struct RepairOutcome {
     package var fetchedChunkCount = 0
     /// Nothing is lacking any more: the node starts again.
     package var isMended = false
+    /// The repair would drop committed entries. The driver sets the log aside, removes the
+    /// `CommitMark`, and starts again.
+    package var needsSetAside: Bool = false
     package var failure: RecoveryFailure?
 
     package init() {}
@@ -58,6 +61,7 @@ package struct RepairOutcome {
         frames.removeAll(keepingCapacity: true)
         notices.removeAll(keepingCapacity: true)
         isMended = false
+        needsSetAside = false
         failure = nil
     }
 

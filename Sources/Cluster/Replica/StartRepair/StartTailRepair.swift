@@ -26,6 +26,7 @@ package import SegmentLog
 package struct StartTailRepair<D: Disk>: StartRepair {
     package private(set) var remains: TailRemains<D>
     private let source: ArchiveSource<D>
+    private let commitMark: CommitMark?
     private var nextID: UInt64
     private var wanted: FetchItem
     /// Entries behind `wanted`, the last one first.
@@ -43,6 +44,7 @@ package struct StartTailRepair<D: Disk>: StartRepair {
     package init(remains: TailRemains<D>, disk: D, members: MemberList, seed: UInt64) {
         self.remains = remains
         source = ArchiveSource(disk: disk)
+        commitMark = CommitMark.load(from: disk)
         nextID = seed
         let tail = remains.tail
         if let checksum = tail.lastChecksum {
@@ -219,7 +221,19 @@ package struct StartTailRepair<D: Disk>: StartRepair {
         want(.entryAt(first.previous))
     }
 
+    /// Whether peers lack an entry that this node knew to be committed, as after a rollback of their disks.
+    private func dropsCommitted(after base: LogIndex) -> Bool {
+        guard let commitMark, firstLost != nil, commitMark.position.index > base,
+            commitMark.position.index <= remains.tail.lastPosition.index
+        else { return false }
+        return !collected.contains { CommitMark($0.header) == commitMark }
+    }
+
     private mutating func mend(after base: LogIndex, into outcome: inout RepairOutcome) {
+        if dropsCommitted(after: base) {
+            isOver = true
+            return outcome.needsSetAside = true
+        }
         do {
             try remains.mend(
                 after: base, with: collected.reversed(), endsThere: firstLost != nil)

@@ -22,6 +22,8 @@ package enum IntegrityNotice: Equatable, Sendable {
     case outvoted
     /// A peer's files contradict the tree, so this node keeps its own.
     case refused(Alteration)
+    /// The leader's log contradicts this node's, which therefore ignores that leader.
+    case diverged(leader: NodeID)
     /// The tree's files are damaged, and are made again from the log.
     case rebuildsTree
 }

@@ -230,9 +230,7 @@ struct TreeWatch {
     private mutating func differ(from root: TreeRoot, _ log: ReplicatedLog, _ turn: inout Turn) {
         guard !isWrong else { return }
         turn.notices.append(.treeDiffers(from: nil, size: root.size))
-        if log.voters.count(where: { $0 != log.identity.nodeID }) > log.voters.count / 2 {
-            return giveUpLog(for: root, &turn)
-        }
+        if log.othersAreMajority { return giveUpLog(for: root, &turn) }
         guard isRenewed else { return renew() }
         turn.failure = .storage(
             "the first \(root.size) events of this node are not those that a majority had. "
@@ -246,7 +244,8 @@ struct TreeWatch {
         return true
     }
 
-    private mutating func giveUpLog(for root: TreeRoot, _ turn: inout Turn) {
+    mutating func giveUpLog(for root: TreeRoot, _ turn: inout Turn) {
+        guard !isGivenUp else { return }
         (isWrong, isGrowing, isGivenUp) = (true, true, true)
         turn.maintenance.append(.markDifference(root))
     }

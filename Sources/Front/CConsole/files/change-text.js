@@ -171,7 +171,7 @@ export function detailsText(record) {
   if (action.endsWith("/refuse")) return refusals(details, action === "sessions/refuse");
   if (action === "events/export" && EXPORT_FORMATS[details.format] && !details.resource) return exportText(rest(details));
   if (action === "sessions/refuse_sso") return `Daybook refused the login because ${REFUSALS[details.reason] ?? details.reason}.`;
-  if (action === "audit_events_fmp/remove") return removal(details);
+  if (action === "audit_events_fmp/remove") return details.events_dropped ? droppedText(details) : removal(details);
   if (action === "retention/set" && details.policy) return scheduleText(details);
   if (action === "monitors/mute" && details.until) return `Until ${whole(details.until)}.`;
   if (action.startsWith("monitors/") && details.per) {
@@ -239,6 +239,11 @@ function removal({ cause, time_bound: bound, applications = {}, ranges = [] }) {
     "outputs-lost": "Recorded removals again after clean-ups were undone",
   };
   return `${causes[cause] ?? `Removed events (${cause})`}.${Object.entries(applications).map(([slug, time]) => ` For ${slug}, the limit was ${whole(time)}.`).join("")}`;
+}
+
+/** @param {Row} details of the record of `drop-damaged` */
+function droppedText({ events_dropped: count, dropped_sequences: ranges }) {
+  return `Dropped damaged events, ${count} in all: numbers ${ranges.map((/** @type {Row} */ { first, last }) => `${first} to ${last}`).join(", ")}.`;
 }
 
 /**

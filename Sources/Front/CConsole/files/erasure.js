@@ -235,7 +235,7 @@ async function follow(plan, result, report, signal) {
     if (cluster.serves) index ??= leaderOf(cluster)?.applied;
     const isDone = index !== undefined && hasErased(cluster, state, index);
     const unchecked = uncheckedNodes(state, "the data");
-    const gone = `What was erased is deleted from disk${unchecked.length ? " on the nodes that answer" : ""}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
+    const gone = `What was erased is deleted from ${state.setAside.length ? "the files in use" : "disk"}${unchecked.length ? " on the nodes that answer" : ""}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
     update(isDone && !unchecked.length && !result.warnings.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);
     return isDone;
   }, (message) => update("", "It is not known whether the data is deleted from disk yet.", [message]), signal);

@@ -26,7 +26,7 @@ const PROVES = {
   tar: "With the command below, your auditor can check that no event was changed. Events could still have been left out of this kind of archive.",
 };
 /** @type {Record<string, string>} */
-const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age" };
+const REMOVALS = { compacted: "removed to save space", erased: "erased", expired: "deleted because of their age or damage" };
 /** Of a file's end: enough for its last line. */
 const END_BYTES = 1024;
 

@@ -157,7 +157,7 @@ export class Results {
       make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
       make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
-    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age.`) : "");
+    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age, or dropped as damaged.`) : "");
   }
 
   #drawTotal() {

@@ -10,6 +10,7 @@ import { errorText, pause } from "./forms.js";
  * @property {string[]} waiting a sentence for each that has not
  * @property {number[]} silent nodes that do not answer
  * @property {number[]} removed nodes that left the cluster meanwhile
+ * @property {{node: number, path: string}[]} setAside stores that no compaction changes
  */
 
 const POLL_MILLISECONDS = 500;
@@ -29,6 +30,7 @@ function readFiles(cluster, seen) {
     .map((node) => `${nodes.length > 1 ? `Node ${node.id}` : "The server"} still has its old files${cause(node)}.`);
   for (const node of nodes) seen.add(node.id);
   return { isSettled: Boolean(leaderOf(cluster)) && done !== undefined && !waiting.length, waiting,
+    setAside: nodes.flatMap((node) => (node.set_aside ?? []).map((/** @type {Row} */ store) => ({ node: node.id, path: store.path }))),
     silent: nodes.filter((node) => !node.reachable).map((node) => node.id), removed: [...seen].filter((id) => !nodes.some((node) => node.id === id)) };
 }
 
@@ -36,8 +38,9 @@ function readFiles(cluster, seen) {
  * A sentence for each node that could not be checked.
  * @param {Files} files @param {string} what
  */
-export function uncheckedNodes({ silent, removed }, what) {
+export function uncheckedNodes({ silent, removed, setAside }, what) {
   return [...silent.map((id) => `Node ${id} does not answer and may still have ${what}, until it has caught up.`),
+    ...setAside.map(({ node, path }) => `Not finished: the set-aside store ${path} of node ${node} may still have ${what}. Recover what you need from it, and delete it.`),
     ...removed.map((id) => `Node ${id} was removed meanwhile and may still have ${what}: delete its directory.`)];
 }
 

@@ -18,7 +18,7 @@ struct ForgeryCheck {
         switch notice {
         case .altered(let found), .repaired(let found):
             found.listed.allSatisfy { $0.kind == .damaged }
-        case .disputed, .outvoted, .refused: false
+        case .disputed, .outvoted, .refused, .diverged: false
         case .rebuildsTree: true
         }
     }

@@ -23,7 +23,14 @@ enum NodeStatusJSON {
         .optional("unsigned_seconds", .integer()), .optional("signing_stalled", .flag),
         .optional("space", SpaceEncoder.schema), .optional("columns", SpaceEncoder.columnsSchema),
         .optional("needs_room", SpaceEncoder.shortageSchema),
+        .optional("refused_disks", .array(.integer())), .optional("contradicts_leader", .flag),
+        .optional("set_aside", .array(setAsideSchema)),
     ]
+
+    private static let setAsideSchema: Schema = .object([
+        .required("path", .text()), .required("by", .words(["repair", "restore"])),
+        .required("may_hold_erased", .flag),
+    ])
 
     /// `address` is nil for a reader who may not see addresses.
     static func append(
@@ -56,13 +63,7 @@ enum NodeStatusJSON {
         object.member("applied", status?.applied.value ?? 0, to: &output)
         object.member("last_index", status?.lastIndex.value ?? 0, to: &output)
         object.member("next_sequence", status?.nextSequence.value ?? 0, to: &output)
-        if let sequence = status?.differedFrom {
-            object.member("differed_from", sequence.value, to: &output)
-        }
-        if let alteration = status?.alteration {
-            object.member("altered_from", alteration.sequence.value, to: &output)
-            object.member("alteration", alteration.message, to: &output)
-        }
+        if let status { appendIntegrity(status, showsPaths: address != nil, &object, to: &output) }
         if let status, status.treeSize > 0 {
             object.member("tree_events", status.treeSize, to: &output)
             object.member("signed_events", status.checkpointSize, to: &output)
@@ -95,6 +96,38 @@ enum NodeStatusJSON {
             object.member("member", MemberJSON.slug(of: member.role), to: &output)
         }
         object.close(to: &output)
+    }
+
+    private static func appendIntegrity(
+        _ status: NodeStatus, showsPaths: Bool, _ object: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
+        if let sequence = status.differedFrom {
+            object.member("differed_from", sequence.value, to: &output)
+        }
+        if let alteration = status.alteration {
+            object.member("altered_from", alteration.sequence.value, to: &output)
+            object.member("alteration", alteration.message, to: &output)
+        }
+        if status.contradictsLeader { object.member("contradicts_leader", true, to: &output) }
+        let refused = status.members.filter(\.isDistrusted).map { "\($0.id.value)" }
+        if !refused.isEmpty {
+            object.name("refused_disks", to: &output)
+            output += "[\(refused.joined(separator: ","))]".utf8
+        }
+        guard !status.setAside.isEmpty else { return }
+        object.name("set_aside", to: &output)
+        var array = JSONArrayWriter(to: &output)
+        for store in status.setAside {
+            array.element(to: &output)
+            var element = JSONObjectWriter(to: &output)
+            let name = String(store.path.split(separator: "/").last ?? "")
+            element.member("path", showsPaths ? store.path : name, to: &output)
+            element.member("by", store.isFromRepair ? "repair" : "restore", to: &output)
+            element.member("may_hold_erased", store.mayHoldErased, to: &output)
+            element.close(to: &output)
+        }
+        array.close(to: &output)
     }
 
     private static func append(_ members: [Member], to output: inout [UInt8]) {

@@ -36,8 +36,8 @@ enum TreeResponse {
             "Events of this tile have expired. Tiles of level 0 and of entries begin at index "
                 + "\(minimumIndex); /tlog/proof still proves the events that remain before it."
         case .inclusion(let sequence):
-            "Event \(sequence.value) has expired, so the log no longer has its proof. A proof that "
-                + "was saved earlier is still valid."
+            "Event \(sequence.value) has expired or was dropped as damaged, so the log no longer "
+                + "has its proof. A proof that was saved earlier is still valid."
         case .consistency(let old):
             "Consistency from \(old) events cannot be proven any more, because the events around "
                 + "that size have expired. That does not mean that the log has changed."

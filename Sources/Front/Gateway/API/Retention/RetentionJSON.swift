@@ -26,6 +26,12 @@ enum RetentionJSON {
                         .required("first_index", .integer()), .required("generation", .integer()),
                         .required("events_kept", .integer()),
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
+        .optional("events_dropped", .integer()),
+        .optional(
+            "dropped_sequences",
+            .array(.object([.required("first", .integer()), .required("last", .integer())]))),
+        .optional("holds_affected", .integer()), .optional("held_unique_ids", .array(.text())),
+        .optional("case_holds", .array(.text())),
     ])
 
     static let holdsSchema: Schema = .object([
@@ -87,6 +93,12 @@ enum RetentionJSON {
             segment.close(to: &body)
         }
         array.close(to: &body)
+        if let drop = estimate.drop {
+            drop.events.append(in: &object, to: &body)
+            object.member("holds_affected", drop.heldCount, to: &body)
+            object.member("held_unique_ids", drop.heldIDs, to: &body)
+            object.member("case_holds", drop.caseHolds, to: &body)
+        }
         object.name("next", to: &body)
         if estimate.next == 0 {
             JSONWriter.appendNull(to: &body)

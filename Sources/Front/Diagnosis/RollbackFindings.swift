@@ -1,0 +1,30 @@
+import JSON
+
+// Disks that have lost acknowledged entries. Nodes refuse them, which looks like a cut link.
+
+extension ClusterExamination {
+    /// Whether the node has committed entries that the leader or a majority lacks.
+    func hasDiverged(_ node: ClusterView.Node) -> Bool {
+        node.contradictsLeader || node.refusedDisks.contains { $0 == view.leader }
+            || node.refusedDisks.count(where: { view.node($0)?.isVoter != false }) >= majority
+    }
+
+    /// The nodes that refuse this one's disk.
+    func refusers(of id: UInt64) -> [ClusterView.Node] {
+        view.nodes.filter { $0.refusedDisks.contains(id) && !$0.hears.contains(id) }
+    }
+
+    func diverged(_ node: ClusterView.Node, _ row: Int) -> Finding {
+        let cause =
+            node.refusedDisks.isEmpty
+            ? "the leader's log contradicts, as after a rollback of the other disks."
+            : "\(LinkText.nodes(node.refusedDisks)) acknowledged and then lost: disks were rolled back."
+        return Finding(
+            .logDiverged, node: id(row),
+            problem: "\(title(row)) has committed entries that \(cause)",
+            meaning: "Its directory may be the only copy of some acknowledged events, so do not "
+                + "wipe it. Stop the node, and give the command its directory. "
+                + "\(Self.recoverySteps) Then let the node join again with an empty directory.",
+            host: host(row), command: Self.recoveryCommand(usualDirectory))
+    }
+}
