@@ -21,10 +21,10 @@ package enum SetAsideStore {
             .elementsEqual((prefix + timePattern).utf8)
     }
 
-    /// The time in a store's name, as RFC 3339.
+    /// The time in a store's name, as RFC 3339 with microseconds.
     package static func time(in name: String) -> String {
-        let time = name.dropFirst(prefix.count)
-        return "\(time.prefix(13)):\(time.dropFirst(13).prefix(2)):\(time.dropFirst(15))"
+        let time = name.dropFirst(prefix.count).dropLast()
+        return "\(time.prefix(13)):\(time.dropFirst(13).prefix(2)):\(time.dropFirst(15)).000000Z"
     }
 
     /// The names of the stores directly in `directory`, oldest first.
