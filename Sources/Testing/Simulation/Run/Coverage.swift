@@ -16,6 +16,7 @@ package enum CoverageCase: String, CaseIterable, Sendable {
     case segmentLost, segmentMended, startRepaired, archivesRotOnTwoNodes, placesRot, indexRots,
         indexRebuilt
     case stateRots, manifestCopyRots, voteCopyRots, persistRecordRots, damageFoundByRead
+    case usedSectorUnreadable, unusedSectorUnreadable, archivedSectorUnreadable
     case eventForged, eventHidden, logReplaced
     case damageFoundByScrub, readAnsweredDamaged, fetchedWrong
     case writeMisdirected, diskLow, diskRoomAgain, diskStalled, diskRolledBack, diskWiped

@@ -40,6 +40,10 @@ extension Simulation {
         let (disk, file) = (node.disk, segment.file)
         let stored: [UInt8] = disk.files.contents(of: file) ?? []
         switch random.below(10) {
+        case 0..<3 where options.hasBadSectors:
+            disk.breakSector(random.below(stored.count) / SimulatedDisk.sectorSize, of: file)
+            statistics.cover(.archivedSectorUnreadable)
+            note("node \(node.id): a sector of \(file) is unreadable")
         case 0..<5:
             for _ in 0..<(1 + random.below(3)) {
                 disk.flipBit(random.below(stored.count * 8), of: file)

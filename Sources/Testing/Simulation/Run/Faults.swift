@@ -30,6 +30,8 @@ extension Simulation {
             let micros = Int64(random.below(UInt64(7_200_000_000))) - 3_600_000_000
             random.pick(nodes).clockOffset = micros
         case .gatewayCrash: restart(random.pick(gateways))
+        case .rot where options.hasBadSectors && random.chance(40):
+            breakUnusedSector(of: random.pick(nodes))
         case .rot: rot(random.pick(nodes))
         case .archiveRot: rotArchive(random.pick(nodes))
         case .asideRot: rotAside(random.pick(nodes))

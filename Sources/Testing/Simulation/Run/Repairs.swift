@@ -52,6 +52,11 @@ extension Simulation {
     private func flipBit(of node: SimulatedNode, _ catalogue: Catalogue, in index: LogIndex) {
         guard let place = catalogue.place(of: index) else { return }
         let offset = place.offset + Int(random.below(UInt64(place.byteCount)))
+        if options.hasBadSectors, random.chance(70),
+            breakUsedSector(at: offset, of: place.file, on: node, catalogue)
+        {
+            return
+        }
         let bit: Int = offset * 8 + Int(random.below(8))
         node.disk.flipBit(bit, of: place.file)
         // Both lengths raised alike are exactly what a cut write of a longer entry leaves.

@@ -294,6 +294,10 @@ package struct SimulationOptions: Equatable, Sendable {
     /// Half of the seeds have columns. Runs with a planted bug have none, so that their stored seeds hold.
     var columns: ColumnSettings? { bug == nil && seed.isMultiple(of: 2) ? .small : nil }
 
+    /// In half of the seeds, damage includes sectors that fail with EIO. Runs with a planted bug and the
+    /// first seeds have none, so that the seeds that tests name hold.
+    var hasBadSectors: Bool { bug == nil && seed > 5 && seed % 4 < 2 }
+
     var endCount: Int { nodeCount + gatewayCount }
 
     /// One line for each setting.
@@ -332,7 +336,7 @@ package struct SimulationOptions: Equatable, Sendable {
             "faults every \(faultInterval / 1_000_000) ms for \(safetyTime / 1_000_000_000) s: "
                 + (faults.map(\.rawValue) + (crashesVoters ? ["voters"] : [])
                 + (adversary ? ["figure 8"] : [])).joined(separator: " "),
-            "good copies of a damaged segment \(goodCopies)"
+            "good copies of a damaged segment \(goodCopies)\(hasBadSectors ? ", bad sectors" : "")"
                 + (lastFault.map { ", in the end \($0.rawValue)" } ?? "")
                 + (forges ? ", in the end a forgery" : "")
                 + situations.map { ", then \($0.rawValue)" }.joined(),
