@@ -26,12 +26,17 @@ package enum IncidentCommand {
         }
         let client = try HTTPClient(arguments)
         var rows: [[String]] = []
+        var hasGaps = false
         try pages(conditions, client) { page, incidents in
+            if page.isTrue("damaged", page.document.root) { hasGaps = true }
             if arguments.isSet("json") {
                 StandardStream.output.write(incidents.map { page.raw($0) + "\n" }.joined())
             } else {
                 rows += incidents.map { cells(of: $0, page) }
             }
+        }
+        if hasGaps {
+            Warnings.print("warning: the runs of some incidents are damaged: run `daybook doctor`")
         }
         guard !arguments.isSet("json") else { return .done }
         let none: String = arguments.isSet("all") ? "no incidents\n" : "no open incidents\n"

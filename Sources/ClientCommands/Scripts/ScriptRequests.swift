@@ -80,7 +80,9 @@ struct ScriptRequests {
     private static func join(_ first: JSONAnswer, _ rows: [String], isComplete: Bool) -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
-        for name in ["as_of", "counts", "time_zone", "days", "other_incidents", "expired"]
+        for name in [
+            "as_of", "counts", "time_zone", "days", "other_incidents", "expired", "damaged",
+        ]
             as [StaticString]
         {
             guard let value = first.member(name, first.document.root) else { continue }

@@ -99,7 +99,11 @@ package enum ScriptsCommand {
             StandardStream.output.write(text(ScriptTables(response)))
         }
         ExpiryWarning(response, root)?.print()
-        if !response.isTrue("complete", root) {
+        if response.isTrue("damaged", root) {
+            Warnings.print(
+                "warning: damaged events were skipped, so figures and problems may be wrong: "
+                    + "run `daybook doctor`")
+        } else if !response.isTrue("complete", root) {
             Warnings.print(
                 "warning: this is incomplete, so figures and problems may be wrong: there was too "
                     + "much to read, or the server does not know an application's time zone"

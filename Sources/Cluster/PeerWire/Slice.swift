@@ -213,6 +213,10 @@ package struct Slice: Equatable, Sendable {
     /// Their rows, each ended by a line feed. Of damage a text that says where.
     package var rows: [UInt8] = []
 
+    /// Whether it stands for damaged events and no match, so that a reader may continue at `head.next`.
+    /// The receiver sets it, because only nodes of `PeerVersion.v8` say where damage ends.
+    package var isGap: Bool = false
+
     package init(head: RowsHead) { self.head = head }
 
     /// Reads what stands behind the head.

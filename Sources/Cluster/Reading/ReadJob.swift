@@ -96,6 +96,12 @@ package struct ReadJob: Sendable {
     private(set) var isUnindexed = false
     /// How often it was begun anew.
     package private(set) var retries = 0
+    /// Whether the slice ends before damage if it has matches by then.
+    private(set) var endsAtDamage: Bool = false
+    /// Whether the last run found matches before it met damage.
+    private var hasIntactMatches: Bool = false
+    /// Where a reader can continue after the damage that the last run met, without missing a match.
+    private var damageEnd: Sequence?
     /// Of the query that it answers.
     package internal(set) var fingerprint: ReadFingerprint?
 
@@ -141,7 +147,11 @@ package struct ReadJob: Sendable {
             try reading.run(&leaf)
         } catch {
             switch error {
-            case .entry(let piece, let reason): return .failed(failed(at: piece, reason))
+            case .entry(let piece, let damage):
+                var job = self
+                job.hasIntactMatches = !reading.found.matches.isEmpty
+                job.damageEnd = job.hasIntactMatches ? nil : damage.end(in: piece, of: self, source)
+                return .failed(job.failed(at: piece, damage.reason))
             case .index:
                 // The node's loop looks into the tables itself, and sees to what is wrong there.
                 var job = self
@@ -184,10 +194,19 @@ package struct ReadJob: Sendable {
         }
     }
 
+    /// A job for the matches that precede the damage; nil if there are none, or it was tried.
+    package var intactPart: ReadJob? {
+        guard layout == .slice, hasIntactMatches, !endsAtDamage else { return nil }
+        var job = self
+        job.endsAtDamage = true
+        return job
+    }
+
     /// Appends the answer that what it reads is damaged.
     package func appendDamaged(_ reason: String, to output: inout [UInt8]) {
         var head = head
         head.outcome = .damaged
+        head.next = damageEnd ?? .greatest
         Frame.append(.rows, to: &output) { payload in
             head.append(to: &payload)
             payload.append(contentsOf: reason.utf8)

@@ -55,12 +55,12 @@ struct SliceReading {
     /// What ends it early.
     enum Obstacle: Error {
         /// An entry of the piece cannot be read.
-        case entry(ReadJob.Piece, String)
+        case entry(ReadJob.Piece, ReadDamage)
         /// A table of revisions cannot be read.
         case index
     }
 
-    private struct Damage: Error { let reason: String }
+    private typealias Damage = ReadDamage
 
     let job: ReadJob
     private let source: any EntrySource
@@ -117,9 +117,12 @@ struct SliceReading {
                 next = piece.records.start(isFalling: isFalling)
                 return
             }
-            let stop: Sequence?
+            var stop: Sequence?
             do throws(Damage) { stop = try read(piece, &leaf) } catch {
-                throw .entry(piece, error.reason)
+                guard job.endsAtDamage, !found.matches.isEmpty,
+                    let lost = error.sequences(in: piece)
+                else { throw .entry(piece, error) }
+                stop = isFalling ? lost.upperBound : lost.lowerBound
             }
             guard !isIndexDamaged else { throw .index }
             if let stop {
@@ -158,7 +161,7 @@ struct SliceReading {
             guard try mayMatch(records, of: place, in: manifest) else { return nil }
             let places: SegmentCatalogue
             do { places = try source.places(of: place, in: manifest) } catch {
-                throw Damage(reason: "\(error)")
+                throw Damage(error)
             }
             return try read(records, of: places, in: manifest, &leaf)
         }
@@ -191,7 +194,7 @@ struct SliceReading {
             }
             if filter.wantsAllAdministration, summary.administrationCount > 0 { return true }
             return summary.mayBeRecorded(for: filter) && (!passes || summary.mayMatch(filter))
-        } catch { throw Damage(reason: "\(error)") }
+        } catch { throw Damage(error) }
     }
 
     private mutating func read(
@@ -241,9 +244,13 @@ struct SliceReading {
         room -= place.byteCount
         let source: any EntrySource = self.source
         let entry: Entry
-        do {
-            entry = try bookmark?.entry(at: place, source) ?? source.entry(at: place)
-        } catch { throw Damage(reason: "\(error)") }
+        do throws(ReadFailure) {
+            if let kept = try bookmark?.entry(at: place, source) {
+                entry = kept
+            } else {
+                entry = try source.entry(at: place)
+            }
+        } catch { throw Damage(error, at: place) }
         lastRead = entry
         return entry
     }

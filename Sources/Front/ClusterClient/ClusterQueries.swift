@@ -85,9 +85,12 @@ extension ClusterClient {
             let sender = nodes.first { $0.id == node }
             let isPage = sender.map { query.spoken(to: $0) != query }
             if let sender { head.endIfStalled(query, on: sender) }
-            let slice =
+            var slice =
                 try isPage ?? false
                 ? Slice(head, page: bytes.copy(rows)) : Slice(head: head, rows, bytes)
+            if head.outcome == .damaged, head.next < .greatest, let versions = sender?.versions {
+                slice.isGap = PeerVersion(common: versions).map { $0 >= .v8 } ?? false
+            }
             queries.remove(head.id)
             deliveries.append(.slice(pending.exchange, slice))
         }

@@ -1,5 +1,7 @@
 """One `daybook serve` with a damaged archived segment: what reading commands, `doctor` and `status` say."""
 
+from datetime import UTC, datetime
+
 import pytest
 from support.cluster import TIMEOUT
 from support.files import flip, segments
@@ -89,3 +91,56 @@ class TestDamagedSegment:
         assert MARK.decode() in damaged.run("history", "damaged", "--json").stdout
         assert "damaged entries" not in damaged.run("status", code=None).output
         assert damaged.stop() == 0
+
+
+@pytest.fixture(scope="class")
+def monitored(start_cluster):
+    """A monitored server with three runs in one archived segment, of which the second is damaged."""
+    server = start_cluster(serve=True, flags=("--columns", "off"))
+    server.run("monitor", "create", "all", "--all-scripts")
+    for script in ("Before", MARK.decode(), "After"):
+        post_run(server, script)
+    for _ in range(3):
+        server.seal()
+        post_run(server, "Later")
+    flip_mark(server)
+    return server
+
+
+def post_run(server, script, **fields):
+    now = datetime.now(UTC).isoformat()
+    server.append([event(now, script_name=script, start_time=now, stop_time=now, **fields)])
+
+
+def listed_scripts(server):
+    done = server.run("scripts", "--json")
+    assert done.json["damaged"] and not done.json["complete"]
+    assert "damaged events were skipped" in done.output
+    return {row["script_name"] for row in done.json["scripts"]}
+
+
+def assert_failure_is_noticed(server, script):
+    post_run(server, script, notes=[{"error": "no paper"}])
+    until(lambda: script in server.run("incidents").stdout, TIMEOUT, "the monitor opens an incident", 0.3)
+
+
+class TestBesideDamage:
+    def test_a_replay_returns_every_event_before_the_damaged_one(self, monitored):
+        done = monitored.run("replay", "--wait", "0", code=1)
+        assert '"Before"' in done.stdout and '"After"' not in done.stdout
+        assert ADVICE in done.output
+
+    def test_scripts_lacks_only_the_damaged_run_and_says_so(self, monitored):
+        assert listed_scripts(monitored) == {"Before", "After", "Later"}
+
+    def test_a_monitor_goes_on_and_says_what_it_skipped(self, monitored):
+        assert_failure_is_noticed(monitored, "Payroll")
+        assert "monitors skipped damaged events" in monitored.log()
+
+    @pytest.mark.parametrize("suffix", ["segment", "places"])
+    def test_a_lost_file_is_skipped_too(self, monitored, suffix):
+        monitored.stop()
+        min(monitored.files().glob(f"0*.{suffix}")).unlink()
+        monitored.start_all(*RESTART_FLAGS)
+        assert listed_scripts(monitored) & {"Before", "After", "Later"} == {"Later"}
+        assert_failure_is_noticed(monitored, f"Without-{suffix}")

@@ -11,7 +11,7 @@ import SegmentLog
 // - a segment that `ReplicatedLog.damaged` names is fetched until a survey found every chunk of its
 //   file good
 // - a read that met the damage waits for that, or is answered `damaged`; nothing else is served in its
-//   place
+//   place, but a slice first returns the matches that precede the damage
 // - a segment that a read met without peers is reported as damaged until the scrubber finds it whole, a
 //   compaction replaces it, or its repair begins
 
@@ -217,6 +217,7 @@ extension Archive {
     }
 
     private func answerDamaged(_ job: ReadJob, _ reason: String, _ turn: inout Turn) {
+        if let part = job.intactPart { return turn.reads.append(part) }
         turn.send(to: .client(job.client)) { job.appendDamaged(reason, to: &$0) }
     }
 

@@ -119,7 +119,8 @@ package struct NoticeReader: Sendable {
     private static func context(of read: Read) -> NoticeContext {
         var context = NoticeContext()
         context.isComplete =
-            read.sequences.isEmpty || read.lookup.isOver && read.lookup.failure == nil
+            read.sequences.isEmpty
+            || read.lookup.isOver && read.lookup.failure == nil && !read.lookup.hasGaps
         for sequence in read.sequences { context.runs[sequence] = read.lookup[sequence] }
         return context
     }

@@ -4,6 +4,8 @@ import Records
 /// A reader that responds once, when it has read enough. Damage, silent nodes and older nodes are handled
 /// here for all of them.
 package protocol BufferedReader: LogReader {
+    /// Whether `advance` also gets the slices that are gaps (`Slice.isGap`).
+    var skipsDamage: Bool { get }
     /// Gets `start`, `fetched`, `computed`, `receipt`, and each `slice` or `page` that could be read.
     mutating func advance(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState
@@ -13,6 +15,7 @@ package protocol BufferedReader: LogReader {
 }
 
 extension BufferedReader {
+    package var skipsDamage: Bool { false }
     var askFirstQuestion: [ExchangeAction] { firstQuestion.map { [.ask(.linearizable, $0)] } ?? [] }
 
     package mutating func fallBack(_ context: ReaderContext) throws(Refusal) {
@@ -35,7 +38,9 @@ extension BufferedReader {
     {
         switch input {
         case .slice(let slice), .sliceWhileDrained(let slice):
-            guard slice.head.outcome == .found else { throw Refusal(damage: slice.rows) }
+            guard slice.head.outcome == .found || slice.isGap && skipsDamage else {
+                throw Refusal(damage: slice.rows)
+            }
             return .slice(slice)
         case .page(let head, let rows) where head.outcome != .found: throw Refusal(damage: rows)
         case .sliceFailed: throw Refusal(.notReady)

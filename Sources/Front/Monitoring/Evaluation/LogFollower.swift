@@ -1,7 +1,7 @@
 import PeerWire
 import Records
 
-/// The stored records of a slice in the form `records`.
+/// The stored records of a slice in the form `records`. A gap has none.
 struct SliceRecords: Sendable {
     struct Item: Sendable {
         let record: RecordView
@@ -13,7 +13,9 @@ struct SliceRecords: Sendable {
     let items: [Item]
 
     init(_ slice: Slice) throws(MonitorFault) {
-        guard slice.head.outcome == .found else { throw MonitorFault("stored events are damaged") }
+        guard slice.head.outcome == .found || slice.isGap else {
+            throw MonitorFault("stored events are damaged")
+        }
         var items: [Item] = []
         var offset: Int = 0
         for place in slice.places {

@@ -62,6 +62,10 @@ package struct MonitorEngine: Sendable {
     package var questions: [Question] = []
     package var reports: [MonitorReport] = []
     package var warnings: [MonitorWarning] = []
+    /// Where the damaged ranges end that have had their warning.
+    private var reportedGaps: Set<Sequence> = []
+    /// Further damaged ranges get no warning of their own.
+    private static let reportedGapLimit: Int = 256
 
     /// `logEnd`: the end of the log, or less.
     package init(
@@ -91,6 +95,12 @@ package struct MonitorEngine: Sendable {
 
     /// The response to a question; nil if no node answered.
     package mutating func take(_ slice: Slice?, from channel: Channel) {
+        if let slice, slice.isGap, reportedGaps.count < Self.reportedGapLimit,
+            reportedGaps.insert(slice.head.next).inserted
+        {
+            let location = String(decoding: slice.rows, as: UTF8.self)
+            warnings.append(MonitorWarning(.skipped, monitor: nil, location))
+        }
         guard channel == .log else { return loads.take(slice) }
         let known: MonitorFault? = follower.fault
         follower.take(slice)
@@ -249,7 +259,8 @@ package struct MonitorEngine: Sendable {
         }
         for case let row? in loads.incompleteIDs.map({ book.monitor($0) }) {
             warnings.append(
-                MonitorWarning(.incomplete, monitor: row.name, "a limit has cut its history"))
+                MonitorWarning(
+                    .incomplete, monitor: row.name, "a limit or damage has cut its history"))
         }
         (loads.failures, loads.incompleteIDs) = ([], [])
         if loads.count == 0 {

@@ -7,6 +7,7 @@ package struct MonitorWarning: Equatable, Sendable {
         case unevaluated = "a monitor is not evaluated"
         case incomplete = "a monitor does not know all its runs"
         case logUnreadable = "monitors cannot read new events"
+        case skipped = "monitors skipped damaged events; run `daybook doctor`"
     }
 
     package let kind: Kind

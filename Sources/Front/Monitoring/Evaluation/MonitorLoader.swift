@@ -17,7 +17,7 @@ struct LoadedRuns: Sendable {
     var reported: [Sequence: Timestamp] = [:]
     /// What the runs whose records were read announce.
     var dueTimes: [Sequence: Timestamp] = [:]
-    /// False if a limit has cut the histories.
+    /// False if a limit or damage has cut the histories.
     var isComplete: Bool = true
 
     mutating func keepTimes(of run: CountedRun, _ item: SliceRecords.Item, in bytes: Span<UInt8>) {
@@ -125,6 +125,7 @@ struct MonitorLoader: Sendable {
         guard result == nil else { return }
         let end: Sequence = before ?? slice.head.end
         before = end
+        if slice.isGap { loaded.isComplete = false }
         do throws(MonitorFault) {
             switch step {
             case .runs, .failures:

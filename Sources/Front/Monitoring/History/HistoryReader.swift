@@ -46,7 +46,7 @@ package struct HistoryReader: Sendable {
     private var lookup: RunLookup = .init([])
     /// Why it is over without a result.
     package private(set) var failure: String?
-    /// False if a limit or `stop` has cut the histories.
+    /// False if a limit, damage or `stop` has cut the histories.
     package private(set) var isComplete: Bool = true
     /// In ascending order of application, file and script. Empty until it is over.
     package private(set) var histories: [ScriptHistory] = []
@@ -98,10 +98,14 @@ package struct HistoryReader: Sendable {
     /// `end`: where the log ended when the first slice was read.
     package mutating func take(_ slice: Slice, end: Sequence) {
         guard step != .over else { return }
+        if slice.isGap { isComplete = false }
         guard step != .records else { return takeRecords(slice) }
         let rows: [UInt8] = slice.rows
-        guard slice.head.outcome == .found else { return fail("A node could not read the runs.") }
-        guard let parts = try? RunSeries.list(rows.span, seed: selection.seed) else {
+        guard slice.head.outcome == .found || slice.isGap else {
+            return fail("A node could not read the runs.")
+        }
+        guard let parts = slice.isGap ? [] : try? RunSeries.list(rows.span, seed: selection.seed)
+        else {
             return fail("A node sent malformed runs.")
         }
         self.end = min(self.end ?? end, end)

@@ -12,6 +12,8 @@ package struct RunLookup: Sendable {
     private var records: [Sequence: RunRecord] = [:]
     /// Why it is over without all records.
     package private(set) var failure: String?
+    /// Whether damaged events were skipped.
+    package private(set) var hasGaps: Bool = false
     package private(set) var heldBytes: Int
 
     package init(_ sequences: [Sequence]) {
@@ -21,7 +23,7 @@ package struct RunLookup: Sendable {
 
     package var isOver: Bool { rest.isEmpty || failure != nil }
 
-    /// nil if the event is erased, compacted, expired or beyond the reach, or was not read yet.
+    /// nil if the event is erased, compacted, expired, damaged or beyond the reach, or was not read yet.
     package subscript(sequence: Sequence) -> RunRecord? { records[sequence] }
 
     package func question(reach: EventReach) -> SliceRequest {
@@ -36,7 +38,8 @@ package struct RunLookup: Sendable {
     }
 
     package mutating func take(_ slice: Slice) {
-        guard slice.head.outcome == .found else {
+        if slice.isGap { hasGaps = true }
+        guard slice.head.outcome == .found || slice.isGap else {
             failure = "A node could not read the runs."
             return
         }

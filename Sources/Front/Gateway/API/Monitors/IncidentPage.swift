@@ -9,7 +9,7 @@ import Records
 struct IncidentPage: SliceReport {
     static let schema: Schema = .object([
         .required("incidents", .array(incidentSchema)), .required("open", .integer()),
-        .optional("next", .integer()),
+        .optional("next", .integer()), .optional("damaged", .flag),
     ])
 
     private static let incidentSchema: Schema = .object([
@@ -39,6 +39,7 @@ struct IncidentPage: SliceReport {
     }
 
     var isOver: Bool { runs.isOver }
+    var skipsDamage: Bool { true }
     var heldBytes: Int { runs.heldBytes + incidents.count * MemoryLayout<Incident>.stride }
 
     func question(_ filter: EventFilter) -> SliceRequest { runs.question(reach: filter.reach) }
@@ -65,6 +66,7 @@ struct IncidentPage: SliceReport {
         }
         array.close(to: &output)
         object.member("open", UInt64(openCount), to: &output)
+        if runs.hasGaps { object.member("damaged", true, to: &output) }
         if hasMore, let last = incidents.last { object.member("next", last.id, to: &output) }
         object.close(to: &output)
         return output

@@ -40,6 +40,7 @@ struct MonitorPreview: SliceReport {
     }
 
     var isOver: Bool { rehearsal.isOver }
+    var skipsDamage: Bool { true }
     var heldBytes: Int { rehearsal.heldBytes }
 
     func question(_ filter: EventFilter) -> SliceRequest { rehearsal.question(reach: filter.reach) }

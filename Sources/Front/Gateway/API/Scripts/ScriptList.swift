@@ -20,6 +20,7 @@ struct ScriptList: ScriptView {
         })
 
     static let schema: Schema = .object([
+        .optional("damaged", .flag),
         .required("as_of", .time), .required("complete", .flag), .required("total", .integer()),
         .optional("next_offset", .integer()), .required("counts", countsSchema),
         .required("time_zone", .text()), .required("days", .array(.object(ScriptDays.Day.members))),
@@ -82,6 +83,7 @@ struct ScriptList: ScriptView {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("as_of", RFC3339.text(reading.context.now), to: &body)
+        if reading.hasGaps { object.member("damaged", true, to: &body) }
         object.member("complete", isComplete, to: &body)
         object.member("total", UInt64(total), to: &body)
         if options.offset + page.count < total {

@@ -27,6 +27,7 @@ struct ScriptPage: ScriptView {
     ])
 
     static let schema: Schema = .object([
+        .optional("damaged", .flag),
         .required("as_of", .time), .required("complete", .flag), .required("time_zone", .text()),
         .required("script", ScriptJSON.rowSchema),
         .required("days", .array(.object(ScriptDays.Day.members + figures))),
@@ -75,7 +76,9 @@ struct ScriptPage: ScriptView {
             let message: String =
                 reading.isComplete
                 ? "No run of this script, file and application was found."
-                : "No run of this script was found before the search timed out."
+                : reading.hasGaps
+                    ? "No run of this script was found, but damaged events were skipped: run `daybook doctor`."
+                    : "No run of this script was found before the search timed out."
             return .problem(404, "no-such-script", message, requestID)
         }
         let writer = ScriptJSON(reading: reading)
@@ -83,6 +86,7 @@ struct ScriptPage: ScriptView {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("as_of", RFC3339.text(reading.context.now), to: &body)
+        if reading.hasGaps { object.member("damaged", true, to: &body) }
         object.member("complete", reading.isComplete && script.knowsZone, to: &body)
         object.member("time_zone", reading.context.days.zoneName, to: &body)
         object.name("script", to: &body)

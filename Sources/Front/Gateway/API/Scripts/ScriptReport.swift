@@ -16,8 +16,10 @@ struct ScriptContext: Sendable {
 struct ScriptReading {
     let context: ScriptContext
     let records: RunLookup
-    /// False if a limit or the time has cut the histories.
+    /// False if a limit, the time or damage has cut the histories.
     let isComplete: Bool
+    /// Whether damaged events were skipped.
+    let hasGaps: Bool
     let horizon: ExpiryHorizon?
     /// `ScriptIncidents.unplacedCount`; 0 for a reader of one application.
     let unplacedIncidents: Int
@@ -41,6 +43,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     private var incidents: ScriptIncidents?
     private var lookup: RunLookup?
     private var isJudged: Bool = false
+    private var hasGaps: Bool = false
 
     init(_ view: View, _ context: ScriptContext) {
         self.view = view
@@ -53,6 +56,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     var isOver: Bool { reader.failure != nil || lookup?.isOver == true }
 
     var newerParameters: [String] { ["the run histories of scripts"] }
+    var skipsDamage: Bool { true }
     var heldBytes: Int { reader.heldBytes + (lookup?.heldBytes ?? 0) }
 
     func question(_ filter: EventFilter) -> SliceRequest {
@@ -60,6 +64,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     }
 
     mutating func take(_ slice: Slice, end: Sequence) {
+        if slice.isGap { hasGaps = true }
         if lookup == nil { reader.take(slice, end: end) } else { lookup?.take(slice) }
         advance()
     }
@@ -89,7 +94,8 @@ struct ScriptReport<View: ScriptView>: SliceReport {
             throw Refusal(.applicationCrash, failure)
         }
         let reading = ScriptReading(
-            context: context, records: lookup ?? RunLookup([]), isComplete: reader.isComplete,
+            context: context, records: lookup ?? RunLookup([]),
+            isComplete: reader.isComplete && !hasGaps, hasGaps: hasGaps,
             horizon: search.horizon,
             unplacedIncidents: search.access.reach.auditEvents == .all
                 ? incidents?.unplacedCount ?? 0 : 0)

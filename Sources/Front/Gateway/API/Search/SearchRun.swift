@@ -196,6 +196,7 @@ extension SearchRun: BufferedReader {
     ])
 
     package var grant: EventAccess? { access }
+    package var skipsDamage: Bool { report?.skipsDamage ?? false }
     /// A cursor at the end of its stretch leaves nothing to read.
     package var firstQuestion: Query.Subject? { isOver ? nil : question }
 

@@ -5,6 +5,8 @@ import Records
 /// again before each slice, and lets a worker thread take the slices and make the response.
 protocol SliceReport: Sendable {
     var isOver: Bool { get }
+    /// Whether it takes gaps (`Slice.isGap`), and says so in its response.
+    var skipsDamage: Bool { get }
     /// The memory that it takes.
     var heldBytes: Int { get }
     /// What the record of the read has in place of the request's parameters.
@@ -25,6 +27,7 @@ protocol SliceReport: Sendable {
 
 extension SliceReport {
     var heldBytes: Int { 0 }
+    var skipsDamage: Bool { false }
     var auditDetails: [UInt8]? { nil }
     var newerParameters: [String] { [] }
     mutating func stop() {}
