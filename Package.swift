@@ -237,7 +237,7 @@ let package = Package(
                 "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
                 "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
-                "SegmentInspection", "SegmentLog", "Times", "Transparency",
+                "SegmentLog", "Times", "Transparency",
             ]),
         module(
             "ClientCommands",
@@ -245,6 +245,7 @@ let package = Package(
                 "Bytes", "CCommit", "CConsole", "Crypto", "Diagnosis", "EventFiles", "ExportFormat",
                 "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Maintenance",
                 "Monitoring", "PeerWire", "Queries", "Records", "Replica", "Restoration",
+                "RevisionTables",
                 "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),

@@ -17,6 +17,7 @@ from support.harness import ROOT
 SLOWEST = (
     "simulation",
     "upgrade",
+    "accidents",
     "model",
     "package",
     "erasing",

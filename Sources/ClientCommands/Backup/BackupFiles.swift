@@ -7,21 +7,13 @@ import TreeFiles
 enum BackupFiles {
     static let lock = "lock"
 
-    private static let fixedNames = [
-        BackupMarker.name, TreeCheck.checkpointName, TreeCheck.keyName, lock,
-        FileName.manifest(0), FileName.manifest(1),
-    ]
-    private static let temporarySuffixes = [".fetched", ".verified", ".new"]
     private static let systemNames = [
         "lost+found", "Thumbs.db", "desktop.ini", "$RECYCLE.BIN", "System Volume Information",
     ]
 
     /// Whether `daybook backup` writes a file of this name, if only for a moment.
     static func isOwn(_ name: String) -> Bool {
-        let suffix = temporarySuffixes.first { name.hasSuffix($0) } ?? ""
-        let base = String(name.dropLast(suffix.count))
-        return fixedNames.contains(base) || isTree(base) || FileName.state(named: base) != nil
-            || FileName.archivedSegment(named: base) != nil
+        StoredFile(named: name)?.belongs(in: .backup) == true
     }
 
     static func isTree(_ name: String) -> Bool { FileName.isTree(name) }

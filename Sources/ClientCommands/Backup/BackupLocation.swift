@@ -1,8 +1,8 @@
 import Bytes
 import Linux
 
-/// Keeps a backup off the disk that lies under a missing mount.
-enum BackupLocation {
+/// Keeps a backup or a new store off the disk that lies under a missing mount.
+package enum BackupLocation {
     /// Bytes of a mount table. A longer one is not consulted.
     private static let tableLimit = 16 << 20
 
@@ -10,22 +10,15 @@ enum BackupLocation {
     ///
     /// `hadBackup`: an earlier run is known to have made a backup there.
     static func validate(_ path: String, hadBackup: Bool) throws(CommandFailure) {
-        var existing = path
-        var missing: [String] = []
-        while !SmallFile.exists(existing), existing != SmallFile.parent(of: existing) {
-            missing.insert(String(existing.split(separator: "/").last ?? ""), at: 0)
-            existing = SmallFile.parent(of: existing)
-        }
-        // Listing the directory triggers an automount, so it comes before the table is read.
-        let isEmpty = (try? SmallFile.names(in: existing))?.isEmpty ?? false
-        let resolved = (try? Paths.resolved(existing)) ?? existing
-        let mounted = mountPoints(in: "/proc/self/mounts")
-        if !mounted.isEmpty, let absent = absentMount(for: resolved, missing, mounted) {
+        if let absent = absentMount(for: path) {
             throw CommandFailure(
                 .local,
                 "\(path) is below \(absent), which is in /etc/fstab but not mounted. No backup was "
                     + "made: mount it first")
         }
+        let (existing, missing) = split(path)
+        let isEmpty = (try? SmallFile.names(in: existing))?.isEmpty ?? false
+        let resolved = (try? Paths.resolved(existing)) ?? existing
         let advice =
             "Is its disk mounted? No backup was made. To start a new backup there, create the "
             + "directory as the backup user: mkdir -p " + ShellWord.quoted(path)
@@ -35,7 +28,7 @@ enum BackupLocation {
         let holdsMounts =
             ["/mnt", "/media"].contains(resolved)
             || ["/media", "/run/media"].contains(SmallFile.parent(of: resolved))
-        if missing.count > 1, existing != ".", isEmpty || holdsMounts, !mounted.contains(resolved) {
+        if missing.count > 1, existing != ".", isEmpty || holdsMounts, !isMountPoint(existing) {
             throw CommandFailure(
                 .local,
                 "\(SmallFile.parent(of: path)) does not exist, and \(existing) looks like a mount "
@@ -43,10 +36,29 @@ enum BackupLocation {
         }
     }
 
+    package static func isMountPoint(_ path: String) -> Bool {
+        mountPoints(in: "/proc/self/mounts").contains((try? Paths.resolved(path)) ?? path)
+    }
+
+    /// The longest part of the path that exists, and the names after it.
+    private static func split(_ path: String) -> (existing: String, missing: [String]) {
+        var existing = path
+        var missing: [String] = []
+        while !SmallFile.exists(existing), existing != SmallFile.parent(of: existing) {
+            missing.insert(String(existing.split(separator: "/").last ?? ""), at: 0)
+            existing = SmallFile.parent(of: existing)
+        }
+        return (existing, missing)
+    }
+
     /// The innermost mount point of /etc/fstab that holds the path, unless something is mounted there.
-    private static func absentMount(
-        for resolved: String, _ missing: [String], _ mounted: [String]
-    ) -> String? {
+    static func absentMount(for path: String) -> String? {
+        let (existing, missing) = split(path)
+        // Listing the directory triggers an automount, so it comes before the table is read.
+        _ = try? SmallFile.names(in: existing)
+        let resolved = (try? Paths.resolved(existing)) ?? existing
+        let mounted = mountPoints(in: "/proc/self/mounts")
+        guard !mounted.isEmpty else { return nil }
         let full = ([resolved == "/" ? "" : resolved] + missing).joined(separator: "/") + "/"
         let holders =
             (mountPoints(in: "/etc/fstab").map { (try? Paths.resolved($0)) ?? $0 } + mounted)

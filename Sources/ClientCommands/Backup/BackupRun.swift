@@ -87,6 +87,10 @@ struct BackupRun {
             marker: marker, copied: target.copied, needsTargetKey: sealed.needsTargetKey)
     }
 
+    private static func damage(in path: String) throws(CommandFailure) -> [FileReport] {
+        try StoreInspection(StoreDirectory(path), .full).requireFiles().damaged
+    }
+
     /// Reads every byte. What is damaged is copied anew, once, and stays until its replacement is there.
     ///
     /// `removing` and `mended` are told the names of damaged files that others may share, before and behind that.
@@ -94,7 +98,7 @@ struct BackupRun {
         _ path: String, named name: String, _ result: inout Result, removing: (String) -> Void,
         mended: (String) throws -> Void
     ) throws {
-        let damaged = try VerifyCommand.damage(ofBackup: path)
+        let damaged = try Self.damage(in: path)
         result.repaired = damaged.map(\.file)
         guard !damaged.isEmpty else {
             guard let error = result.copied.pruningError else { return }
@@ -117,7 +121,7 @@ struct BackupRun {
         result.copied.segments += again.copied.segments
         result.copied.bytes += again.copied.bytes
         result.copied.refusedNodes += again.copied.refusedNodes
-        if let still = try VerifyCommand.damage(ofBackup: path).first {
+        if let still = try Self.damage(in: path).first {
             throw CommandFailure(
                 .refused,
                 "\(path)/\(still.file) is damaged even after copying it again "

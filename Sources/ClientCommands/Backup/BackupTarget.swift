@@ -47,15 +47,10 @@ struct BackupTarget {
             try SmallFile.createDirectory(path)
             disk = try DirectoryDisk(path: path)
         } catch { throw .local(error) }
-        let names: [String]
         do throws(DiskError) {
-            names = try disk.list()
             manifest = try Manifest.load(from: disk, hash)
         } catch { throw Self.failure(error, path) }
-        let isBackup =
-            names.contains(BackupMarker.name)
-            || names.allSatisfy { BackupFiles.isOwn($0) || BackupFiles.isSystemFile($0) }
-        guard isBackup, !names.contains(FileName.identity) else {
+        guard try StoreLayout.takesBackup(disk) else {
             throw CommandFailure(
                 .local, "\(path) is not empty and holds no backup: use a new or empty directory")
         }

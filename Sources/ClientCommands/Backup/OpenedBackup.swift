@@ -11,7 +11,7 @@ import Transparency
 /// What a user names as a backup: a backup, a directory of dated backups (the newest counts), the
 /// tar of `backup --pipe`, or a node's directory. Call `close` afterwards.
 package struct OpenedBackup {
-    package let directory: InspectedDirectory
+    package let directory: StoreDirectory
     /// What the user named.
     package let name: String
     /// The temporary directory with the contents of a tar.
@@ -25,13 +25,13 @@ package struct OpenedBackup {
         throws
     {
         name = path
-        guard SmallFile.exists(path) else {
+        guard SmallFile.exists(path) || BackupLocation.absentMount(for: path) != nil else {
             throw CommandFailure(.local, "there is no file or directory \(path)")
         }
-        let isDirectory = SmallFile.exists(path + "/.")
+        let isDirectory = SmallFile.exists(path + "/.") || !SmallFile.exists(path)
         guard !isDirectory else {
             unpacked = nil
-            directory = try InspectedDirectory(path)
+            directory = try StoreDirectory(path)
             return
         }
         var base = parent ?? Environment.value("TMPDIR") ?? "/var/tmp"
@@ -42,7 +42,9 @@ package struct OpenedBackup {
         try SmallFile.createDirectory(temporary)
         do {
             foreignCount = try BackupTar.unpack(path, into: temporary, malformed: malformed)
-            directory = try InspectedDirectory(temporary)
+            var contents = try StoreDirectory(temporary)
+            contents.tar = path
+            directory = contents
         } catch {
             try? BackupFiles.remove(temporary)
             throw error
@@ -66,7 +68,7 @@ package struct OpenedBackup {
     ///
     /// A segment that does not match its digest is left to the restoration, which names the offset.
     package func validate(until: UInt64?) throws(CommandFailure) {
-        guard SmallFile.exists("\(filesPath)/\(BackupMarker.name)") else { return }
+        guard directory.isBackup else { return }
         let note: SignedNote?
         let validation: EventValidation
         do throws(DiskError) {

@@ -13,30 +13,28 @@ enum TreeCheck {
     /// And the key that it is signed with. Whoever checks a log uses a copy from elsewhere.
     static let keyName = "log.vkey"
 
-    /// What the files of the tree, and a backup's checkpoint, say of each other.
-    static func reports(of directory: InspectedDirectory) throws -> [FileReport] {
-        let check: TreeFileCheck
-        var names: [String: [UInt8]] = [:]
-        do throws(DiskError) {
-            check = try TreeFileCheck(on: directory.disk)
-            for name in [checkpointName, keyName] {
-                names[name] = try directory.disk.smallFile(name)
-            }
-        } catch { throw directory.failure(error) }
-        var reports = check.files.map { file in
+    /// What the files of the tree say of each other.
+    static func treeReports(on disk: DirectoryDisk) throws(DiskError) -> [FileReport] {
+        let check = try TreeFileCheck(on: disk)
+        return check.files.map { file in
             let isDamaged = check.damaged.contains(file.name)
             return FileReport(
                 file.name, file.byteCount, "the tree over all events",
                 isDamaged ? [Damage(0..<0, "not what the tree's other files say")] : [])
         }
-        guard let note = names[checkpointName] else { return reports }
-        guard let key = names[keyName] else {
-            return reports + [FileReport(keyName, 0, "the log's key", [Damage(0..<0, "missing")])]
+    }
+
+    /// Whether a backup's checkpoint fits its key.
+    static func noteReports(on disk: DirectoryDisk) throws(DiskError) -> [FileReport] {
+        guard let note = try disk.smallFile(checkpointName) else { return [] }
+        guard let key = try disk.smallFile(keyName) else {
+            return [FileReport(keyName, 0, "the log's key", [Damage(0..<0, "missing")])]
         }
         let known = SignedNote.key(in: key)
         let isGood = known.map { key in
             (try? Checkpoint(note: String(decoding: note, as: UTF8.self), signedBy: key)) != nil
         }
+        var reports: [FileReport] = []
         reports.append(
             FileReport(
                 keyName, key.count, "the log's key",
@@ -77,7 +75,7 @@ enum TreeCheck {
     ///
     /// `end`: the sequence after the directory's last event; nil if a file is damaged.
     static func differences(
-        of directory: InspectedDirectory, end: UInt64?, from root: TreeRoot, tree: OpenedBackup
+        of directory: StoreDirectory, end: UInt64?, from root: TreeRoot, tree: OpenedBackup
     ) throws(CommandFailure) -> String {
         let events: String = Counted.text(Int(clamping: root.size), "event")
         let unnamed: String = "CHANGED  the first \(events) are not those that were signed"

@@ -2,9 +2,7 @@ import Bytes
 import Linux
 import Records
 import SegmentInspection
-import SegmentLog
 import Transparency
-import TreeFiles
 
 /// `daybook verify PATH`: whether a backup, a node's directory or a proof is as it was written.
 package enum VerifyCommand {
@@ -59,25 +57,23 @@ package enum VerifyCommand {
         }
         let root = verified?.checkpoint.root
         let isJSON = arguments.isSet("json")
-        let found = try examine(backup.directory, trusted: root, isJSON: isJSON)
-        if !isJSON { StandardStream.output.write(text(backup, found)) }
-        if let root, found.validation.audit.contradicted.contains(root) {
-            let end = found.damaged.isEmpty ? found.validation.audit.nextSequence : nil
+        let inspection = try StoreInspection(backup.directory, .full, trusted: root) {
+            guard isJSON else { return }
+            StandardStream.output.write(
+                SegmentVerifyCommand.json($0, prefix: backup.directory.prefix))
+        }
+        let found = try inspection.requireFiles()
+        guard let validation = found.validation else { preconditionFailure("events were not read") }
+        if !isJSON { StandardStream.output.write(text(backup, found, fails: inspection.fails)) }
+        (isJSON ? StandardStream.error : .output).write(advice(inspection))
+        if let root, validation.audit.contradicted.contains(root) {
+            let end = found.damaged.isEmpty ? validation.audit.nextSequence : nil
             change = try TreeCheck.differences(
                 of: backup.directory, end: end, from: root, tree: other ?? backup)
         }
         if let change { StandardStream.output.write("\(change)\n") }
-        guard change == nil, found.damaged.isEmpty else { return .refused }
-        return conclude(found.validation, verified, foreignCount: backup.foreignCount, arguments)
-    }
-
-    /// What is wrong with a backup, after every byte of it was read.
-    static func damage(ofBackup path: String) throws -> [FileReport] {
-        let directory = try InspectedDirectory(path)
-        guard try marker(of: directory) != nil else {
-            throw CommandFailure(.local, "\(path) holds no backup")
-        }
-        return try examine(directory, trusted: nil, isJSON: false).damaged
+        guard change == nil, !inspection.fails else { return .refused }
+        return conclude(validation, verified, foreignCount: backup.foreignCount, arguments)
     }
 
     /// A tar that is no backup is a wrong file, and no error of the caller's machine.
@@ -118,174 +114,26 @@ package enum VerifyCommand {
         return fails ? .refused : .done
     }
 
-    private struct Examination {
-        let marker: Marker?
-        let validation: EventValidation
-        let damaged: [FileReport]
-        let fileCount: Int
-        let speed: String
-    }
-
-    /// Reads every file, and then every event. `isJSON` prints a line for each file.
-    private static func examine(
-        _ directory: InspectedDirectory, trusted: TreeRoot?, isJSON: Bool
-    ) throws -> Examination {
-        let marker = try marker(of: directory)
-        var damaged: [FileReport]
-        var count: Int
-        let progress: ScanProgress
-        let validation: EventValidation
-        do throws(DiskError) {
-            (progress, damaged, count) = try verify(directory, isNode: marker == nil, isJSON)
-            validation = try EventValidation(
-                directory.disk, isNode: marker == nil, trusted: trusted)
-        } catch { throw directory.failure(error) }
-        func add(_ report: FileReport) {
-            if !report.damage.isEmpty { damaged.append(report) }
-            guard isJSON else { return }
-            StandardStream.output.write(SegmentVerifyCommand.json(report, prefix: directory.prefix))
+    private static func text(_ backup: OpenedBackup, _ found: FileChecks, fails: Bool) -> String {
+        var text = backup.name + (backup.directory.isBackup ? ": a backup" : ": a node's directory")
+        if backup.directory.isBackup, let marker = backup.marker {
+            text += " of cluster \(marker.clusterID), made \(marker.createdAt): \(marker.events)"
         }
-        let short = try marker.flatMap { try shortfall(of: directory, $0) }
-        for report in (short.map { [$0] } ?? []) + (try TreeCheck.reports(of: directory)) {
-            count += 1
-            add(report)
-        }
-        let unreadable = validation.audit.unreadable.map { [$0.report] } ?? []
-        for report in validation.reports + unreadable {
-            if !damaged.contains(where: { $0.file == report.file }) { add(report) }
-        }
-        return Examination(
-            marker: marker, validation: validation, damaged: damaged, fileCount: count,
-            speed: progress.speed())
-    }
-
-    private enum Marker {
-        case whole(BackupMarker)
-        case damaged(Int)
-    }
-
-    /// nil for a node's directory.
-    private static func marker(
-        of directory: InspectedDirectory
-    ) throws(CommandFailure) -> Marker? {
-        do throws(DiskError) {
-            guard try directory.disk.byteCount(of: FileName.identity) == nil,
-                let bytes = try directory.disk.smallFile(BackupMarker.name)
-            else { return nil }
-            return BackupMarker(bytes).map { .whole($0) } ?? .damaged(bytes.count)
-        } catch { throw directory.failure(error) }
-    }
-
-    private static func verify(
-        _ directory: InspectedDirectory, isNode: Bool, _ isJSON: Bool
-    ) throws(DiskError) -> (ScanProgress, [FileReport], Int) {
-        var damaged: [FileReport] = []
-        var count = 0
-        let total = try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
-        var progress = ScanProgress("verifying", total: total)
-        var verification = Verification(disk: directory.disk, isNode: isNode)
-        try verification.run {
-            progress.add($0)
-        } report: { report in
-            guard isNode || BackupFiles.isOwn(report.file) else { return }
-            count += 1
-            if !report.damage.isEmpty { damaged.append(report) }
-            if isJSON {
-                progress.clear()
-                StandardStream.output.write(
-                    SegmentVerifyCommand.json(report, prefix: directory.prefix))
-            }
-        }
-        progress.clear()
-        return (progress, damaged, count)
-    }
-
-    /// A backup must reach as far as its last run said.
-    private static func shortfall(
-        of directory: InspectedDirectory, _ marker: Marker
-    ) throws(CommandFailure) -> FileReport? {
-        guard case .whole(let marker) = marker else {
-            return FileReport(
-                BackupMarker.name, 0, "what the backup is", [Damage(0..<0, "not readable")])
-        }
-        do throws(DiskError) {
-            let manifest = try SegmentFiles(disk: directory.disk).manifest
-            let last = manifest?.lastIndex.value ?? 0
-            let next = manifest?.nextSequence.value ?? 0
-            if last >= marker.lastIndex, next >= marker.nextSequence,
-                manifest?.clusterID == marker.clusterID
-            {
-                return nil
-            }
-            return FileReport(
-                BackupMarker.name, 0, "what the backup is",
-                [
-                    Damage(
-                        0..<0,
-                        "made through entry \(marker.lastIndex) of cluster \(marker.clusterID), but "
-                            + "the manifest ends with entry \(last), before sequence \(next)")
-                ])
-        } catch { throw directory.failure(error) }
-    }
-
-    private static func text(_ backup: OpenedBackup, _ found: Examination) -> String {
-        let (directory, marker, damaged) = (backup.directory, found.marker, found.damaged)
-        var text = backup.name + ": "
-        switch marker {
-        case nil: text += "a node's directory\n"
-        case .damaged: text += "a backup\n"
-        case .whole(let marker):
-            text +=
-                "a backup of cluster \(marker.clusterID), made \(marker.createdAt): "
-                + "\(marker.events)\n"
-        }
-        text += "\(Counted.text(found.fileCount, "file")), \(found.speed)\n"
-        guard !damaged.isEmpty else { return text + "No file is damaged.\n" }
-        for report in damaged {
-            let file = Printable.text(directory.prefix + report.file)
+        text += "\n\(Counted.text(found.fileCount, "file")), \(found.speed)\n"
+        if found.damaged.isEmpty, !fails { text += "No file is damaged.\n" }
+        for report in found.damaged {
+            let file = Printable.text(backup.directory.prefix + report.file)
             text += "\nDAMAGED  \(file), \(report.contents)\n"
             for damage in report.damage {
                 text += "         \(SegmentVerifyCommand.text(damage))\n"
             }
         }
-        return text + "\n" + advice(found, directory) + "\n"
+        return text
     }
 
-    /// What to do about the damaged files.
-    private static func advice(_ found: Examination, _ directory: InspectedDirectory) -> String {
-        guard found.marker == nil else {
-            return "Run `daybook backup --verify` while the cluster is running to copy the damaged "
-                + "files again."
-        }
-        // A tree that intact segments contradict is evidence, and must not be deleted.
-        let hasBrokenSegment: Bool = found.damaged.contains {
-            FileName.segment(named: $0.file) != nil && !found.validation.reports.contains($0)
-        }
-        guard hasBrokenSegment || found.validation.audit.contradicted.isEmpty else {
-            return "Keep a copy of this directory. Then let the node join its cluster again, or "
-                + "`daybook restore` a backup."
-        }
-        if found.damaged.contains(where: \.isStray) {
-            return "Daybook gives no file a name like those marked “stranger”. If one was renamed, "
-                + "give it back its name. Move the others out of the directory, and verify again."
-        }
-        let others: [String] = found.damaged.map(\.file).filter { !isDerived($0) }
-        // A start does without a state file if it can, by an older one or by reading the log.
-        guard others.allSatisfy({ FileName.state(named: $0) != nil }) else {
-            return "Keep a copy of this directory. "
-                + DamageAdvice.text(
-                    for: others, in: directory.disk.path, on: directory.disk,
-                    withPeers: "Let a node with peers join its cluster again.")
-        }
-        return others.isEmpty
-            ? "The damaged files hold no events, and Daybook makes them again. Stop Daybook, "
-                + "delete them, and start it."
-            : "The damaged files hold no events. Keep a copy of this directory, and restart "
-                + "Daybook: it says what to do if it cannot do without them."
-    }
-
-    /// Whether a node can always rebuild the file from its segments.
-    private static func isDerived(_ file: String) -> Bool {
-        file.hasSuffix(".index") || file.hasSuffix(".places") || FileName.isTree(file)
+    private static func advice(_ inspection: StoreInspection) -> String {
+        inspection.problems.map {
+            "\n\($0.severity < .failure ? "Note: " : "")\(Printable.text($0.text))\n"
+        }.joined()
     }
 }

@@ -1,11 +1,11 @@
 import Linux
 
 /// One line that is typed at a prompt, or passed on standard input.
-enum InputLine {
+package enum InputLine {
     private static let limit: Int = 16 * 1_024
 
     /// Without white space or a byte order mark around it; empty if there is none.
-    static func read(prompt: String, isHidden: Bool) throws(UsageError) -> String {
+    package static func read(prompt: String, isHidden: Bool) throws(UsageError) -> String {
         var line: String
         if isHidden, StandardStream.input.isTerminal {
             line = StandardStream.readHidden(prompt: prompt)

@@ -2,10 +2,8 @@ import Bytes
 import Diagnosis
 import Linux
 import Records
-import SegmentInspection
-import SegmentLog
 
-/// What a backup, or a directory of dated ones, shows of trouble by a quick look.
+/// Whether the runs into a backup, or into a directory of dated ones, are on time and succeed.
 struct BackupExamination {
     /// Age at which the newest backup is late: a night was missed.
     private static let lateMicroseconds = 36 * 3_600 * 1_000_000
@@ -22,9 +20,8 @@ struct BackupExamination {
         self.marker = marker
     }
 
-    func diagnosis(now: Timestamp) throws(CommandFailure) -> DoctorReport {
-        let newest = Generations.newest(in: path).map { "\(path)/\($0)" } ?? path
-        let word = ShellWord.quoted(newest)
+    /// `depth`: how much of the files was checked, in words.
+    func diagnosis(now: Timestamp, depth: String) -> DoctorReport {
         var findings: [Finding] = []
         if let failure = LastFailure(in: path) {
             findings.append(
@@ -43,26 +40,11 @@ struct BackupExamination {
                     meaning: "Events recorded since then are not in this backup.",
                     command: "journalctl -u daybook-backup -n 50"))
         }
-        let first: FileReport? = try damage(in: newest)
-        if let first, first.isStray {
-            findings.append(DirectoryExamination.stray(first.file, in: newest))
-        } else if let first {
-            let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
-            findings.append(
-                Finding(
-                    name: "files-damaged",
-                    problem: "\(newest)/\(first.file) is damaged (\(reason)).",
-                    meaning:
-                        "A restore from it may fail. The next `daybook backup` with --verify or "
-                        + "--keep copies the file again if the cluster still has it. The "
-                        + "command lists all damage.",
-                    command: "daybook verify \(word)"))
-        }
         let count = generations.isEmpty ? "a backup" : Counted.text(generations.count, "backup")
         return DoctorReport(
             lookedAt: [
-                "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and the "
-                    + "beginnings and sizes of its files (every byte: `daybook verify \(word)`)"
+                "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and "
+                    + depth
             ], findings: findings)
     }
 
@@ -76,23 +58,5 @@ struct BackupExamination {
                 "`verify` and `restore` use the single one, and `backup --keep` fails. Move the "
                 + "dated ones to a new directory, and use that with --keep.",
             command: "mkdir -m 700 \(target) && mv \(ShellWord.quoted(directory))/2*Z \(target)")
-    }
-
-    private func damage(in path: String) throws(CommandFailure) -> FileReport? {
-        let directory = try InspectedDirectory(path)
-        var first: FileReport?
-        do throws(DiskError) {
-            var verification = Verification(disk: directory.disk, isNode: false)
-            try verification.runQuickly { first = first ?? $0 }
-            if first == nil, let note = try SignedNote.load(from: directory.disk),
-                note.checkpoint == nil
-            {
-                let reason: String = "not signed with \(TreeCheck.keyName), or the key is missing"
-                first = FileReport(
-                    TreeCheck.checkpointName, note.note.count, "what was signed",
-                    [Damage(0..<note.note.count, reason)])
-            }
-        } catch { throw directory.failure(error) }
-        return first
     }
 }

@@ -24,8 +24,9 @@ package enum DoctorCommand {
             }
         }
         if let path {
-            var examination = DirectoryExamination(path, cluster, GatewayVisit.flags(arguments))
-            diagnosis.add(try examination.diagnosis())
+            diagnosis.add(
+                try DirectoryReport.make(
+                    path, cluster: cluster, flags: GatewayVisit.flags(arguments)))
         }
         let text: String =
             StandardStream.output.isTerminal ? diagnosis.terminalText : diagnosis.text

@@ -43,15 +43,6 @@ package struct GenesisFile {
         self = file
     }
 
-    /// "missing" or "damaged"; nil if the file is intact, or this user may not read it.
-    package static func fault(at path: String) -> String? {
-        guard SmallFile.exists(path) else { return "missing" }
-        do { _ = try GenesisFile(reading: path) } catch {
-            if error is CommandFailure { return "damaged" }
-        }
-        return nil
-    }
-
     package var bytes: [UInt8] {
         entry.bytes + (restore.map { Array("\(Self.prefix)\($0)\n".utf8) } ?? [])
     }

@@ -45,12 +45,12 @@ package enum SegmentInspectCommand {
     /// The segment that is meant: the index of its first entry, a name in `data`, or a path.
     private static func find(
         _ text: String, _ data: String?
-    ) throws -> (InspectedDirectory, SegmentFile) {
+    ) throws -> (StoreDirectory, SegmentFile) {
         let name = text.split(separator: "/").last.map(String.init) ?? text
         guard let path = data ?? (text.contains("/") ? SmallFile.parent(of: text) : nil) else {
             throw UsageError("--data is missing: name the directory that contains \(text)")
         }
-        let directory = try InspectedDirectory(path)
+        let directory = try StoreDirectory(path)
         let files: SegmentFiles
         do throws(DiskError) {
             files = try SegmentFiles(disk: directory.disk)

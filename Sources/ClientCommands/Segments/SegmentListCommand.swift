@@ -21,7 +21,7 @@ package enum SegmentListCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let directory = try InspectedDirectory(arguments.value("data") ?? "")
+        let directory = try StoreDirectory(arguments.value("data") ?? "")
         let listing = try read(directory)
         if arguments.isSet("json") {
             StandardStream.output.write(json(listing, prefix: directory.prefix))
@@ -40,7 +40,7 @@ package enum SegmentListCommand {
         return damaged.isEmpty ? .done : .refused
     }
 
-    static func read(_ directory: InspectedDirectory) throws(CommandFailure) -> SegmentListing {
+    static func read(_ directory: StoreDirectory) throws(CommandFailure) -> SegmentListing {
         let seed = RevisionKey.Seed(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
         do throws(DiskError) {
             let total = try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
@@ -91,7 +91,7 @@ package enum SegmentListCommand {
     static func region(_ row: SegmentRow) -> String { row.file.isArchived ? "archive" : "tail" }
 
     static func text(
-        _ listing: SegmentListing, _ directory: InspectedDirectory, picture: SegmentPicture,
+        _ listing: SegmentListing, _ directory: StoreDirectory, picture: SegmentPicture,
         columns: Int
     ) throws(CommandFailure) -> String {
         let rows = listing.rows
@@ -148,7 +148,7 @@ package enum SegmentListCommand {
     }
 
     private static func totals(
-        _ listing: SegmentListing, _ directory: InspectedDirectory
+        _ listing: SegmentListing, _ directory: StoreDirectory
     ) throws(CommandFailure) -> String {
         let rows = listing.rows
         let bytes = rows.reduce(0) { $0 + $1.byteCount }

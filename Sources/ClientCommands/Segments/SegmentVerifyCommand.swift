@@ -21,7 +21,7 @@ package enum SegmentVerifyCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let directory = try InspectedDirectory(arguments.value("data") ?? "")
+        let directory = try StoreDirectory(arguments.value("data") ?? "")
         let isJSON = arguments.isSet("json")
         var damaged: [FileReport] = []
         var count = 0
@@ -94,7 +94,7 @@ package enum SegmentVerifyCommand {
     }
 
     private static func summary(
-        _ damaged: [FileReport], count: Int, speed: String, _ directory: InspectedDirectory
+        _ damaged: [FileReport], count: Int, speed: String, _ directory: StoreDirectory
     ) -> String {
         let head = "\n\(Counted.text(count, "file")), \(speed)\n"
         guard !damaged.isEmpty else { return head + "All of it is as it was written.\n" }

@@ -40,8 +40,8 @@ extension ClusterExamination {
     private func logSetAside(_ store: ReportedStore) -> Finding {
         Finding(
             .logSetAside, node: id(store.row),
-            problem: "\(title(store.row)) had a log that differed from the majority's, and has set "
-                + "it aside in \(store.path).",
+            problem: "\(title(store.row)) had a log that differed from the majority's, or was "
+                + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
                 + "acknowledged events. \(Self.recoverySteps) Then delete both directories.",
             host: host(store.row), command: Self.recoveryCommand(store.path))

@@ -6,7 +6,6 @@ import Maintenance
 package import Records
 import Replica
 import RevisionTables
-import SegmentInspection
 import SegmentLog
 
 /// A node's directory from the outside: founding it, locking it, recovering it.
@@ -67,7 +66,7 @@ package enum NodeDirectory {
     }
 
     /// Whether there may be events in the directory, whatever else it has lost.
-    package static func hasSegments(_ path: String) -> Bool {
+    private static func hasSegments(_ path: String) -> Bool {
         (try? SmallFile.names(in: path))?.contains { FileName.segment(named: $0) != nil } ?? false
     }
 
@@ -87,8 +86,7 @@ package enum NodeDirectory {
             // Others may have it (`RepairServer`).
             throw faulty
         } catch {
-            let identity = (try? disk.contents(of: FileName.identity)).flatMap { $0 }
-            throw failure(error, in: path, of: identity.flatMap(NodeFiles.identity)?.nodeID)
+            throw failure(error, in: path)
         }
         guard !recovered.catalogue.isEmpty else {
             throw NodeFailure(
@@ -128,30 +126,17 @@ package enum NodeDirectory {
             + "`daybook member add \(id)`, start the node, `daybook member promote \(id)`"
     }
 
-    /// What to do about a log that cannot be opened. `node`: whose it is, where that can be read.
-    static func failure(
-        _ failure: RecoveryFailure, in path: String, of node: NodeID? = nil
-    ) -> NodeFailure {
+    /// Why a log cannot be opened. The command adds the remedy from the directory's inspection.
+    static func failure(_ failure: RecoveryFailure, in path: String) -> NodeFailure {
         switch failure {
         case .notInitialized where !hasSegments(path):
             NodeFailure("\(path) is not initialized: run `daybook init node`")
-        case .notInitialized where !SmallFile.exists("\(path)/\(FileName.vote)"):
-            NodeFailure(
-                "\(path) has events, but is not initialized. If it is a backup, make a data "
-                    + "directory of it with `daybook restore`")
         case .notInitialized:
-            NodeFailure(
-                "\(path)/\(FileName.identity) is missing. Nothing was changed. "
-                    + advice(for: FileName.identity, in: path, withPeers: comeback(of: nil) + "."))
-        case .corrupt(let file, _, .name) where FileName.segment(named: file) == nil:
-            NodeFailure(
-                "\(path)/\(file) is not one of Daybook's files. Nothing was changed. Move it out "
-                    + "of the directory, or give it back its name if it was renamed")
+            NodeFailure("\(path)/\(FileName.identity) is missing. Nothing was changed")
         case .corrupt(let file, let offset, let defect):
             NodeFailure(
-                "\(path)/\(file) is damaged at offset \(offset): \(defect.text). "
-                    + "Nothing was changed. "
-                    + advice(for: file, in: path, withPeers: comeback(of: node) + "."))
+                "\(path)/\(file) is damaged at offset \(offset): \(defect.text). Nothing was changed"
+            )
         case .faulty(let faulty): Self.failure(faulty, in: path)
         case .disk(let error):
             NodeFailure(
@@ -181,12 +166,6 @@ package enum NodeDirectory {
             "\(path)/\(faulty.file) is damaged at offset \(faulty.offset): "
                 + "\(faulty.defect.text). "
                 + "Entries from \(faulty.firstIndex) to \(faulty.lastPosition.index) were durable "
-                + "here and cannot all be read. Nothing was changed. No other node has them. "
-                + advice(for: faulty.file, in: path, withPeers: nil))
-    }
-
-    private static func advice(for file: String, in path: String, withPeers: String?) -> String {
-        let disk = try? DirectoryDisk(path: path, isReadOnly: true)
-        return DamageAdvice.text(for: [file], in: path, on: disk, withPeers: withPeers)
+                + "here and cannot all be read. Nothing was changed. No other node has them")
     }
 }

@@ -89,7 +89,7 @@ final class RepairServer {
         connections.flush(for: self, now: now)
         for notice in outcome.notices { write(notice) }
         if let failure = outcome.failure {
-            throw NodeDirectory.failure(failure, in: directory, of: handshake.node)
+            throw NodeDirectory.failure(failure, in: directory)
         }
         defer { outcome.clear() }
         if outcome.needsSetAside {

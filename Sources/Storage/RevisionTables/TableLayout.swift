@@ -1,5 +1,5 @@
 import Bytes
-import Records
+package import Records
 
 // The bytes of an index table; docs/reference/segment-format.md has the tables.
 
@@ -236,13 +236,13 @@ struct TableHeader: Equatable, Sendable {
 
 /// The name of a table's file: `FIRST-NEXT.index`, and `FIRST-NEXT.REWRITE.index` from the first
 /// rewrite on; sequences in 20 digits.
-struct TableName: Equatable {
+package struct TableName: Equatable {
     static let suffix = ".index"
     /// Ends the name of a table that is being written.
     static let newSuffix = ".index.new"
     private static let digits = 20
 
-    let sequences: Range<Sequence>
+    package let sequences: Range<Sequence>
     let rewrite: UInt32
 
     init(_ sequences: Range<Sequence>, rewrite: UInt32) {
@@ -251,7 +251,7 @@ struct TableName: Equatable {
     }
 
     /// Reads a name; nil when it is not exactly as `text` makes it.
-    init?(_ name: String) {
+    package init?(_ name: String) {
         guard name.hasSuffix(Self.suffix) else { return nil }
         let parts = name.dropLast(Self.suffix.utf8.count).split(
             separator: ".", omittingEmptySubsequences: false)

@@ -35,6 +35,8 @@ package struct SystemError: Error, Equatable, Sendable, CustomStringConvertible 
     package var isTooLarge: Bool { code == EFBIG }
 
     package var isReadOnly: Bool { code == EROFS }
+    /// The file's permissions keep this user out.
+    package var isDenied: Bool { code == EACCES }
 }
 
 /// The result of a call that returns a negated errno.

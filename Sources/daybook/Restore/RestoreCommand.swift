@@ -18,14 +18,20 @@ enum RestoreCommand {
                 DIR is the backup, and is not changed. Afterwards, start `daybook serve --data NEW`.
                 There is a new administrator's token, and old tokens stop working without --keep-tokens.
 
+                With --replace, NEW is the directory of a stopped `serve`, and may be DIR itself. The store
+                that is there is set aside. Its target key and certificates stay.
+
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
                 restoring to several nodes.
                 """,
             flags: [
                 .value(
-                    "data", "NEW", "data directory to create; must be absent or empty",
+                    "data", "NEW",
+                    "data directory to create; absent or empty, unless with --replace",
                     isRequired: true),
+                Flag.toggle("replace", "put the result in place of the store in NEW")
+                    .withoutVariable,
                 .value("until", "SEQ", "leave out the events from this sequence number on"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 DamagedSource.flag,
@@ -39,6 +45,7 @@ enum RestoreCommand {
             ],
             examples: [
                 "daybook restore /backup/daybook --data ./restored",
+                "daybook restore /backup/daybook --data /var/lib/daybook --replace --keep-tokens",
                 "daybook restore /backup/daybook --data ./part --until 46120",
                 "daybook restore /backup/daybook --data /var/lib/daybook/2 --genesis genesis "
                     + "--node 2",
@@ -46,18 +53,63 @@ enum RestoreCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        guard let data = arguments.value("data") else { throw UsageError("--data is missing") }
+        guard let given = arguments.value("data") else { throw UsageError("--data is missing") }
         let node = NodeID(UInt32(try arguments.number("node", in: 1...UInt64(UInt32.max)) ?? 1))
-        let genesisPath = arguments.value("genesis") ?? data + "/genesis"
+        if arguments.isSet("replace"), arguments.value("genesis") != nil {
+            throw UsageError(
+                "--replace makes a store for `serve`, with its own genesis: leave out --genesis")
+        }
+        let replacement = arguments.isSet("replace") ? try StoreReplacement(given) : nil
+        let root = replacement?.root ?? given
+        let genesisPath = arguments.value("genesis") ?? root + "/genesis"
         let keyFile =
-            arguments.value("genesis").map(TargetKeyCommand.standardFile(genesis:))
-            ?? TargetKeyFile(outside: data)
-        let targets = try RestoredTargets(arguments, file: keyFile)
+            replacement != nil
+            ? TargetKeyFile(beside: genesisPath)
+            : arguments.value("genesis").map(TargetKeyCommand.standardFile(genesis:))
+                ?? TargetKeyFile(path: TargetKeyPath.outside(root))
+        let targets = try RestoredTargets(
+            arguments, file: keyFile, former: replacement?.oldTargetKey)
+        let data = replacement?.staging ?? root
         let source = try RestoreSource(arguments.positional[0], arguments, output: data)
         defer { source.close() }
+        defer { replacement?.discard() }
+        try replacement?.begin(from: source)
+        if replacement != nil { try source.askAboutTokens(arguments) }
         let handover = try Handover(of: data)
+        let (restored, genesis) = try build(data, as: node, from: source, arguments)
+        try targets.install(for: restored, from: source, owner: handover?.owner)
+        try handover?.perform()
+        let aside = try replacement?.install(owner: handover?.owner)
+        let keyPath = TargetKeyPath.standard(genesis: genesisPath)
+        let checklist = RestoreChecklist(
+            restored, lostNode: source.lostNode, hasNewTLS: false,
+            targetKey: targets.installed, keyPlace: "to \(keyPath)")
+        if arguments.isSet("json") {
+            StandardStream.output.write(json(restored, genesis, checklist, aside: aside))
+            return .done
+        }
+        let token = arguments.value("admin-token-file") ?? root + "/admin-token"
+        let files = arguments.value("genesis") == nil ? (genesisPath, token) : nil
+        let lines = [
+            targets.installed.map { _ in "target key: \(keyPath)\n" }, handover?.text,
+            aside.map {
+                "the old store is in \($0). Erasures do not reach it: remove it once you no longer need it\n"
+            },
+            replacement.map { _ in "next: start Daybook\n" },
+        ]
+        StandardStream.output.write(
+            text(restored, genesis, root, files, node) + lines.compactMap(\.self).joined()
+                + checklist.text)
+        return .done
+    }
+
+    /// Makes `data` the directory of a node of the new cluster.
+    private static func build(
+        _ data: String, as node: NodeID, from source: RestoreSource, _ arguments: Arguments
+    ) throws -> (Restored, Genesis) {
+        let genesisPath = arguments.value("genesis") ?? data + "/genesis"
         let target = try create(data)
-        let (file, files) = try founding(arguments, data)
+        let file = try founding(arguments, data)
         guard file.genesis.members.contains(where: { $0.id == node }) else {
             throw CommandFailure(
                 .local,
@@ -65,29 +117,17 @@ enum RestoreCommand {
             )
         }
         let restored = try source.restore(into: target, founding: file.entry)
-        if files == nil {
+        if arguments.value("genesis") != nil {
             try requireMatch(file, at: genesisPath, restored, data)
         } else {
             try GenesisFile(file.entry, restore: restored.name)
                 .write(to: genesisPath)
         }
         try LogKeyFile.copy(beside: genesisPath, to: data)
-        try targets.install(for: restored, from: source, owner: handover?.owner)
         do throws(DiskError) {
             try RestoreSource.identify(target, as: node, restored.manifest)
         } catch { throw source.failure(.target(error), writing: target) }
-        try handover?.perform()
-        let checklist = RestoreChecklist(
-            restored, lostNode: source.lostNode, hasNewTLS: false,
-            targetKey: targets.installed, keyPlace: "to \(keyFile.path)")
-        if arguments.isSet("json") {
-            StandardStream.output.write(json(restored, file.genesis, checklist))
-        } else {
-            StandardStream.output.write(
-                text(restored, file.genesis, data, files, node) + (handover?.text ?? "")
-                    + checklist.text)
-        }
-        return .done
+        return (restored, file.genesis)
     }
 
     // MARK: Directories
@@ -139,12 +179,13 @@ enum RestoreCommand {
         return disk
     }
 
-    /// The genesis of the new cluster, and where it and its token are when they were made here.
+    /// The genesis of the new cluster, which is made with its token unless a flag names one.
     private static func founding(
         _ arguments: Arguments, _ data: String
-    ) throws -> (GenesisFile, (genesis: String, token: String)?) {
-        if let path = arguments.value("genesis") { return (try GenesisFile(reading: path), nil) }
-        let members = try Founding.founders(arguments.value("members") ?? "1=127.0.0.1:7401")
+    ) throws -> GenesisFile {
+        if let path = arguments.value("genesis") { return try GenesisFile(reading: path) }
+        let members =
+            try arguments.value("members").map(Founding.founders) ?? [Founding.singleMember]
         let genesis = data + "/genesis"
         let token = arguments.value("admin-token-file") ?? data + "/admin-token"
         guard !SmallFile.exists(token) else {
@@ -155,7 +196,7 @@ enum RestoreCommand {
             let restore = GenesisFile.unfinishedRestore
             let entry = try Founding.writeCluster(
                 members, genesis: genesis, token: token, restore: restore)
-            return (try GenesisFile(entry, restore: restore), (genesis, token))
+            return try GenesisFile(entry, restore: restore)
         } catch let error as SystemError {
             throw CommandFailure(.local, "\(error)" + RestoreSource.incomplete(data))
         }
@@ -195,7 +236,7 @@ enum RestoreCommand {
     }
 
     private static func json(
-        _ restored: Restored, _ genesis: Genesis, _ checklist: RestoreChecklist
+        _ restored: Restored, _ genesis: Genesis, _ checklist: RestoreChecklist, aside: String?
     ) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
@@ -212,6 +253,7 @@ enum RestoreCommand {
         restored.parent.loss.addMembers(to: &object, &output)
         object.member("dropped_events", restored.parent.droppedEvents, to: &output)
         object.member("checklist", checklist.items, to: &output)
+        if let aside { object.member("set_aside", aside, to: &output) }
         object.close(to: &output)
         return output + [0x0A]
     }

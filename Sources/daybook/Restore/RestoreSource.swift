@@ -19,7 +19,7 @@ final class RestoreSource {
     private let output: String
     private let backup: OpenedBackup
     private let until: UInt64?
-    private let keepsTokens: Bool
+    private var keepsTokens: Bool
     private let dropsDamaged: Bool
     private let byteCount: Int
     private let lock: FileLock?
@@ -31,7 +31,7 @@ final class RestoreSource {
             path, unpackingIn: Self.existingDirectory(above: output))
         var isOpen: Bool = false
         defer { if !isOpen { backup.close() } }
-        let node: String? = try Self.lostNode(backup.directory)
+        let node: String? = Self.lostNode(backup.directory)
         let lock: FileLock? = if node == nil { nil } else { try Self.lock(backup.directory) }
         byteCount = try Self.totalBytes(backup.directory, until: node == nil ? until : nil, path)
         try backup.validate(until: until)
@@ -52,6 +52,22 @@ final class RestoreSource {
         keepsTokens = arguments.isSet("keep-tokens")
     }
 
+    /// Asks at a terminal, unless the command line says whether tokens stay valid.
+    func askAboutTokens(_ arguments: Arguments) throws(UsageError) {
+        guard arguments.value("keep-tokens") == nil, StandardStream.input.isTerminal else { return }
+        let answer = try InputLine.read(
+            prompt:
+                "Keep the tokens and ping keys of your clients valid? After a break-in, say no. [y/n] ",
+            isHidden: false
+        ).lowercased()
+        guard ["y", "yes", "n", "no"].contains(answer) else {
+            throw UsageError("answer yes or no. Nothing was changed")
+        }
+        keepsTokens = answer.hasPrefix("y")
+    }
+
+    var directory: StoreDirectory { backup.directory }
+
     func close() { backup.close() }
 
     /// The target key that `serve` keeps beside a node's directory. No backup has one.
@@ -59,11 +75,9 @@ final class RestoreSource {
         guard lostNode != nil, let path = try? Paths.resolved(backup.directory.disk.path) else {
             return nil
         }
-        let files: [TargetKeyFile] = [
-            TargetKeyFile(outside: path),
-            TargetKeyFile(beside: SmallFile.parent(of: path) + "/genesis"),
-        ]
-        return files.lazy.compactMap { try? $0.read() }.first
+        return [path, SmallFile.parent(of: path)].lazy.compactMap {
+            try? TargetKeyCommand.standardFile(genesis: $0 + "/genesis").read()
+        }.first
     }
 
     /// The nearest directory above `path` that exists.
@@ -100,25 +114,13 @@ final class RestoreSource {
 
     // MARK: Directories
 
-    private static func lostNode(
-        _ directory: InspectedDirectory
-    ) throws(CommandFailure) -> String? {
-        func has(_ file: String) -> Bool { SmallFile.exists("\(directory.disk.path)/\(file)") }
-        guard !has(BackupMarker.name) else { return nil }
-        guard [FileName.identity, FileName.vote, FileName.persist].contains(where: has) else {
-            throw CommandFailure(
-                .local,
-                "\(directory.path) is neither a complete backup nor a data directory"
-            )
-        }
-        let identity = (try? directory.disk.smallFile(FileName.identity)).flatMap(
-            NodeFiles.identity)
-        return identity.map { "node \($0.nodeID)" } ?? "the node"
+    private static func lostNode(_ directory: StoreDirectory) -> String? {
+        directory.isBackup ? nil : directory.identity.map { "node \($0.nodeID)" } ?? "the node"
     }
 
     /// Keeps the node from starting while its directory is read; nil on a read-only file system, where it
     /// cannot.
-    private static func lock(_ directory: InspectedDirectory) throws(CommandFailure) -> FileLock? {
+    static func lock(_ directory: StoreDirectory) throws(CommandFailure) -> FileLock? {
         do throws(SystemError) {
             return try FileLock("\(directory.path)/\(directory.prefix)lock")
         } catch {
@@ -126,15 +128,15 @@ final class RestoreSource {
             guard error.isInUse else { throw .local(error) }
             throw CommandFailure(
                 .local,
-                "\(directory.path) is in use by a running node: copy a running cluster with "
-                    + "`daybook backup`, or stop the node if its cluster is lost"
+                "\(directory.path) is in use by a running node: stop Daybook first. `daybook "
+                    + "backup` copies a store while it runs"
             )
         }
     }
 
     /// Refuses an `until` that the backup does not reach, before anything is written.
     private static func totalBytes(
-        _ directory: InspectedDirectory, until: UInt64?, _ backup: String
+        _ directory: StoreDirectory, until: UInt64?, _ backup: String
     ) throws(CommandFailure) -> Int {
         let files: SegmentFiles
         let byteCount: Int

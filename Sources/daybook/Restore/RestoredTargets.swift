@@ -12,11 +12,13 @@ struct RestoredTargets {
         "the old gateways' genesis.target-key, for stored targets and sign-in")
 
     private let given: SecretKey?
+    private let former: SecretKey?
     private let file: TargetKeyFile
 
     /// Reads the key first, so that a wrong path fails before anything is written. `file`: where the
-    /// new cluster looks for it.
-    init(_ arguments: Arguments, file: TargetKeyFile) throws {
+    /// new cluster looks for it. `former`: where the store that it replaces has its key.
+    init(_ arguments: Arguments, file: TargetKeyFile, former: String? = nil) throws {
+        self.former = former.flatMap { try? TargetKeyFile(path: $0).read() }
         given = try TargetKeyCommand.givenKey(arguments)
         self.file = file
         if let given, file.exists, try file.read() != given {
@@ -29,7 +31,8 @@ struct RestoredTargets {
     func install(for restored: Restored, from source: RestoreSource, owner: FileOwner? = nil) throws
     {
         let losses = restored.losses
-        guard let key = given ?? (losses.needsTargetKey ? source.targetKey : nil), !file.exists
+        guard let key = given ?? (losses.needsTargetKey ? source.targetKey ?? former : nil),
+            !file.exists
         else { return }
         guard
             !losses.needsTargetKey || losses.provider?.clientSecret(key: key) != nil

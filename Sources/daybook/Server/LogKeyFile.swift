@@ -3,7 +3,6 @@ import Crypto
 import Linux
 import Records
 import Replica
-import SegmentInspection
 import SegmentLog
 import Server
 import Transparency
@@ -67,7 +66,7 @@ enum LogKeyFile {
         }
         let text = String(decoding: try SmallFile.read(path, limit: limit), as: UTF8.self)
         guard let signer = LogSigner(file: text) else {
-            throw NodeFailure("\(path) is not a signing key. \(DamageAdvice.forLogKey)")
+            throw NodeFailure("\(path) is not a signing key")
         }
         return signer
     }

@@ -7,7 +7,6 @@ import Gateway
 import Linux
 import Records
 import Replica
-import SegmentInspection
 import SegmentLog
 import Server
 
@@ -23,7 +22,8 @@ enum ServerCommands {
     static func initializeCluster(_ arguments: Arguments) throws {
         let genesisPath = try required(arguments, "genesis")
         let tokenPath = try required(arguments, "admin-token-file")
-        for path in [genesisPath, tokenPath] where SmallFile.exists(path) {
+        for path in [genesisPath, tokenPath, LogKeyFile.path(beside: genesisPath)]
+        where SmallFile.exists(path) {
             throw NodeFailure(
                 "\(path) already exists: choose another path for the new cluster")
         }
@@ -69,7 +69,13 @@ enum ServerCommands {
     // MARK: node
 
     static func runNode(_ arguments: Arguments) throws {
-        var configuration = NodeConfiguration(directory: try required(arguments, "data"))
+        let directory = try required(arguments, "data")
+        try StartCheck.prepareNode(directory)
+        try StartCheck.advising(on: directory) { try runNode(in: directory, arguments) }
+    }
+
+    private static func runNode(in directory: String, _ arguments: Arguments) throws {
+        var configuration = NodeConfiguration(directory: directory)
         configuration.listen = arguments.value("listen")
         configuration.addresses = try arguments.value("nodes").map(Founding.members) ?? []
         configuration.settings = try replicaSettings(arguments)
@@ -314,37 +320,8 @@ enum ServerCommands {
         let directory = try required(arguments, "data")
         let genesisPath = directory + "/genesis"
         let tokenPath = directory + "/admin-token"
-        try SmallFile.createDirectory(directory)
-        let isNew = !SmallFile.exists(genesisPath)
-        // A restored directory is the node's own.
-        let founded = [directory, directory + "/node"].first { SmallFile.exists($0 + "/identity") }
-        let data =
-            founded ?? (InspectedDirectory.holdsLog(directory) ? directory : directory + "/node")
-        let isFounded = founded != nil || NodeDirectory.hasSegments(data)
-        if founded == nil, InspectedDirectory.holdsBackup(directory) {
-            throw NodeFailure(
-                "\(directory) is a backup: make a data directory of it with `daybook restore`")
-        } else if isFounded, let fault = GenesisFile.fault(at: genesisPath) {
-            // A new genesis would not fit the events.
-            throw NodeFailure(
-                "\(genesisPath) is \(fault). Nothing was changed. Put a good copy back if you have "
-                    + "one. Otherwise: \(DamageAdvice.copying(data))")
-        } else if isNew {
-            let member = Member(id: NodeID(1), address: "127.0.0.1:7401")
-            _ = try Founding.writeCluster([member], genesis: genesisPath, token: tokenPath)
-        }
-        let (entry, genesis) = try Founding.readGenesis(genesisPath)
-        if !isFounded {
-            try GenesisFile(reading: genesisPath).requireEmptyStart(genesisPath)
-            try NodeDirectory.found(
-                data, genesis: entry, node: NodeID(1), incarnation: Identifier.random())
-            try LogKeyFile.copy(beside: genesisPath, to: data)
-            if !isNew {
-                ServerLog.announce(
-                    "daybook: warning: \(data) was missing, so this server starts with no events. "
-                        + "If it had any, stop it and restore a backup\n")
-            }
-        }
+        let data = try StartCheck.prepareServe(directory, isDemo: isDemo)
+        let (_, genesis) = try Founding.readGenesis(genesisPath)
         var gatewayConfiguration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: genesis.members)
         gatewayConfiguration.share(descriptors: try Process.raiseDescriptorLimit())
@@ -358,17 +335,21 @@ enum ServerCommands {
         nodeConfiguration.inProcess = true
         nodeConfiguration.tokenCheck = greeting?.makeTokenCheck()
         nodeConfiguration.settings = try replicaSettings(arguments)
-        nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
         let files = try webFiles(arguments)
-        try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) { port, stopper, renewer in
-            try signals.stop(stopper)
-            renew(files, signals, renewer)
-            // Closing the terminal ends a demo.
-            if isDemo { signals.onHangUp(stopper) }
-            if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
-            Supervisor.present.ready("listens on \(listenAddress(arguments))")
-            let host = reachableHost(of: listenAddress(arguments))
-            try ready("\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
+        try StartCheck.advising(on: directory) {
+            nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
+            try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) {
+                port, stopper, renewer in
+                try signals.stop(stopper)
+                renew(files, signals, renewer)
+                // Closing the terminal ends a demo.
+                if isDemo { signals.onHangUp(stopper) }
+                if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
+                Supervisor.present.ready("listens on \(listenAddress(arguments))")
+                let host = reachableHost(of: listenAddress(arguments))
+                try ready(
+                    "\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
+            }
         }
     }
 

@@ -2,7 +2,6 @@ import Bytes
 import ClientCommands
 import Crypto
 import Linux
-import SegmentLog
 import Server
 
 /// `daybook target create-key`, and the flag that names such a key.
@@ -39,11 +38,8 @@ enum TargetKeyCommand {
         return ShellWord.quoted(directory.map { "\($0)/\(name)" } ?? genesis)
     }
 
-    /// Beside the genesis, but never in a node's data directory, which has the ciphertexts.
     static func standardFile(genesis: String) -> TargetKeyFile {
-        let directory = SmallFile.parent(of: genesis)
-        return SmallFile.exists("\(directory)/\(FileName.identity)")
-            ? TargetKeyFile(outside: directory) : TargetKeyFile(beside: genesis)
+        TargetKeyFile(path: TargetKeyPath.standard(genesis: genesis))
     }
 
     private static func create(_ arguments: Arguments) throws -> ExitCode {

@@ -1,6 +1,7 @@
 """Nightly backups on ordinary targets: missing mounts, other programs' files, tars, wrong clocks."""
 
 import io
+import json
 import os
 import re
 import shlex
@@ -191,11 +192,12 @@ class TestCopies:
             shutil.rmtree(scratch / "new")
             assert list(scratch.iterdir()) == []
 
-    def test_a_newest_backup_without_its_marker_is_not_passed_over(self, scratch, box, nightly):
+    def test_a_newest_backup_without_its_marker_is_not_passed_over(self, box, nightly):
         copy = box.fresh("copy", nightly)
         (dated(copy)[-1] / "backup").unlink()
-        box.run("verify", copy).expect(1)
-        box.run("restore", copy, "--data", scratch / "new").expect(4, "neither a complete backup")
+        box.run("verify", copy).expect(1, f"{dated(copy)[-1]}/backup is missing")
+        size = json.loads((dated(nightly)[-1] / "backup").read_text())["next_sequence"]
+        box.run("restore", copy, "--data", box.fresh("new")).expect(0, f"with the {size} events")
 
     def test_a_tar_that_is_cut_off_or_has_two_backups_is_refused(self, scratch, box, nightly, tar):
         """A tar that is cut off or has two backups is refused; none writes elsewhere."""

@@ -1,8 +1,6 @@
 """What `verify`, `init node` and a start say about a directory that they cannot use."""
 
-import re
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -21,31 +19,6 @@ def stopped(start_cluster):
     until(lambda: list(server.files().glob("*.index")), 60, "an index table is written")
     server.stop()
     return server
-
-
-def damage(server, pattern):
-    path = max(server.files().glob(pattern))
-    flip(path, path.stat().st_size // 2)
-
-
-def test_verify_advises_no_restore_for_files_without_events(stopped):
-    def advice():
-        return daybook("verify", stopped.data(), code=1).stdout.splitlines()[-1]
-
-    for pattern in ("*.index", "*.places", "tree.0", "tree"):
-        damage(stopped, pattern)
-        assert "delete them" in advice(), pattern
-        for row in daybook("verify", stopped.data(), "--json", code=1).rows:
-            if not row["ok"]:
-                (stopped.data() / row["file"]).unlink()
-        stopped.start()
-        stopped.until_ready()
-        assert "run-599" in stopped.run("search", "--limit", "1").stdout
-        until(lambda: (stopped.files() / "tree").exists(), 60, "the tree is built")
-        stopped.stop()
-        daybook("verify", stopped.data())
-    damage(stopped, "*.state")
-    assert "restart Daybook" in advice() and "restore" not in advice()
 
 
 @pytest.mark.parametrize(
@@ -69,29 +42,6 @@ def advices(server, starts):
     return [" ".join(daybook(*command, code=code).output.split()) for command, code in commands]
 
 
-@pytest.mark.parametrize("harm", [Path.unlink, lambda path: path.write_bytes(b"junk")], ids=["lost", "damaged"])
-@pytest.mark.parametrize("name", ["vote", "persist", "identity"])
-def test_intact_events_are_copied_before_a_backup_is_advised(stopped, tmp_path, name, harm):
-    harm(stopped.files() / name)
-    for number, said in enumerate(advices(stopped, starts=False)):
-        source = re.search(r"`daybook restore (\S+) --data NEW --keep-tokens`", said)[1]
-        new = tmp_path / f"new-{number}"
-        restored = daybook("restore", source, "--data", new, "--keep-tokens").output
-        assert int(re.search(r"with the (\d+) events", restored)[1]) >= 600
-        assert "cannot be read" not in " ".join(restored.split())
-
-
-@pytest.mark.parametrize(
-    ("name", "copy", "starts"), [("manifest.0", "manifest.1", True), ("tlog-key", "../genesis.tlog-key", False)]
-)
-def test_a_file_with_a_good_copy_is_replaced_by_it(stopped, name, copy, starts):
-    (stopped.files() / name).write_bytes(b"junk")
-    for said in advices(stopped, starts):
-        assert f"eplace {name} with a copy" in said and Path(copy).name in said and "backup" not in said
-    shutil.copy(stopped.files() / copy, stopped.files() / name)
-    daybook("verify", stopped.data())
-
-
 def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     stopped.start()
     stopped.until_ready()
@@ -102,7 +52,7 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     first = min(stopped.files().glob("0*.segment"))
     flip(first, 8)
     for said in advices(stopped, starts=True):
-        assert f"replace {first.name} with the file of that name from a backup" in said
+        assert f"If a backup has a file named {first.name}, nothing is lost" in said
     shutil.copy(tmp_path / "backup" / first.name, first)
     daybook("verify", stopped.data())
     stopped.start()
@@ -122,7 +72,7 @@ def test_a_restore_says_what_the_last_segment_lacks(stopped, tmp_path, harm, wor
     stopped.stop()
     harm(max(stopped.files().glob("0*.segment")))
     for said in advices(stopped, starts=False):
-        assert "--data NEW --keep-tokens" in said
+        assert "--replace --keep-tokens --drop-damaged" in said
     done = daybook("restore", stopped.data(), "--data", tmp_path / "new", "--drop-damaged", "--json").json
     assert words in done["damage"]
 
@@ -151,13 +101,6 @@ def test_doctor_expects_no_genesis_beside_the_folder_of_a_cluster_node(stopped):
 def test_serve_does_not_start_empty_among_dated_backups(start_cluster, tmp_path):
     start_cluster(serve=True).run("backup", tmp_path / "nightly", "--keep", "2")
     assert "is a backup" in daybook("serve", "--data", tmp_path / "nightly", "--listen", "127.0.0.1:0", code=4).output
-
-
-def test_doctor_finds_a_lost_signing_key(stopped):
-    (stopped.files() / "tlog-key").unlink()
-    (finding,) = daybook("doctor", stopped.data(), "--json", code=1).json["findings"]
-    subprocess.run(finding["command"], shell=True, check=True)
-    daybook("doctor", stopped.data())
 
 
 def test_a_damaged_genesis_is_not_made_anew(stopped):

@@ -126,7 +126,7 @@ class TestDirectories:
         flip(first, 8)
         finding = findings_in(copy, code=1)["files-damaged"]
         assert str(first) in finding["problem"]
-        daybook(*advice(finding), code=1)
+        assert "from its peers" in finding["meaning"]
         flip(first, 8)
         os.chmod(first, 0o400)
         assert list(findings_in(copy, code=1)) == ["mode-wrong"]
@@ -151,7 +151,7 @@ class TestDirectories:
         foreign = start_cluster(serve=True)
         foreign.stop()
         assert "cluster-foreign" in findings(cluster, foreign.data(), code=1)
-        assert "neither a node's directory nor a backup" in daybook("doctor", scratch, code=4).output
+        assert "not a data directory or a backup" in daybook("doctor", scratch, code=4).output
 
 
 @pytest.mark.cluster(nodes=1)
@@ -311,7 +311,7 @@ class TestLosses:
 
 
 @pytest.mark.cluster(serve=True)
-def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
+def test_serve_says_what_a_careless_cleanup_did(cluster):
     cluster.append([event("kept")])
     cluster.stop()
     data = cluster.data()
@@ -321,19 +321,3 @@ def test_serve_says_what_a_careless_cleanup_did(cluster, scratch):
     assert "Move it out" in daybook(*serve, code=4).output
     advice = daybook("doctor", data, code=1).output
     assert "Move it out" in advice and "backup" not in advice
-    stray.unlink()
-    (data / "genesis").rename(scratch / "genesis")
-    # The advice works for the directory of `serve`, and again for the restored one, which also records its restore.
-    for old, new, events in (data, scratch / "new", "1 event"), (scratch / "new", scratch / "newer", "2 events"):
-        (old / "genesis").unlink(missing_ok=True)
-        assert "genesis is missing" in daybook("doctor", old, code=1).output
-        token = (old / "admin-token").read_text()
-        advice = daybook("serve", "--data", old, "--listen", "127.0.0.1:0", code=4).output
-        assert not (old / "genesis").exists() and (old / "admin-token").read_text() == token
-        words = advice.split("`")[1].split()[1:]
-        assert "--keep-tokens" in words
-        assert events in daybook(*(new if word == "NEW" else word for word in words)).output
-    (scratch / "genesis").rename(data / "genesis")
-    shutil.rmtree(data / "node")
-    cluster.start(1)
-    until(lambda: "starts with no events" in cluster.log(1), 30, "the warning")

@@ -12,13 +12,6 @@ package struct TargetKeyFile: Sendable {
     /// Where gateways look for it by default.
     package init(beside genesis: String) { path = "\(genesis).target-key" }
 
-    /// The default for a genesis that lies in a node's data directory: `DIRECTORY.target-key`.
-    package init(outside directory: String) {
-        var name = (try? Paths.resolved(directory)) ?? directory
-        while name.hasSuffix("/") { name.removeLast() }
-        self.init(beside: name)
-    }
-
     package var exists: Bool { SmallFile.exists(path) }
 
     package func read() throws -> SecretKey {

@@ -1,0 +1,238 @@
+import Bytes
+import Linux
+import Records
+import Restoration
+import RevisionTables
+import SegmentInspection
+import SegmentLog
+import Transparency
+import TreeFiles
+
+/// Chooses the repair of damaged files that keeps the most events. A backup lacks the newest ones,
+/// so restoring it comes last.
+struct DamageAdvice {
+    private let directory: StoreDirectory
+    private let checks: FileChecks
+    private let files: SegmentFiles
+    private let setup: StoredSetup?
+    private let isInUse: Bool
+
+    init(_ directory: StoreDirectory, _ checks: FileChecks, _ setup: StoredSetup?, isInUse: Bool)
+        throws(DiskError)
+    {
+        self.directory = directory
+        self.checks = checks
+        self.setup = setup
+        self.isInUse = isInUse
+        files = try SegmentFiles(disk: directory.disk)
+    }
+
+    static func replacement(of root: String, from source: String) -> String {
+        "daybook restore \(ShellWord.quoted(source)) --data \(ShellWord.quoted(root)) --replace "
+            + "--keep-tokens"
+    }
+
+    /// A command that makes a new file, off any bad block, for the owner of its directory.
+    static func copy(_ source: String, to path: String) -> String {
+        let target = ShellWord.quoted(path)
+        return "install -m 600 \(ShellWord.quoted(source)) \(target) && chown "
+            + "--reference=\(ShellWord.quoted(SmallFile.parent(of: path))) \(target)"
+    }
+
+    func problems() -> [StoreProblem] {
+        let damaged = checks.damaged
+        if directory.isBackup { return damaged.isEmpty ? [] : [forBackup(damaged)] }
+        // A renamed segment also looks like a lost one, so nothing is given up before this is settled.
+        if let stray = damaged.first(where: \.isStray) { return [forStray(stray.file)] }
+        let groups = Dictionary(grouping: damaged, by: remedy)
+        let (own, shared) = (groups[.refound] ?? [], groups[.fetch] ?? [])
+        let genesis = KeyChecks(directory).genesisFault
+        let minor = [groups[.rebuild].map(forDerived), groups[.copy].map(forManifest), forLeftover]
+            .compactMap(\.self)
+        guard genesis != nil || !own.isEmpty || !shared.isEmpty else { return minor }
+        let members = setup?.members ?? []
+        let problem = own.isEmpty && shared.isEmpty ? genesis ?? "" : describe(own + shared)
+        let name =
+            own.contains { $0.file == FileName.identity } ? "identity-missing" : "files-damaged"
+        let advice: (meaning: String, command: String)
+        if members.count > 1 || members.isEmpty && directory.serveRoot == nil {
+            if own.isEmpty, shared.isEmpty { return minor }
+            let peers = PeerAdvice(directory: directory, members: members)
+            advice = own.isEmpty && !isEdited ? peers.fetch(isAtStart: !opens) : peers.rejoin
+        } else {
+            advice = withoutPeers(shared, canRun: own.isEmpty && genesis == nil, members.first)
+        }
+        // Index and tree help to salvage damaged segments, so nobody is told to remove them now.
+        return [
+            StoreProblem(
+                .failure, name: name, problem, meaning: advice.meaning, command: advice.command)
+        ]
+    }
+
+    /// False if recovery is known to stop.
+    private var opens: Bool {
+        if case .failure = checks.recovery { false } else { true }
+    }
+
+    /// Whether segments with valid checksums contradict the tree or the removal records.
+    private var isEdited: Bool {
+        guard let validation = checks.validation else { return false }
+        return checks.damaged.contains(where: validation.reports.contains)
+    }
+
+    private func remedy(for report: FileReport) -> StoredFile.Remedy? {
+        if case .failure(.corrupt(report.file, _, _)) = checks.recovery { return .refound }
+        if case .failure(.foreign) = checks.recovery { return .refound }
+        // Recovery cuts off a write that was never acknowledged, and whatever follows it.
+        if case .success = checks.recovery, !isEdited,
+            files.segment(named: report.file)?.isLast == true
+        {
+            return nil
+        }
+        let remedy = StoredFile(named: report.file)?.remedy
+        return remedy == .copy && files.manifest == nil ? .refound : remedy
+    }
+
+    private func describe(_ reports: [FileReport]) -> String {
+        guard let first = reports.first else { return "" }
+        let reason = first.damage.first.map { SegmentVerifyCommand.text($0) } ?? ""
+        let count = Set(reports.map(\.file)).count
+        return "\(directory.tar ?? directory.disk.path)/\(first.file) is "
+            + (first.damage.first?.reason == LogDefect.missing.text
+                ? "missing" : "damaged (\(reason))")
+            + (count > 1 ? ", and \(count - 1) more." : ".")
+    }
+
+    private func words(_ names: [String]) -> String {
+        names.map { ShellWord.quoted(directory.file($0)) }.joined(separator: " ")
+    }
+
+    // MARK: Files without events
+
+    private func forStray(_ name: String) -> StoreProblem {
+        StoreProblem(
+            .failure, "\(directory.file(name)) is not one of Daybook's files.",
+            meaning:
+                "Daybook does not start beside it. Move it out of the directory, or give it back "
+                + "its name if it was renamed.",
+            command: "ls -l \(ShellWord.quoted(directory.disk.path))")
+    }
+
+    private func forDerived(_ reports: [FileReport]) -> StoreProblem {
+        let names = reports.map(\.file)
+        // The head makes a node trust the tree's other files.
+        let head = names.contains(where: FileName.isTree) ? [FileName.treeHead] : []
+        return StoreProblem(
+            .note, describe(reports),
+            meaning:
+                "No event is affected, and Daybook makes such files again. Stop Daybook, delete "
+                + "them, and start it.", command: "rm -f \(words(Set(names + head).sorted()))")
+    }
+
+    private func forManifest(_ reports: [FileReport]) -> StoreProblem {
+        let copy = reports.contains { $0.file == FileName.manifest(0) } ? 0 : 1
+        return StoreProblem(
+            .failure, describe(reports),
+            meaning:
+                "No event is affected. Stop Daybook, and replace the file with its other copy.",
+            command: Self.copy(
+                directory.file(FileName.manifest(1 - copy)),
+                to: directory.file(FileName.manifest(copy))))
+    }
+
+    /// An older generation of an archived segment. A running node removes its own.
+    private var forLeftover: StoreProblem? {
+        let old = files.others.filter { name in
+            guard let place = FileName.segment(named: name) else { return false }
+            let current = files.segments.last { $0.firstIndex <= place.firstIndex }
+            return place.generation < current?.generation ?? 0
+        }
+        guard !isInUse, let first = old.first else { return nil }
+        return StoreProblem(
+            .note, "\(directory.file(first)) was replaced by a compaction or an erasure.",
+            meaning: "It is no part of the log, and may hold erased text.",
+            command: "rm \(words(old))")
+    }
+
+    // MARK: Events without another copy
+
+    /// How many events a restore would lose, and the flag that it needs; nil if it cannot work.
+    private var loss: (text: String, flag: String)? {
+        guard let loss = setup?.loss else { return nil }
+        guard !loss.isEmpty else { return ("All events are readable.", "") }
+        return ("\(loss.summary).", " --drop-damaged")
+    }
+
+    private func withoutPeers(
+        _ segments: [FileReport], canRun: Bool, _ member: Member?
+    ) -> (meaning: String, command: String) {
+        let root = directory.serveRoot ?? directory.home
+        guard !isEdited, let loss else {
+            return (
+                (isEdited ? "Its checksums are valid, so it may have been edited. " : "")
+                    + "Stop Daybook, and restore your newest backup, with its path in place of "
+                    + "BACKUP. The present files are set aside.",
+                Self.replacement(of: root, from: "BACKUP")
+            )
+        }
+        let archived = segments.compactMap { files.segment(named: $0.file)?.descriptor }
+        var meaning = loss.text
+        if let first = archived.first {
+            meaning +=
+                " If a backup has a file named \(first.file), nothing is lost: stop Daybook, and "
+                + "replace the damaged file with that one. Otherwise"
+        } else if KeyChecks(directory).genesisFault != nil {
+            meaning += " Put a copy of the genesis back if you have one. Otherwise"
+        } else {
+            meaning += " To go on,"
+        }
+        if canRun, archived.count == segments.count, isInUse || starts(without: archived) {
+            let token = ShellWord.quoted("\(root)/\(StoredFile.tokenName)")
+            return (
+                meaning + " give up the unreadable part for good, while Daybook runs.",
+                "daybook compact --policy drop-damaged --wait"
+                    + (directory.serveRoot == nil ? "" : " --token-file \(token)")
+            )
+        }
+        meaning +=
+            " stop Daybook, copy the readable events to a new log, and start it. The present files "
+            + "are set aside, and the new log has a new signing key."
+        var command = Self.replacement(of: root, from: root) + loss.flag
+        if directory.serveRoot == nil, let member {
+            meaning += " The node then needs --data \(root)/node, and gateways \(root)/genesis."
+            command += " --members \(ShellWord.quoted("1=\(member.address)"))"
+        }
+        return (meaning, command)
+    }
+
+    /// Whether state, index and tree cover the segments, so that a start need not read them.
+    private func starts(without segments: [SegmentDescriptor]) -> Bool {
+        guard case .success(let recovered) = checks.recovery, let state = recovered.state,
+            !checks.damaged.contains(where: { remedy(for: $0) == .rebuild }),
+            let setup, setup.rules >= .v5
+        else { return false }
+        let hashed = (try? EventHashes.storedRoot(on: directory.disk))?.size ?? 0
+        let indexed = ((try? directory.disk.list()) ?? []).compactMap { TableName($0)?.sequences }
+        return segments.allSatisfy { segment in
+            segment.lastIndex <= state.seal && segment.nextSequence.value <= hashed
+                && indexed.contains { $0.contains(segment.firstSequence) }
+        }
+    }
+
+    private func forBackup(_ reports: [FileReport]) -> StoreProblem {
+        let parent = SmallFile.parent(of: directory.disk.path)
+        let renewal =
+            Generations.newest(in: parent) == nil
+            ? "\(directory.tar == nil ? ShellWord.quoted(directory.path) : "BACKUP") --verify"
+            : "\(ShellWord.quoted(parent)) --keep \(Generations.list(parent).count + 1)"
+        let restore = (isEdited ? nil : loss).map {
+            "\($0.text) If the server is lost, restore with "
+                + "`\(Self.replacement(of: "DIR", from: directory.tar ?? directory.path))\($0.flag)`."
+        }
+        return StoreProblem(
+            .failure, describe(reports),
+            meaning: (restore ?? "If the server is lost, restore another backup.")
+                + " If it runs, copy the damaged files again.", command: "daybook backup \(renewal)"
+        )
+    }
+}

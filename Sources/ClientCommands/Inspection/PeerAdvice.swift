@@ -1,0 +1,51 @@
+import Bytes
+import Linux
+import Records
+import SegmentLog
+
+/// The repairs of a node that has peers to copy from.
+struct PeerAdvice {
+    let directory: StoreDirectory
+    /// Empty if the log no longer names them.
+    let members: [Member]
+
+    private var path: String { ShellWord.quoted(directory.disk.path) }
+
+    /// `isAtStart`: a start meets the damage by itself. Elsewhere the scrubber has to find it.
+    func fetch(isAtStart: Bool) -> (meaning: String, command: String) {
+        let meaning =
+            "The node fetches the damaged part from its peers, which must be running. Restart it "
+            + "with its usual user and settings"
+        guard !isAtStart else { return (meaning + ".", "daybook node --data \(path)") }
+        return (
+            meaning + ", and let it check all its files at once. For the service, put "
+                + "DAYBOOK_SCRUB_PERIOD_S=1 into /etc/daybook/node.conf. Remove that setting when "
+                + "this check passes.", "daybook node --data \(path) --scrub-period-s 1"
+        )
+    }
+
+    var rejoin: (meaning: String, command: String) {
+        let node = directory.identity?.nodeID
+        let address = members.first { $0.id == node }?.address
+        let genesis = KeyChecks(directory).nearbyGenesis
+        let id = node.map { "\($0)" } ?? "ID"
+        let steps = [
+            "daybook member remove \(id)", "old=\(path)/set-aside-$(date -u +%Y-%m-%dT%H%M%SZ)",
+            "mkdir \"$old\"",
+            "find \(path)/ -maxdepth 1 -type f ! -name \(FileName.logKey) ! -name 'genesis*' "
+                + "! -name \(StoredFile.tokenName) -exec mv -t \"$old\" {} +",
+            "daybook init node --join --node \(id) --genesis \(ShellWord.quoted(genesis ?? "GENESIS")) "
+                + "--data \(path)", "chown -RH --reference=\(path) \(path)",
+            "daybook member add \(id) --address \(ShellWord.quoted(address ?? "HOST:PORT"))",
+        ]
+        return (
+            "Never copy this node's own files from another node. Stop it, and let it join its cluster "
+                + "again with its present files set aside. Then start it, and run `daybook member "
+                + "promote \(id)`."
+                + (address == nil ? " `daybook member list` shows its ID and HOST:PORT." : "")
+                + (genesis == nil ? " GENESIS stands for the cluster's genesis file." : "")
+                + " If the other nodes are no majority, `daybook restore` makes a new cluster from "
+                + "this directory instead.", steps.joined(separator: " && ")
+        )
+    }
+}

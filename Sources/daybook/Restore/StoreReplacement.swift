@@ -1,0 +1,102 @@
+import Bytes
+import ClientCommands
+import Linux
+import SegmentLog
+
+// Invariants:
+// - the old store is not touched before the new one is complete, and none of its files is deleted
+// - after a crash, `serve` finds the old store, the new one, or refuses; it never starts empty
+
+/// `restore --replace`: builds a store in the layout of `serve`, and puts it in place of the old one.
+final class StoreReplacement {
+    /// The files beside the folder `node` that belong to one log. Target key and certificates stay.
+    private static let companions: [String] = [
+        StoredFile.tokenName, StoredFile.keyCopyName, StoredFile.genesisName,
+    ]
+
+    /// The directory that `serve --data` names.
+    let root: String
+    private let old: StoreDirectory?
+    private var lock: FileLock?
+    private var isBuilding: Bool = false
+
+    /// The directory in which the new log and its companions are made.
+    var staging: String { "\(root)/\(StoredFile.stagingFolder)" }
+    private var node: String { "\(root)/\(StoredFile.nodeFolder)" }
+
+    /// The place of the old store's target key.
+    var oldTargetKey: String {
+        TargetKeyPath.standard(genesis: "\(root)/\(StoredFile.genesisName)")
+    }
+
+    init(_ data: String) throws {
+        switch try StoreLayout(data) {
+        case .missing(let problem) where problem.isUnmounted:
+            throw CommandFailure(.local, problem.text)
+        case .new, .missing: (old, root) = (nil, data)
+        case .found(let found): (old, root) = (found, found.home)
+        }
+        guard old?.isBackup != true else {
+            throw CommandFailure(.local, "\(data) is a backup: give --data the server's directory")
+        }
+        guard let target = try? Paths.resolved(node),
+            try target != Paths.resolved(root) + "/\(StoredFile.nodeFolder)"
+                || BackupLocation.isMountPoint(node)
+        else { return }
+        throw CommandFailure(
+            .local,
+            "\(node) is a link or a mount point, which --replace cannot move: restore into a new "
+                + "directory on that disk, and start Daybook on it")
+    }
+
+    /// Keeps a server off the old store, and removes what an interrupted attempt left.
+    func begin(from source: RestoreSource) throws {
+        guard !Links.areSame(staging, source.directory.disk.path) else {
+            throw CommandFailure(.local, "\(staging) is an unfinished restore: use its source")
+        }
+        if let old, !Links.areSame(old.disk.path, source.directory.disk.path) {
+            lock = try RestoreSource.lock(old)
+        }
+        if SmallFile.exists(staging) { try Links.removeTree(staging) }
+        isBuilding = true
+    }
+
+    /// Removes the new store, unless `install` has begun.
+    func discard() {
+        if isBuilding { try? Links.removeTree(staging) }
+    }
+
+    /// Returns where the old store is now; nil if there was none. Durable on return.
+    func install(owner: FileOwner?) throws(SystemError) -> String? {
+        isBuilding = false
+        let aside = try setAside(owner: owner)
+        for name in Self.companions where SmallFile.exists("\(staging)/\(name)") {
+            try Links.rename("\(staging)/\(name)", to: "\(root)/\(name)")
+        }
+        try Links.rename(staging, to: node)
+        return aside
+    }
+
+    private func setAside(owner: FileOwner?) throws(SystemError) -> String? {
+        let present = try SmallFile.names(in: root)
+        // A restore without --replace puts the log's files into the directory itself.
+        let loose = present.filter {
+            let kind = StoredFile(named: $0)
+            return kind != .setAside && kind?.belongs(in: .node) == true
+        }
+        let others = ([StoredFile.nodeFolder, StoredFile.newGenesisName] + Self.companions)
+            .filter(present.contains)
+        guard !loose.isEmpty || !others.isEmpty else { return nil }
+        let aside = "\(root)/\(SetAsideStore.unusedName(in: root))"
+        try SmallFile.createDirectory(aside)
+        try owner?.take(file: aside)
+        // With links, one of the two directories has the whole log at every moment.
+        for name in loose { try? Links.link("\(root)/\(name)", as: "\(aside)/\(name)") }
+        for name in others + loose {
+            try Links.rename("\(root)/\(name)", to: "\(aside)/\(name)")
+            // Renaming a file onto its own link leaves both names.
+            if SmallFile.exists("\(root)/\(name)") { try Links.remove("\(root)/\(name)") }
+        }
+        return aside
+    }
+}

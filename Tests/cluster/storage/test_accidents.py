@@ -1,0 +1,171 @@
+"""Each kind of stored file meets each kind of accident. The commands agree, and their remedy works."""
+
+import os
+import random
+import re
+import shlex
+import shutil
+
+import pytest
+from support.accident_site import ERASED, open_site, printed_commands
+from support.accidents import FAULTS, FILES, choose, harm
+from support.amounts import ROUND
+from support.harness import until
+from support.wire import event
+
+pytestmark = [pytest.mark.long, pytest.mark.skipif(os.geteuid() != 0, reason="only root can change owners")]
+
+# The remedies that need a running server.
+ONLINE = ("daybook compact", "daybook token reset", "daybook target update")
+
+
+def accidents(subject, step=1):
+    """Every `step`th fault of each kind of file runs by default, and the others with --long."""
+    cases = [
+        pytest.param(kind, fault, marks=[pytest.mark.long_only] if (row + column + ROUND) % step else [])
+        for row, kind in enumerate(FILES[subject])
+        for column, fault in enumerate(FAULTS)
+    ]
+    return pytest.mark.parametrize(("kind", "fault"), cases)
+
+
+@pytest.fixture(scope="module")
+def host():
+    with open_site(is_serve=True) as site:
+        yield site
+
+
+@pytest.fixture(scope="module")
+def three():
+    with open_site(is_serve=False) as site:
+        yield site
+
+
+def strike(site, directory, subject, kind, fault, rng):
+    site.reset()
+    rng = random.Random(f"{rng.random()} {ROUND} {subject} {kind} {fault}")
+    return harm(choose(directory, subject, kind, rng), kind, fault, rng)
+
+
+def consult(site, directory):
+    """Returns whether `doctor` and `verify` fail, their commands and their text. They must agree."""
+    doctor, verify = site.offline("doctor", directory, "--json"), site.offline("verify", directory)
+    print(verify.output.partition("not proven")[0])
+    assert doctor.returncode == verify.returncode in (0, 1), doctor.output
+    commands = [row["command"] for row in doctor.json["findings"]]
+    commands += printed_commands(" ".join(doctor.json["warnings"]))
+    assert commands == printed_commands(verify.stdout)
+    return doctor.returncode == 1, commands, verify.stdout
+
+
+def assert_serves(site, wanted, touched):
+    cluster = site.cluster
+    token = cluster.admin_token_file.read_text().strip()
+    found = site.events(token)
+    assert sorted(at for key, at in wanted.items() if key not in found and at not in touched) == []
+    assert found.keys() <= wanted.keys() and not {name for name, _ in found} & {*ERASED}
+    client = token if touched & site.administration else site.client_token
+    cluster.append([event("afterwards", application="planox2")], client)
+    shutil.rmtree(site.root / "next", ignore_errors=True)
+    site.shell(f"daybook backup {site.root}/next --verify")
+
+
+def follow_advice(site, data):
+    """Runs the first remedy until none is left, and leaves `serve` running."""
+    for _ in range(4):
+        site.cluster.stop()
+        fails, commands, _ = consult(site, data)
+        refusal = site.start_serve()
+        if refusal:
+            assert fails and commands[0] in printed_commands(refusal), refusal
+        if not commands:
+            return
+        if not commands[0].startswith(ONLINE):
+            site.cluster.stop()
+        site.shell(commands[0])
+    pytest.fail(f"the advice does not end: {commands}")
+
+
+def assert_restore_agrees(site, source, advice, touched):
+    """A plain restore refuses exactly if the inspection counts a loss, and counts the same."""
+    shutil.rmtree(site.root / "plain", ignore_errors=True)
+    plain = site.offline("restore", source, "--data", site.root / "plain")
+    assert plain.returncode in ((1,) if touched else (0, 1)), plain.output
+    if plain.returncode:
+        assert "--drop-damaged" in plain.stderr and "drop-damaged" in advice
+        assert set(re.findall(r"with \d+ events?", plain.stderr)) <= set(re.findall(r"with \d+ events?", advice))
+    else:
+        assert "--drop-damaged" not in advice
+
+
+@accidents("serve")
+def test_serve(host, rng, kind, fault):
+    data = host.cluster.data()
+    touched = strike(host, data, "serve", kind, fault, rng)
+    assert_restore_agrees(host, data, host.offline("verify", data).stdout, touched)
+    follow_advice(host, data)
+    assert_serves(host, host.stored, touched)
+
+
+@accidents("backup")
+def test_a_backup(host, rng, kind, fault):
+    touched = strike(host, host.backup, "backup", kind, fault, rng)
+    fails, commands, advice = consult(host, host.backup)
+    assert "is a backup" in host.offline("serve", "--data", host.backup, "--listen", "127.0.0.1:0", code=4).stderr
+    assert_restore_agrees(host, host.backup, advice, touched)
+    data = host.cluster.data()
+    restore = f"daybook restore {host.backup} --data DIR --replace --keep-tokens"
+    if fails:
+        restore = re.search(r"restore with `([^`]+)`", advice)[1]
+    host.shell(restore.replace("DIR", str(data)))
+    follow_advice(host, data)
+    assert_serves(host, host.backed_up, touched)
+    if commands:
+        # The other remedy, for a server that still runs.
+        host.backup.rename(host.root / "damaged")
+        host.reset()
+        shutil.rmtree(host.backup)
+        (host.root / "damaged").rename(host.backup)
+        assert host.start_serve() is None
+        host.shell(commands[0])
+        assert not consult(host, host.backup)[0]
+
+
+@accidents("node", step=3)
+def test_a_node(three, rng, kind, fault):
+    cluster, data = three.cluster, three.cluster.data(3)
+    strike(three, data, "node", kind, fault, rng)
+    _, commands, _ = consult(three, data)
+    for member in (1, 2, "a"):
+        cluster.start(member)
+    cluster.until_ready()
+    flags, rejoins = [], False
+    for command in commands:
+        if command.startswith("daybook node"):
+            flags = shlex.split(command)[4:]
+            continue
+        if "--join" in command:
+            rejoins, process = True, cluster.start(3)
+            assert process.wait(60) == 4 and command in printed_commands(process.said())
+        three.shell(re.sub(r"\bID\b", "3", command).replace("HOST:PORT", cluster.address(3)))
+    cluster.restart(3, *flags)
+    if rejoins:
+        until(lambda: cluster.run("member", "promote", "3", code=None).returncode == 0, 60, "node 3 votes", 0.2)
+    until(lambda: three.offline("verify", data).returncode == 0, 60, "node 3 is whole", 0.5)
+    cluster.make_leader(3)
+    assert_serves(three, three.stored, set())
+
+
+def test_every_file_of_a_real_store_is_known(host, three):
+    def unknown(directory):
+        return host.offline("doctor", directory, "--json", code=0).json["not_seen"]
+
+    host.reset()
+    three.reset()
+    stores = {"serve": host.cluster.data(), "backup": host.backup, "node": three.cluster.data(3)}
+    for subject, directory in stores.items():
+        assert unknown(directory) == []
+        pattern = "|".join(["node", *FILES[subject].values()])
+        assert [path for path in directory.rglob("*") if not re.fullmatch(pattern, path.name)] == []
+        (directory / "new-kind").touch()
+        assert "new-kind" in unknown(directory)[0]
