@@ -11,6 +11,11 @@ import TreeFiles
 /// Chooses the repair of damaged files that keeps the most events. A backup lacks the newest ones,
 /// so restoring it comes last.
 struct DamageAdvice {
+    static let scrubbing: String =
+        "To have that done now, restart it with its usual user and settings and the flag below; for "
+        + "a service, put DAYBOOK_SCRUB_PERIOD_S=1 into its file in /etc/daybook. Remove the "
+        + "setting when this check passes."
+
     private let directory: StoreDirectory
     private let checks: FileChecks
     private let files: SegmentFiles
@@ -47,8 +52,11 @@ struct DamageAdvice {
         let groups = Dictionary(grouping: damaged, by: remedy)
         let (own, shared) = (groups[.refound] ?? [], groups[.fetch] ?? [])
         let genesis = KeyChecks(directory).genesisFault
-        let minor = [groups[.rebuild].map(forDerived), groups[.copy].map(forManifest), forLeftover]
-            .compactMap(\.self)
+        let minor = [
+            groups[.rebuild].map(forDerived), groups[nil].map(forHarmless),
+            groups[.copy].map(forManifest), forLeftover,
+        ]
+        .compactMap(\.self)
         guard genesis != nil || !own.isEmpty || !shared.isEmpty else { return minor }
         let members = setup?.members ?? []
         let problem = own.isEmpty && shared.isEmpty ? genesis ?? "" : describe(own + shared)
@@ -80,6 +88,7 @@ struct DamageAdvice {
         return checks.damaged.contains(where: validation.reports.contains)
     }
 
+    /// nil if the node needs no help.
     private func remedy(for report: FileReport) -> StoredFile.Remedy? {
         if case .failure(.corrupt(report.file, _, _)) = checks.recovery { return .refound }
         if case .failure(.foreign) = checks.recovery { return .refound }
@@ -90,6 +99,7 @@ struct DamageAdvice {
             return nil
         }
         let remedy = StoredFile(named: report.file)?.remedy
+        if StoredFile(named: report.file) == .state, !directory.has(report.file) { return nil }
         return remedy == .copy && files.manifest == nil ? .refound : remedy
     }
 
@@ -116,6 +126,13 @@ struct DamageAdvice {
                 "Daybook does not start beside it. Move it out of the directory, or give it back "
                 + "its name if it was renamed.",
             command: "ls -l \(ShellWord.quoted(directory.disk.path))")
+    }
+
+    private func forHarmless(_ reports: [FileReport]) -> StoreProblem {
+        StoreProblem(
+            .note, describe(reports),
+            meaning: "No acknowledged event is affected, and Daybook repairs this while it runs.",
+            command: "")
     }
 
     private func forDerived(_ reports: [FileReport]) -> StoreProblem {
@@ -176,6 +193,15 @@ struct DamageAdvice {
             )
         }
         let archived = segments.compactMap { files.segment(named: $0.file)?.descriptor }
+        if canRun, loss.flag.isEmpty, segments.allSatisfy(hasOnlyTableDamage) {
+            let server =
+                directory.serveRoot.map { "serve --data \(ShellWord.quoted($0))" }
+                ?? "node --data \(ShellWord.quoted(directory.disk.path))"
+            return (
+                "\(loss.text) Daybook repairs the file within a week. \(Self.scrubbing)",
+                "daybook \(server) --scrub-period-s 1"
+            )
+        }
         var meaning = loss.text
         if let first = archived.first {
             meaning +=
@@ -203,6 +229,11 @@ struct DamageAdvice {
             command += " --members \(ShellWord.quoted("1=\(member.address)"))"
         }
         return (meaning, command)
+    }
+
+    /// A compressed segment has its header and its table of chunks twice.
+    private func hasOnlyTableDamage(_ report: FileReport) -> Bool {
+        report.damage.count == 1 && (try? directory.disk.tableDamage(of: report.file)) != nil
     }
 
     /// Whether state, index and tree cover the segments, so that a start need not read them.

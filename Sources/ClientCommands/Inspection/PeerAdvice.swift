@@ -13,15 +13,14 @@ struct PeerAdvice {
 
     /// `isAtStart`: a start meets the damage by itself. Elsewhere the scrubber has to find it.
     func fetch(isAtStart: Bool) -> (meaning: String, command: String) {
-        let meaning =
-            "The node fetches the damaged part from its peers, which must be running. Restart it "
-            + "with its usual user and settings"
-        guard !isAtStart else { return (meaning + ".", "daybook node --data \(path)") }
-        return (
-            meaning + ", and let it check all its files at once. For the service, put "
-                + "DAYBOOK_SCRUB_PERIOD_S=1 into /etc/daybook/node.conf. Remove that setting when "
-                + "this check passes.", "daybook node --data \(path) --scrub-period-s 1"
-        )
+        let meaning = "The node fetches the damaged part from its peers, which must be running,"
+        let command = "daybook node --data \(path)"
+        return isAtStart
+            ? ("\(meaning) when you start it with its usual user and settings.", command)
+            : (
+                "\(meaning) when it next reads it. \(DamageAdvice.scrubbing)",
+                "\(command) --scrub-period-s 1"
+            )
     }
 
     var rejoin: (meaning: String, command: String) {

@@ -19,6 +19,7 @@ package struct StoreProblem: Equatable {
     package let severity: Severity
     let finding: Finding
 
+    /// `command` is empty if Daybook needs no help.
     init(
         _ severity: Severity, name: String = "files-damaged", _ problem: String, meaning: String,
         command: String
@@ -30,7 +31,10 @@ package struct StoreProblem: Equatable {
     package var isUnmounted: Bool { finding.name == Self.unmountedName }
 
     /// The problem and its remedy in one line.
-    package var text: String { "\(finding.problem) \(finding.meaning) Run: `\(finding.command)`" }
+    package var text: String {
+        "\(finding.problem) \(finding.meaning)"
+            + (finding.command.isEmpty ? "" : " Run: `\(finding.command)`")
+    }
 
     static func unmounted(_ path: String, below mount: String) -> StoreProblem {
         StoreProblem(

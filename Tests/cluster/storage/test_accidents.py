@@ -70,6 +70,10 @@ def assert_serves(site, wanted, touched):
     site.shell(f"daybook backup {site.root}/next --verify")
 
 
+def until_whole(site, data):
+    until(lambda: site.offline("verify", data).returncode == 0, 60, "the files are repaired", 0.5)
+
+
 def follow_advice(site, data):
     """Runs the first remedy until none is left, and leaves `serve` running."""
     for _ in range(4):
@@ -80,6 +84,10 @@ def follow_advice(site, data):
             assert fails and commands[0] in printed_commands(refusal), refusal
         if not commands:
             return
+        if commands[0].startswith("daybook serve"):
+            site.cluster.restart(1, *shlex.split(commands[0])[4:])
+            until_whole(site, data)
+            continue
         if not commands[0].startswith(ONLINE):
             site.cluster.stop()
         site.shell(commands[0])
@@ -151,7 +159,7 @@ def test_a_node(three, rng, kind, fault):
     cluster.restart(3, *flags)
     if rejoins:
         until(lambda: cluster.run("member", "promote", "3", code=None).returncode == 0, 60, "node 3 votes", 0.2)
-    until(lambda: three.offline("verify", data).returncode == 0, 60, "node 3 is whole", 0.5)
+    until_whole(three, data)
     cluster.make_leader(3)
     assert_serves(three, three.stored, set())
 
