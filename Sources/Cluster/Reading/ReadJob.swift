@@ -203,10 +203,11 @@ package struct ReadJob: Sendable {
     }
 
     /// Appends the answer that what it reads is damaged.
-    package func appendDamaged(_ reason: String, to output: inout [UInt8]) {
+    /// `isLost`: no peer has supplied a good copy, so a reader may skip the damage.
+    package func appendDamaged(_ reason: String, isLost: Bool, to output: inout [UInt8]) {
         var head = head
         head.outcome = .damaged
-        head.next = damageEnd ?? .greatest
+        head.next = isLost ? damageEnd ?? .greatest : .greatest
         Frame.append(.rows, to: &output) { payload in
             head.append(to: &payload)
             payload.append(contentsOf: reason.utf8)

@@ -127,8 +127,10 @@ package struct Replica {
             archive.maintained(report, &log, &turn)
             integrity.noteRefusal(alteration, log, &turn)
         case .fetchedDiverges:
+            let source = archive.transfer?.source
             archive.maintained(report, &log, &turn)
-            if let leader = log.consensus.leader, leader != log.identity.nodeID {
+            // Another peer's files say nothing about the leader's log.
+            if let leader = log.consensus.leader, leader == source {
                 noteDivergence(Divergence(leader: leader, term: log.consensus.term), &turn)
             }
         case .scrubbed(_, _, _, _, let result):
@@ -166,7 +168,7 @@ package struct Replica {
                 }
                 log.disks.note(health.disk, of: peer, now: turn.now)
                 tree.note(health, of: peer)
-                resolveDivergence(by: health, of: peer, &turn)
+                if peer == divergentLeader { divergence?.agreed = health.agreed }
                 integrity.note(health, of: peer, now: turn.now)
                 signing.note(health, of: peer, &turn)
             case .probe: receive(try Probe(payload, bytes), from: peer, disk: disk, &turn)
@@ -174,8 +176,7 @@ package struct Replica {
                 log.placement.note(try FitnessReport(payload, bytes), of: peer, now: turn.now)
             case .tokenReset: receive(try TokenReset(payload, bytes), from: peer, disk: disk)
             case .sealRequest:
-                let position = try SealRequest(payload, bytes).through
-                if log.catalogue.archive.lastPosition < position { log.extendArchive(&turn) }
+                extendArchive(through: try SealRequest(payload, bytes).through, &turn)
             default: try receiveMessage(kind, payload, bytes, from: peer, &turn)
             }
         } catch {

@@ -48,7 +48,7 @@ final class CommitMarkThread {
             marks.waitAndTake(into: &waiting)
             guard let mark = waiting.compactMap(\.self).last else { continue }
             do {
-                try mark.store(on: DirectoryFiles(path: directory))
+                try mark.store(on: DirectoryDisk(path: directory))
                 isFailing = false
             } catch {
                 if !isFailing {

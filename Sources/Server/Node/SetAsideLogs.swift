@@ -48,13 +48,15 @@ enum SetAsideLogs {
     }
 
     private static func copyLog(of directory: String, to store: String) throws {
-        let disk = try DirectoryFiles(path: directory, isReadOnly: true)
+        let disk = try DirectoryDisk(path: directory, isReadOnly: true)
         let archived = Set(try Manifest.load(from: disk, SHA256())?.segments.map(\.file) ?? [])
         try SmallFile.createDirectory(store)
-        for name in try disk.list() where isNeededByRestore(name) {
+        for name in try disk.files.list() where isNeededByRestore(name) {
             let (old, new) = ("\(directory)/\(name)", "\(store)/\(name)")
             if archived.contains(name), (try? Links.link(old, as: new)) != nil { continue }
-            try Links.copy(old, to: new)
+            guard (try? Links.copy(old, to: new)) == nil else { continue }
+            // The kernel's copy stops at a bad block, and this read does not.
+            try SmallFile.writeDurably(new, try disk.contents(of: name) ?? [])
         }
         // This also syncs the directory, and so all the names.
         try DirectoryFiles(path: store).sync([FileName.identity])

@@ -175,6 +175,8 @@ package struct LogWriter<D: Disk> {
         let spares = PlantedBug.truncationSparesSealed.isPlanted && !plan.removed.isEmpty
         if let cut = plan.cut, !spares {
             let name = FileName.segment(cut.segment)
+            // A cut inside a bad block would overwrite the entries before it, and report success.
+            _ = try disk.readIntact(name, at: max(cut.byteCount - 1, 0), count: 1)
             try disk.resize(name, byteCount: cut.byteCount)
             try disk.writeZeros(to: name, from: cut.byteCount, upTo: settings.segmentBytes)
         }

@@ -45,7 +45,12 @@ struct TreeHead: Equatable {
 
     /// nil if it is missing or damaged.
     static func load(from disk: some Disk) throws(DiskError) -> TreeHead? {
-        try disk.smallFile(FileName.treeHead).flatMap { TreeHead($0.span) }
+        do throws(DiskError) {
+            return try disk.smallFile(FileName.treeHead).flatMap { TreeHead($0.span) }
+        } catch {
+            guard error.isUnreadable else { throw error }
+            return nil
+        }
     }
 
     var encoded: [UInt8] {

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from support import ports
+from support import bad_blocks, ports
 from support.cluster import TIMEOUT
 from support.harness import accepts, until
 from support.stored_files import flip_stored, holding
@@ -140,6 +140,18 @@ def test_the_repair_of_a_damaged_tail_keeps_committed_entries(cluster, scratch):
     cluster.start(1)
     recover(cluster, scratch, until_found(cluster, "log-set-aside"), is_damaged=True)
     assert lost - stored(cluster) == {"lost-11"}
+
+
+def test_a_log_with_a_bad_block_is_set_aside(cluster, scratch):
+    roll_back_majority(cluster, scratch)
+    start_majority(cluster)
+    segment = max(cluster.data(1).glob("0*.segment"))
+    lost = bad_blocks.make_unreadable(segment, segment.read_bytes().index(b"lost-11"))
+    intact = segment.read_bytes()[: lost.start]
+    cluster.start(1, environment=bad_blocks.environment())
+    until_found(cluster, "log-set-aside")
+    (copy,) = cluster.data(1).glob(f"set-aside-*/{segment.name}")
+    assert b"lost-0" in intact and copy.read_bytes().startswith(intact)
 
 
 def test_an_erasure_names_the_store_until_it_is_deleted(cluster, scratch):

@@ -185,7 +185,7 @@ extension Archive {
     ) {
         let job = failed.job.refreshed(log.catalogue)
         guard let place = log.catalogue.archive.place(holding: failed.index) else {
-            return answerDamaged(job, failed.reason, &turn)
+            return answerDamaged(job, failed.reason, isLost: log.peers.isEmpty, &turn)
         }
         let segment = log.catalogue.archive.segments[place]
         guard segment.generation == failed.generation else {
@@ -205,7 +205,7 @@ extension Archive {
         guard isRepairable, deadline > turn.now, job.retries < 8,
             parkedReads.count < ParkedRead.limit
         else {
-            return answerDamaged(job, reason, &turn)
+            return answerDamaged(job, reason, isLost: !isRepairable || deadline <= turn.now, &turn)
         }
         parkedReads.append(
             ParkedRead(job: job, segment: segment.firstIndex, reason: reason, deadline: deadline))
@@ -216,16 +216,16 @@ extension Archive {
             + "\(segment.firstSequence) to before \(segment.nextSequence): \(reason)"
     }
 
-    private func answerDamaged(_ job: ReadJob, _ reason: String, _ turn: inout Turn) {
+    private func answerDamaged(_ job: ReadJob, _ reason: String, isLost: Bool, _ turn: inout Turn) {
         if let part = job.intactPart { return turn.reads.append(part) }
-        turn.send(to: .client(job.client)) { job.appendDamaged(reason, to: &$0) }
+        turn.send(to: .client(job.client)) { job.appendDamaged(reason, isLost: isLost, to: &$0) }
     }
 
     /// Answers the reads that waited long enough.
     private mutating func endParkedReads(_ turn: inout Turn) {
         guard parkedReads.contains(where: { $0.deadline <= turn.now }) else { return }
         for read in parkedReads where read.deadline <= turn.now {
-            answerDamaged(read.job, read.reason, &turn)
+            answerDamaged(read.job, read.reason, isLost: true, &turn)
         }
         parkedReads.removeAll { $0.deadline <= turn.now }
     }

@@ -25,6 +25,8 @@ struct ArchiveTransfer {
 
     /// Who sent the newest hint; it is asked first.
     var leader: NodeID
+    /// The peer that sent the manifest.
+    var source: NodeID?
     var phase = Phase.manifest
     /// Events that the peer's archive has erased, and of which this node's index may have rows.
     var erased: [Sequence] = []
@@ -126,7 +128,7 @@ extension Archive {
         guard let (item, bytes) = fetcher.take(answer, from: peer, now: turn.now) else { return }
         let isRight =
             switch item {
-            case .manifest: takeManifest(bytes, log, &turn)
+            case .manifest: takeManifest(bytes, from: peer, log, &turn)
             case .stateTable(let seal): takeState(seal, bytes, log)
             case .chunkDigests(let name), .chunk(let name, _):
                 takePiece(of: name, item, bytes, log, &turn)
@@ -140,7 +142,7 @@ extension Archive {
     }
 
     private mutating func takeManifest(
-        _ bytes: [UInt8], _ log: ReplicatedLog, _ turn: inout Turn
+        _ bytes: [UInt8], from peer: NodeID, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> Bool {
         if case .manifest = outputs?.phase {
             return log.manifest(bytes).map { takeOutputs($0, log, &turn) } ?? false
@@ -153,6 +155,7 @@ extension Archive {
             return true
         }
         self.transfer?.phase = .state(manifest)
+        self.transfer?.source = peer
         // One that speaks an older version cannot send a long table.
         let peers = log.peers(askedFirst: transfer.leader)
         fetcher.want(

@@ -13,9 +13,13 @@ import Transparency
 // - it gives up its log only when that leader has a majority without it, and sets the log aside first
 
 /// A leader whose log contradicts this node's.
-struct Divergence: Equatable {
+struct Divergence {
     let leader: NodeID
     let term: Term
+    /// The majority's root, which a leader names only after it has committed an entry of its term.
+    var agreed: TreeRoot?
+
+    func isSame(as other: Divergence?) -> Bool { leader == other?.leader && term == other?.term }
 }
 
 extension ReplicatedLog {
@@ -76,22 +80,27 @@ extension Replica {
         default: return false
         }
         if isContradicted { noteDivergence(sender, &turn) }
-        return divergence == sender
+        guard sender.isSame(as: divergence) else { return false }
+        // This message shows that the peer still led in that term when it named the root.
+        if let root = divergence?.agreed, log.othersAreMajority, !archive.isSwapping {
+            tree.giveUpLog(for: root, &turn)
+        }
+        return true
     }
 
     mutating func noteDivergence(_ found: Divergence, _ turn: inout Turn) {
-        guard divergence != found else { return }
+        guard !found.isSame(as: divergence) else { return }
         divergence = found
         if !archive.isSwapping { archive.endTransfer(log) }
         turn.notices.append(.integrity(.diverged(leader: found.leader)))
         turn.hasNews = true
     }
 
-    /// A leader names a majority's root only after it has committed an entry of its own term.
-    mutating func resolveDivergence(by health: NodeHealth, of peer: NodeID, _ turn: inout Turn) {
-        guard peer == divergentLeader, let root = health.agreed, log.othersAreMajority,
-            !archive.isSwapping
-        else { return }
-        tree.giveUpLog(for: root, &turn)
+    /// A peer that replaces its log needs an archive that ends after `position`.
+    mutating func extendArchive(through position: LogPosition, _ turn: inout Turn) {
+        guard log.catalogue.archive.lastPosition < position else { return }
+        // Only a rollback puts a peer ahead of the leader. A new term passes it without many SEALs.
+        if log.serves, log.catalogue.lastPosition < position, handOver(&turn) { return }
+        log.extendArchive(&turn)
     }
 }
