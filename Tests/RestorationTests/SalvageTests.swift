@@ -57,7 +57,7 @@ struct SalvageTests {
     }
 
     private func check(_ copy: SimulatedDisk, without lost: Entry) throws {
-        let loss = try LogLoss(on: copy, isNode: true)
+        let loss = try ClosedLog(on: copy, isNode: true).loss
         #expect(loss.isEmpty == (lost.header.kind == .seal))
         #expect(loss.eventCount == UInt64(lost.header.recordCount) || !loss.isExact)
         #expect(loss.mayIncludeCommands || lost.header.kind != .erase)

@@ -1,4 +1,5 @@
 import Bytes
+import Crypto
 import Linux
 import Records
 import Restoration
@@ -53,7 +54,8 @@ struct DamageAdvice {
         let (own, shared) = (groups[.refound] ?? [], groups[.fetch] ?? [])
         let genesis = KeyChecks(directory).genesisFault
         let minor = [
-            groups[.rebuild].map(forDerived), groups[nil].map(forHarmless),
+            forLastState ?? groups[.rebuild].map(forDerived),
+            forLastState == nil ? groups[nil].map(forHarmless) : nil,
             groups[.copy].map(forManifest), forLeftover,
         ]
         .compactMap(\.self)
@@ -126,6 +128,23 @@ struct DamageAdvice {
                 "Daybook does not start beside it. Move it out of the directory, or give it back "
                 + "its name if it was renamed.",
             command: "ls -l \(ShellWord.quoted(directory.disk.path))")
+    }
+
+    /// A running node has the state in memory, and needs a table of it to start again.
+    private var forLastState: StoreProblem? {
+        let reports = checks.damaged.filter { StoredFile(named: $0.file) == .state }
+        guard isInUse, !reports.isEmpty, let manifest = files.manifest,
+            manifest.firstSegmentNeedingState != nil,
+            manifest.segments.suffix(StateTableFile.keptCount).allSatisfy({
+                (try? StateTableFile.load($0, from: directory.disk, SHA256())) == nil
+            })
+        else { return nil }
+        return StoreProblem(
+            .failure, describe(reports),
+            meaning:
+                "Do not stop Daybook: it cannot start without a state table. A backup makes it "
+                + "write a new one. BACKUP stands for a new directory.",
+            command: "daybook backup BACKUP")
     }
 
     private func forHarmless(_ reports: [FileReport]) -> StoreProblem {
@@ -203,10 +222,11 @@ struct DamageAdvice {
             )
         }
         var meaning = loss.text
-        if let first = archived.first {
+        if !archived.isEmpty {
             meaning +=
-                " If a backup has a file named \(first.file), nothing is lost: stop Daybook, and "
-                + "replace the damaged file with that one. Otherwise"
+                " First look for \(archived.prefix(5).map(\.file).joined(separator: ", "))"
+                + "\(archived.count > 5 ? " and the others" : "") in your backups: a file of the same "
+                + "name brings its events back. Stop Daybook, copy it here, and check again. Otherwise"
         } else if KeyChecks(directory).genesisFault != nil {
             meaning += " Put a copy of the genesis back if you have one. Otherwise"
         } else {

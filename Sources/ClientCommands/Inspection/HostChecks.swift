@@ -44,6 +44,9 @@ struct HostChecks {
     private func ownerModel(of root: String, isInUse: Bool) throws(SystemError) -> String {
         if isInUse { return directory.file(BackupFiles.lock) }
         guard try SmallFile.owner(of: root) == 0 else { return root }
+        // A container's volume may be root's, with the service's files in it.
+        let identity = directory.file(FileName.identity)
+        if (try? SmallFile.owner(of: identity)) ?? 0 != 0 { return identity }
         // Root may have made the whole store inside a service's directory.
         let parent = SmallFile.parent(of: root)
         let owner = try SmallFile.owner(of: parent)
@@ -65,7 +68,7 @@ struct HostChecks {
         func mode(_ path: String) -> UInt32 { (try? SmallFile.mode(of: path)) ?? 0o600 }
         // The server only reads these two, so another owner may share them.
         let shared = [StoredFile.genesisName, StoredFile.targetKeyName].map { "\(root)/\($0)" }
-        let written = paths.filter { !shared.contains($0) }
+        let written = paths.filter { !shared.contains($0) && mode($0) & 0o022 == 0 }
         let foreign = (written + shared.filter { mode($0) & 0o044 == 0 }).filter(isForeign)
         if let first = foreign.first {
             add(
@@ -94,12 +97,15 @@ struct HostChecks {
         }
     }
 
+    /// It may be the only copy of some events, so no command removes it.
     private mutating func addSetAside(_ path: String) {
-        add(
-            .note, "store-set-aside", "\(path) is a store that a restore or a repair left behind.",
-            "Erasures do not reach it, and it may have events that the log lacks: `daybook restore` "
-                + "copies them to a new directory. Remove it once you no longer need it.", "rm -r",
-            path)
+        problems.append(
+            StoreProblem(
+                .note, "\(path) is a store that a restore or a repair left behind.",
+                meaning:
+                    "Erasures do not reach it, and it may have events that the log lacks: `daybook "
+                    + "restore` copies them to a new directory. Delete it once you no longer need it.",
+                command: ""))
     }
 
     private mutating func addLeftovers() {

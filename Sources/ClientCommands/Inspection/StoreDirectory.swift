@@ -17,11 +17,15 @@ package enum StoreLayout {
             return
         }
         var candidates: [StoreDirectory] = []
-        for folder in ["", StoredFile.nodeFolder, newest] {
+        // An interrupted `restore --replace` can leave a part of the log that it has set aside.
+        let isReplaced =
+            names.contains(StoredFile.stagingFolder) && names.contains(where: SetAsideStore.isName)
+            && !names.contains(StoredFile.genesisName)
+        for folder in (isReplaced ? [] : [""]) + [StoredFile.nodeFolder, newest] {
             if let found = try StoreDirectory(path, folder: folder) { candidates.append(found) }
         }
-        // Files that were copied beside the folder `node` do not hide the log in it.
         let traces: [StoredFile?] = [.genesis, .signingKeyCopy, .setAside]
+        // Files that were copied beside the folder `node` do not hide the log in it.
         if let found = candidates.first(where: { $0.has(FileName.identity) }) ?? candidates.first {
             self = .found(found)
         } else if let mount = BackupLocation.absentMount(for: path) {

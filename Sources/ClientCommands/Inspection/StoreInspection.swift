@@ -15,7 +15,7 @@ package struct StoreInspection {
         /// Owners, genesis and keys. The start's own recovery checks the log.
         case start
         /// Everything in a store of up to `quickBytes`. In a larger one: small files, the log's
-        /// end, and the headers and sizes of segments.
+        /// end, and the headers and sizes of segments, and the rest only if those show damage.
         case quick
         /// Every byte and every event.
         case full
@@ -53,6 +53,7 @@ package struct StoreInspection {
             unchecked.append("\(count) that Daybook does not know, such as \(first)")
         }
         if host.isReadable {
+            if !directory.isBackup { problems += KeyChecks(directory).problems }
             do throws(DiskError) {
                 try read(directory, depth, trusted: trusted, report: report)
             } catch { throw directory.failure(error) }
@@ -73,17 +74,20 @@ package struct StoreInspection {
         report: (FileReport) -> Void
     ) throws(DiskError) {
         let keys = KeyChecks(directory)
-        if !directory.isBackup { problems += keys.problems }
         guard depth != .start else { return }
         let byteCount = try SegmentFiles(disk: directory.disk).byteCount(on: directory.disk)
         let isFull = depth == .full || byteCount <= Self.quickBytes
+        var files = FileChecks(directory, byteCount: byteCount)
+        try files.run(isFull: isFull, isInUse: isInUse, trusted: trusted, report: report)
         if !isFull {
+            // The right remedy depends on all of the damage.
+            if !files.damaged.isEmpty {
+                return try read(directory, .full, trusted: trusted, report: report)
+            }
             let hint = "`daybook verify \(ShellWord.quoted(directory.path))` checks every byte"
             unchecked.append("the events in sealed segments. \(hint)")
             unreadHint = hint
         }
-        var files = FileChecks(directory, byteCount: byteCount)
-        try files.run(isFull: isFull, isInUse: isInUse, trusted: trusted, report: report)
         self.files = files
         let readsLog =
             !files.damaged.isEmpty || keys.genesisFault != nil

@@ -19,7 +19,7 @@ package struct StoreProblem: Equatable {
     package let severity: Severity
     let finding: Finding
 
-    /// `command` is empty if Daybook needs no help.
+    /// `command` is empty for a note without a remedy.
     init(
         _ severity: Severity, name: String = "files-damaged", _ problem: String, meaning: String,
         command: String

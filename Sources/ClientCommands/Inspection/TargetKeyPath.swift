@@ -14,8 +14,17 @@ package enum TargetKeyPath {
             ?? (canKeep(outside, for: directory) ? outside : inside)
     }
 
+    /// Where a restore into `directory` puts the key. Beside a mount point, a container would lose it.
+    package static func ofRestore(into directory: String) -> String {
+        let isOnHost = SystemUser.isRoot && !BackupLocation.isMountPoint(directory)
+        let outside = outside(directory)
+        return isOnHost || !SmallFile.exists(directory) || SmallFile.exists(outside)
+            || canKeep(outside, for: directory)
+            ? outside : "\(directory)/\(StoredFile.targetKeyName)"
+    }
+
     /// `DIRECTORY.target-key`
-    package static func outside(_ directory: String) -> String {
+    private static func outside(_ directory: String) -> String {
         var name = (try? Paths.resolved(directory)) ?? directory
         while name.hasSuffix("/") { name.removeLast() }
         return "\(name).target-key"

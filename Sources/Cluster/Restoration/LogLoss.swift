@@ -1,6 +1,5 @@
 import Bytes
 package import Records
-package import SegmentLog
 
 /// What damage has cost a backup or the log of a stopped node.
 package struct LogLoss: Equatable, Sendable {
@@ -28,13 +27,6 @@ package struct LogLoss: Equatable, Sendable {
 
     init() {}
 
-    /// Reads all segments, and writes nothing. Throws if the log cannot be restored even with losses.
-    package init(on disk: some Disk, isNode: Bool) throws(RestorationFailure) {
-        let log = try ClosedLog(on: disk, isNode: isNode)
-        if let failure = log.source.firstFailure { throw failure }
-        self = log.loss
-    }
-
     /// Whether the whole log can be restored without `--drop-damaged`.
     package var isEmpty: Bool { gaps.isEmpty && lostState == nil && skippedCommands == 0 }
 
@@ -53,10 +45,12 @@ package struct LogLoss: Equatable, Sendable {
         var parts: [String] = []
         if let first = files.first {
             let others = Counted.text(files.count - 1, "other segment")
-            let bound = gaps.contains(where: \.isOpenEnded) ? ", and perhaps later ones," : ""
+            let isOpenEnded = gaps.contains(where: \.isOpenEnded)
+            let count = (isOpenEnded ? "at least " : "") + Counted.text(eventCount, "event")
+            let events = isOpenEnded && eventCount == 0 ? "an unknown number of events" : count
             parts.append(
                 "\(first) \(files.count > 1 ? "and \(others) are" : "is") missing or damaged: "
-                    + "entries with \(Counted.text(eventCount, "event"))\(bound) cannot be read")
+                    + "entries with \(events) cannot be read")
         }
         if let lostState {
             parts.append("\(lostState) is missing or damaged, and can be rebuilt only in part")

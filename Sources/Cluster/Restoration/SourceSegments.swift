@@ -19,6 +19,18 @@ struct SourceSegments {
         case unusable(RestorationFailure)
     }
 
+    /// What the files say of the last entry that may have been acknowledged.
+    private enum DurableIndex {
+        /// Damage after this entry is a torn write.
+        case exactly(LogIndex)
+        /// A torn write after this entry cannot be told from damage.
+        case atLeast(LogIndex)
+        /// Whole segments may be missing at the end, as in a backup that was copied in part.
+        case unknown
+
+        var exact: LogIndex? { if case .exactly(let index) = self { index } else { nil } }
+    }
+
     /// Segments that the source's manifest did not list have zeros as the digest of their state table.
     private(set) var manifest: Manifest
     private(set) var gaps: [LogLoss.Gap] = []
@@ -116,7 +128,7 @@ struct SourceSegments {
 
     /// Adds the segment that follows `manifest`; false if the log ends with it or before it.
     private mutating func addUnlisted(
-        of found: SegmentFiles, durable: LogIndex?, from disk: some Disk
+        of found: SegmentFiles, durable: DurableIndex, from disk: some Disk
     ) throws(RestorationFailure) -> Bool {
         let before = manifest.segments.last
         let file = found.segment(manifest.lastIndex.next)
@@ -125,7 +137,7 @@ struct SourceSegments {
         if let file { stored = try Self.read(file, disk, of: cluster) }
         var segment = UnlistedSegment(
             file, bytes: stored, header: header(of: file, stored), before: before?.seal,
-            durable: file?.isLast == true ? durable : nil)
+            durable: file?.isLast == true ? durable.exact : nil)
         var known = segment.storedSeal
         for later in found.segments where known == nil && later.firstIndex > segment.nextIndex {
             known = segment.close(before: later, try Self.read(later, disk, of: cluster))
@@ -168,10 +180,14 @@ struct SourceSegments {
 
     /// Seals the end of the log; nil if no entry was durable in this segment.
     private mutating func closeLast(
-        _ segment: inout UnlistedSegment, durable: LogIndex?, on disk: some Disk
+        _ segment: inout UnlistedSegment, durable: DurableIndex, on disk: some Disk
     ) -> EntryHeader? {
-        // Without a persist record, a torn write cannot be told from damage.
-        let end = durable ?? (segment.hasRemains ? segment.nextIndex : .zero)
+        let end =
+            switch durable {
+            case .exactly(let index): index
+            case .atLeast(let index): max(index, segment.hasRemains ? segment.nextIndex : .zero)
+            case .unknown: segment.nextIndex
+            }
         if end >= segment.nextIndex {
             let sequence = SegmentRepair(on: disk).endOfLeaves(from: segment.nextSequence)
             return segment.close(at: end.next, before: sequence)
@@ -185,19 +201,22 @@ struct SourceSegments {
 
     // MARK: - Reading
 
-    /// The last entry that may have been acknowledged; nil if no file says so.
-    private static func durableIndex(on disk: some Disk, isNode: Bool) -> LogIndex? {
+    private static func durableIndex(on disk: some Disk, isNode: Bool) -> DurableIndex {
         let names = (try? disk.list()) ?? []
-        var indexes = isNode ? [] : names.compactMap(FileName.state(named:))
-        if isNode, let name = NodeFiles.persistName(among: names),
-            let bytes = try? disk.smallFile(name), let end = NodeFiles.persist(bytes).1
-        {
-            indexes.append(end.position.index)
-            if end.isOpen, let faulty = try? LogDirectory.inspect(disk: disk).faulty {
-                indexes.append(faulty.lastPosition.index)
+        guard isNode else {
+            let seals = names.compactMap(FileName.state(named:)).filter {
+                $0.value < LogIndex.limit
             }
+            return seals.max().map { .exactly($0) } ?? .unknown
         }
-        return indexes.filter { $0.value < LogIndex.limit }.max()
+        guard let name = NodeFiles.persistName(among: names), let bytes = try? disk.smallFile(name),
+            let end = NodeFiles.persist(bytes).1, end.position.index.value < LogIndex.limit
+        else { return .atLeast(.zero) }
+        let index = end.position.index
+        guard end.isOpen else { return .exactly(index) }
+        guard let recovered = try? LogDirectory.inspect(disk: disk) else { return .atLeast(index) }
+        let last = recovered.faulty?.lastPosition.index ?? index
+        return last.value < LogIndex.limit ? .exactly(max(index, last)) : .atLeast(index)
     }
 
     private static func clusterID(of found: SegmentFiles, on disk: some Disk) -> Identifier? {

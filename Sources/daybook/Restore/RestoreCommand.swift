@@ -59,14 +59,16 @@ enum RestoreCommand {
             throw UsageError(
                 "--replace makes a store for `serve`, with its own genesis: leave out --genesis")
         }
-        let replacement = arguments.isSet("replace") ? try StoreReplacement(given) : nil
+        let replacement =
+            arguments.isSet("replace")
+            ? try StoreReplacement(given, hasMembers: arguments.value("members") != nil) : nil
         let root = replacement?.root ?? given
         let genesisPath = arguments.value("genesis") ?? root + "/genesis"
         let keyFile =
             replacement != nil
             ? TargetKeyFile(beside: genesisPath)
             : arguments.value("genesis").map(TargetKeyCommand.standardFile(genesis:))
-                ?? TargetKeyFile(path: TargetKeyPath.outside(root))
+                ?? TargetKeyFile(path: TargetKeyPath.ofRestore(into: root))
         let targets = try RestoredTargets(
             arguments, file: keyFile, former: replacement?.oldTargetKey)
         let data = replacement?.staging ?? root
@@ -75,7 +77,7 @@ enum RestoreCommand {
         defer { replacement?.discard() }
         try replacement?.begin(from: source)
         if replacement != nil { try source.askAboutTokens(arguments) }
-        let handover = try Handover(of: data)
+        let handover = try Handover(of: data, like: replacement?.oldLog)
         let (restored, genesis) = try build(data, as: node, from: source, arguments)
         try targets.install(for: restored, from: source, owner: handover?.owner)
         try handover?.perform()
@@ -141,9 +143,11 @@ enum RestoreCommand {
         private var directories: [String]
 
         /// nil if the files can stay with the user who runs the command.
-        init?(of data: String) throws(SystemError) {
+        /// `former`: the directory of a replaced log, whose owner counts in a directory of root's.
+        init?(of data: String, like former: String?) throws(SystemError) {
             guard SystemUser.isRoot else { return nil }
-            model = SmallFile.exists(data) ? data : RestoreSource.existingDirectory(above: data)
+            let place = SmallFile.exists(data) ? data : RestoreSource.existingDirectory(above: data)
+            model = try SmallFile.owner(of: place) == 0 ? former ?? place : place
             owner = try FileOwner(of: model)
             guard owner.user != 0 else { return nil }
             // With the dot, `data` may be a symbolic link to another disk.

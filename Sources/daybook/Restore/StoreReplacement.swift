@@ -1,6 +1,7 @@
 import Bytes
 import ClientCommands
 import Linux
+import Restoration
 import SegmentLog
 
 // Invariants:
@@ -29,15 +30,29 @@ final class StoreReplacement {
         TargetKeyPath.standard(genesis: "\(root)/\(StoredFile.genesisName)")
     }
 
-    init(_ data: String) throws {
+    var oldLog: String? { old?.disk.path }
+
+    /// `hasMembers`: the command names the new cluster's nodes.
+    init(_ data: String, hasMembers: Bool) throws {
         switch try StoreLayout(data) {
         case .missing(let problem) where problem.isUnmounted:
             throw CommandFailure(.local, problem.text)
         case .new, .missing: (old, root) = (nil, data)
-        case .found(let found): (old, root) = (found, found.home)
+        case .found(let found): (old, root) = (found, found.serveRoot ?? found.home)
         }
         guard old?.isBackup != true else {
             throw CommandFailure(.local, "\(data) is a backup: give --data the server's directory")
+        }
+        if let old, !hasMembers,
+            let setup = StoredSetup(readingStateOn: old.disk)
+                ?? StoredSetup(readingLogOn: old.disk, isNode: true),
+            setup.members.count > 1
+        {
+            throw CommandFailure(
+                .local,
+                "\(data) is one of \(setup.members.count) nodes, and a restore would take it out of its "
+                    + "cluster. `daybook doctor` on it names the repair. If the cluster is lost, add --members"
+            )
         }
         guard let target = try? Paths.resolved(node),
             try target != Paths.resolved(root) + "/\(StoredFile.nodeFolder)"

@@ -40,7 +40,7 @@ enum StartCheck {
     static func advising(on path: String, _ run: () throws -> Void) throws {
         do { try run() } catch let error where !(error is UsageError) {
             guard case .found(let directory)? = try? StoreLayout(path),
-                let advice = advice(for: directory)
+                let advice = advice(for: directory, isAboutFile: "\(error)".hasPrefix(path + "/"))
             else { throw error }
             throw NodeFailure("\(error). \(advice)")
         }
@@ -57,17 +57,19 @@ enum StartCheck {
             throw NodeFailure(refusal.text)
         }
         if let fault = KeyChecks(directory).genesisFault {
-            throw NodeFailure(advice(for: directory) ?? fault)
+            throw NodeFailure(advice(for: directory, isAboutFile: false) ?? fault)
         }
         for problem in problems where problem.severity == .failure {
             announce("warning: \(problem.text)")
         }
     }
 
-    private static func advice(for directory: StoreDirectory) -> String? {
+    /// `isAboutFile`: the start met damage, which a quick inspection may not find.
+    private static func advice(for directory: StoreDirectory, isAboutFile: Bool) -> String? {
         guard let inspection = try? StoreInspection(directory, .quick) else { return nil }
         let texts = inspection.problems.filter { $0.severity >= .failure }.map(\.text)
-        return texts.isEmpty ? inspection.unreadHint : texts.joined(separator: " ")
+        if texts.isEmpty { return isAboutFile ? inspection.unreadHint : nil }
+        return texts.joined(separator: " ")
     }
 
     /// The genesis gets its name last, so the next start continues a founding that was interrupted,

@@ -149,6 +149,29 @@ def test_a_segment_from_before_an_erasure_is_pointed_out(stopped, backup):
         assert printed_commands(daybook(command, stopped.data()).stdout) == [f"rm {copy}"]
 
 
+def test_a_backup_that_was_copied_in_part_does_not_pass_for_whole(stopped, backup, tmp_path):
+    part = tmp_path / "part"
+    part.mkdir()
+    shutil.copy(min(backup.glob("0*.segment")), part)
+    words = ("restore", part, "--data", tmp_path / "new")
+    assert "an unknown number of events" in daybook(*words, code=1).stderr
+    assert daybook(*words, "--drop-damaged", "--json").json["loss_is_exact"] is False
+
+
+def test_a_member_of_a_cluster_is_not_replaced_by_mistake(cluster):
+    cluster.stop(3)
+    assert "one of 3 nodes" in replace(cluster.data(3), cluster.data(3), code=4).stderr
+
+
+@needs_root
+def test_the_files_in_a_volume_of_root_stay_the_services(stopped, backup):
+    for path in stopped.data().rglob("*"):
+        os.chown(path, SERVICE_USER, SERVICE_USER)
+    daybook("verify", stopped.data())
+    replace(backup, stopped.data())
+    assert {path.stat().st_uid for path in stopped.data().rglob("*")} == {SERVICE_USER}
+
+
 def test_a_new_cluster_does_not_overwrite_a_signing_key(tmp_path):
     key = tmp_path / "genesis.tlog-key"
     key.write_text("the only copy")

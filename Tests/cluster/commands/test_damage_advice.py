@@ -52,7 +52,7 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     first = min(stopped.files().glob("0*.segment"))
     flip(first, 8)
     for said in advices(stopped, starts=True):
-        assert f"If a backup has a file named {first.name}, nothing is lost" in said
+        assert f"First look for {first.name} in your backups" in said
     shutil.copy(tmp_path / "backup" / first.name, first)
     daybook("verify", stopped.data())
     stopped.start()
@@ -101,6 +101,17 @@ def test_doctor_expects_no_genesis_beside_the_folder_of_a_cluster_node(stopped):
 def test_serve_does_not_start_empty_among_dated_backups(start_cluster, tmp_path):
     start_cluster(serve=True).run("backup", tmp_path / "nightly", "--keep", "2")
     assert "is a backup" in daybook("serve", "--data", tmp_path / "nightly", "--listen", "127.0.0.1:0", code=4).output
+
+
+def test_a_running_server_without_a_state_table_is_not_told_to_stop(stopped, tmp_path):
+    stopped.start_all()
+    for path in stopped.files().glob("*.state"):
+        flip(path, 100)
+    for said in advices(stopped, starts=True):
+        assert "Do not stop Daybook" in said and "daybook backup BACKUP" in said
+    stopped.run("backup", tmp_path / "backup")
+    stopped.restart()
+    daybook("verify", stopped.data())
 
 
 def test_a_damaged_genesis_is_not_made_anew(stopped):

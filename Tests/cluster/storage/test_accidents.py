@@ -101,7 +101,7 @@ def assert_restore_agrees(site, source, advice, touched):
     assert plain.returncode in ((1,) if touched else (0, 1)), plain.output
     if plain.returncode:
         assert "--drop-damaged" in plain.stderr and "drop-damaged" in advice
-        assert set(re.findall(r"with \d+ events?", plain.stderr)) <= set(re.findall(r"with \d+ events?", advice))
+        assert all(count in advice for count in re.findall(r"entries with .+? events?", plain.stderr))
     else:
         assert "--drop-damaged" not in advice
 

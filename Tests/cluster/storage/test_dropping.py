@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 from support.cluster import TIMEOUT
-from support.files import segments
+from support.files import flip, segments
 from support.harness import until
-from support.stored_files import flip_stored
+from support.stored_files import flip_stored, plain_bytes
 from support.wire import event
 
 FLAGS = ("--segment-bytes", "131072", "--checkpoint-every-s", "1")
@@ -26,8 +26,10 @@ def damage(cluster, place, harm, nodes=(1,)):
         path = Path(segments(cluster.files(node))[place])
         if harm == "missing":
             path.unlink()
+        elif harm == "middle":
+            flip_stored(path, path.stat().st_size // 2)
         else:
-            flip_stored(path, path.stat().st_size // 2 if harm == "middle" else path.stat().st_size - 20)
+            flip(path, len(plain_bytes(path)) - 20)
     cluster.start_all()
     return path.name
 
