@@ -52,7 +52,9 @@ struct FetchValidation {
         guard known.clusterID == next.clusterID else {
             throw HistoryConflict(
                 reason: "\(name) is a backup of cluster \(known.clusterID), not of this one. A "
-                    + "restored cluster is a new one: keep this backup, and use a new directory")
+                    + "restored cluster is a new one: keep this backup, and use a new directory. If "
+                    + "the server has lost its data, bring it back with `daybook restore --replace`"
+            )
         }
         guard next.lastIndex >= known.lastIndex else {
             throw HistoryConflict(

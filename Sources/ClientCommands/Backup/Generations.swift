@@ -206,14 +206,21 @@ struct Generations: ~Copyable {
     /// Removes what need not stay; how many went.
     mutating func prune(_ keeping: Keeping, now: Timestamp) throws(SystemError) -> Int {
         let superfluous = keeping.expired(all, now: now)
-        for generation in superfluous {
-            let place = "\(path)/\(generation.name)"
+        // A backup that has lost its marker goes with its neighbours, or it would keep erased events.
+        let oldestKept = all.filter { !superfluous.contains($0) }.map(\.name).min() ?? ""
+        let broken = try SmallFile.names(in: path).filter { name in
+            !superfluous.isEmpty && Self.isDated(name) && name < oldestKept
+                && !all.contains { $0.name == name }
+                && SmallFile.exists("\(path)/\(name)/\(FileName.manifest(0))")
+        }
+        for name in superfluous.map(\.name) + broken {
+            let place = "\(path)/\(name)"
             // Half of a backup must not pass for one.
             try Links.rename(place, to: place + Self.removed)
             try BackupFiles.remove(place + Self.removed)
         }
         all.removeAll { superfluous.contains($0) }
-        return superfluous.count
+        return superfluous.count + broken.count
     }
 
     /// Older generations that have the same file under this name as the unfinished one.

@@ -134,6 +134,6 @@ package enum VerifyCommand {
     private static func advice(_ inspection: StoreInspection) -> String {
         inspection.problems.map {
             "\n\($0.severity < .failure ? "Note: " : "")\(Printable.text($0.text))\n"
-        }.joined()
+        }.joined() + inspection.unchecked.map { "not checked: \(Printable.text($0))\n" }.joined()
     }
 }

@@ -37,6 +37,14 @@ enum TokenSource {
         let text: String
         let origin: String
         if let path = arguments.value("token-file") {
+            if path.hasSuffix(StoredFile.tokenName), let error = SystemUser.readError(of: path),
+                error.isAbsent
+            {
+                throw CommandFailure(
+                    .local,
+                    "\(error). If the token is lost, run `daybook token reset --data DIR` on the server"
+                )
+            }
             text = try TextFile.read(path, limit: limit)
             origin = path
         } else if let variable = Environment.value("DAYBOOK_TOKEN"), !variable.isEmpty {

@@ -195,7 +195,14 @@ struct DamageAdvice {
     /// How many events a restore would lose, and the flag that it needs; nil if it cannot work.
     private var loss: (text: String, flag: String)? {
         guard let loss = setup?.loss else { return nil }
-        guard !loss.isEmpty else { return ("All events are readable.", "") }
+        guard !loss.isEmpty else {
+            let isEndUnknown = checks.damaged.contains { $0.file == FileName.persist }
+            return (
+                isEndUnknown
+                    ? "The stored events are readable, but nothing proves that none is missing at the end."
+                    : "All events are readable.", ""
+            )
+        }
         return ("\(loss.summary).", " --drop-damaged")
     }
 
@@ -222,11 +229,15 @@ struct DamageAdvice {
             )
         }
         var meaning = loss.text
-        if !archived.isEmpty {
-            meaning +=
-                " First look for \(archived.prefix(5).map(\.file).joined(separator: ", "))"
-                + "\(archived.count > 5 ? " and the others" : "") in your backups: a file of the same "
-                + "name brings its events back. Stop Daybook, copy it here, and check again. Otherwise"
+        if let search = backupSearch {
+            meaning += " \(search)"
+            if archived.contains(where: { $0.generation > 0 }) {
+                meaning +=
+                    " A backup from before its last compaction or erasure has the events under "
+                    + "another name: keep a copy of that backup, to restore it elsewhere and append the "
+                    + "missing events afterwards."
+            }
+            meaning += " Without the file,"
         } else if KeyChecks(directory).genesisFault != nil {
             meaning += " Put a copy of the genesis back if you have one. Otherwise"
         } else {
@@ -249,6 +260,18 @@ struct DamageAdvice {
             command += " --members \(ShellWord.quoted("1=\(member.address)"))"
         }
         return (meaning, command)
+    }
+
+    /// Sealed segments and state tables are the same in every copy of a log.
+    private var backupSearch: String? {
+        let segments = checks.damaged.map(\.file).filter {
+            files.segment(named: $0)?.isArchived == true
+        }
+        let names = Set(segments + [setup?.loss?.lostState].compactMap(\.self)).sorted()
+        guard !names.isEmpty else { return nil }
+        return "First look for \(names.prefix(5).joined(separator: ", "))"
+            + "\(names.count > 5 ? " and the others" : "") in your backups: an intact file of that name "
+            + "brings its content back. Copy it here while Daybook is stopped, and check again."
     }
 
     /// A compressed segment has its header and its table of chunks twice.
@@ -277,7 +300,7 @@ struct DamageAdvice {
             ? "\(directory.tar == nil ? ShellWord.quoted(directory.path) : "BACKUP") --verify"
             : "\(ShellWord.quoted(parent)) --keep \(Generations.list(parent).count + 1)"
         let restore = (isEdited ? nil : loss).map {
-            "\($0.text) If the server is lost, restore with "
+            "\($0.text) \(backupSearch.map { $0 + " " } ?? "")If the server is lost, restore with "
                 + "`\(Self.replacement(of: "DIR", from: directory.tar ?? directory.path))\($0.flag)`."
         }
         return StoreProblem(

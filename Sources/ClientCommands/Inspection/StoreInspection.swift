@@ -52,6 +52,9 @@ package struct StoreInspection {
             let count = Counted.text(host.unknown.count, "file")
             unchecked.append("\(count) that Daybook does not know, such as \(first)")
         }
+        if directory.isBackup, Generations.list(directory.path).count > 1 {
+            unchecked.append("the older backups. To check one, name its folder")
+        }
         if host.isReadable {
             if !directory.isBackup { problems += KeyChecks(directory).problems }
             do throws(DiskError) {

@@ -182,14 +182,15 @@ struct SourceSegments {
     private mutating func closeLast(
         _ segment: inout UnlistedSegment, durable: DurableIndex, on disk: some Disk
     ) -> EntryHeader? {
+        let sequence = SegmentRepair(on: disk).endOfLeaves(from: segment.nextSequence)
+        let wentOn = segment.hasRemains || sequence > segment.nextSequence
         let end =
             switch durable {
             case .exactly(let index): index
-            case .atLeast(let index): max(index, segment.hasRemains ? segment.nextIndex : .zero)
+            case .atLeast(let index): max(index, wentOn ? segment.nextIndex : .zero)
             case .unknown: segment.nextIndex
             }
         if end >= segment.nextIndex {
-            let sequence = SegmentRepair(on: disk).endOfLeaves(from: segment.nextSequence)
             return segment.close(at: end.next, before: sequence)
         }
         if segment.hasRemains {

@@ -65,7 +65,7 @@ package struct ClusterExamination {
             isOneProcess
             ? "one server"
             : "\(Counted.text(nodes.count, "node")), " + (leader ?? "with no leader known")
-        return servers + "; checked disk space, clocks, stored files, alerts and forwarding"
+        return servers + "; checked disk space, clocks, known damage, alerts and forwarding"
             + (isOneProcess ? "" : LinkText.tolerance(view).map { "; " + $0 } ?? "")
             + (knowsGrowth ? "" : "; days until disks are full: not known yet")
     }

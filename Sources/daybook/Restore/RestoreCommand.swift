@@ -178,7 +178,7 @@ enum RestoreCommand {
         } catch { throw CommandFailure(.local, "\(error.operation) \(path): errno \(error.code)") }
         guard names.isEmpty else {
             throw CommandFailure(
-                .local, "\(path) is not empty: restore into a new directory")
+                .local, "\(path) is not empty: restore into a new directory, or add --replace")
         }
         return disk
     }
@@ -227,6 +227,9 @@ enum RestoreCommand {
         var text =
             "\(data): node \(node) of cluster \(genesis.clusterID), with the "
             + "\(Counted.text(restored.size, "event")) of cluster \(restored.parent.clusterID)\n"
+        if !restored.parent.loss.isEmpty {
+            text += "less what is lost: \(restored.parent.loss.summary)\n"
+        }
         if let files {
             text += "genesis: \(files.genesis)\nadministrator's token: \(files.token)\n"
         }

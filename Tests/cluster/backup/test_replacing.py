@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 from support.accident_site import SERVICE_USER, TARGET_URL, printed_commands
-from support.harness import BINARY
+from support.harness import BINARY, until
 from support.program import daybook
 from support.wire import event
 
@@ -156,6 +156,26 @@ def test_a_backup_that_was_copied_in_part_does_not_pass_for_whole(stopped, backu
     words = ("restore", part, "--data", tmp_path / "new")
     assert "an unknown number of events" in daybook(*words, code=1).stderr
     assert daybook(*words, "--drop-damaged", "--json").json["loss_is_exact"] is False
+
+
+def test_the_tree_shows_a_lost_end_when_the_persist_records_are_lost_too(stopped, tmp_path):
+    stopped.start_all()
+    count = stopped.replay()[-1]["sequence"] + 1
+    until(lambda: (stopped.files() / "tree.0").stat().st_size >= 32 * count, 60, "all events are hashed")
+    stopped.stop()
+    for path in (max(stopped.files().glob("0*.segment")), stopped.files() / "persist"):
+        path.unlink()
+    for words, code in commands_on(stopped.data(), tmp_path / "new"):
+        assert "--drop-damaged" in daybook(*words, code=code).output
+
+
+def test_a_dated_backup_without_its_marker_is_rotated_too(server, backup):
+    for _ in range(2):
+        server.run("backup", backup, "--keep", "2")
+    assert "not checked: the older backups" in daybook("verify", backup).stdout
+    (backup / "latest" / "backup").unlink()
+    newest = server.run("backup", backup, "--keep", "1", "--json").json["backup"]
+    assert [path.name for path in backup.glob("2*")] == [newest]
 
 
 def test_a_member_of_a_cluster_is_not_replaced_by_mistake(cluster):
