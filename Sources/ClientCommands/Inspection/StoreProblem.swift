@@ -46,7 +46,8 @@ package struct StoreProblem: Equatable {
 
     static func withoutLog(_ path: String, but trace: String) -> StoreProblem {
         StoreProblem(
-            .refusal, name: "store-missing", "\(path) has \(trace), but its log is missing.",
+            .refusal, name: "store-missing",
+            "\(path) has \(trace), but its log is missing, or a restore did not finish.",
             meaning:
                 "If the folder \(path)/\(StoredFile.nodeFolder) was moved or is not mounted, bring "
                 + "it back. To start without events, use a new directory. Otherwise restore the "

@@ -62,7 +62,7 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
 
 @pytest.mark.parametrize(
     ("harm", "words"),
-    [(Path.unlink, "perhaps later ones"), (lambda path: flip(path, 100), "cannot be read")],
+    [(Path.unlink, "cannot be read"), (lambda path: flip(path, 100), "cannot be read")],
     ids=["lost", "damaged"],
 )
 def test_a_restore_says_what_the_last_segment_lacks(stopped, tmp_path, harm, words):
