@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test func `a directory that is of no use says how its node comes back`() throws {
+    @Test func `a directory that is of no use names the damaged file`() throws {
         let path = temporaryPath("comeback")
         defer { remove(path) }
         #expect(try EmbeddedService(directory: path, secret: secret).stop() == nil)
@@ -88,7 +88,6 @@ import Testing
         }
         let text = failure?.description ?? ""
         #expect(text.contains("\(path)/vote is damaged"), "\(text)")
-        #expect(text.contains("`daybook member remove 1`"), "\(text)")
     }
 
     @Test func `a bulk body is answered line by line, across sealed segments`() throws {

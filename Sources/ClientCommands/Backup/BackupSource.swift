@@ -1,4 +1,5 @@
 import Crypto
+import Diagnosis
 import HTTPWire
 import JSON
 import Linux
@@ -160,6 +161,12 @@ struct BackupSource {
             guard answer.isTrue("reachable", node), let id = UInt64(answer.text("id", node)),
                 let through = UInt64(answer.text("archived_through", node))
             else { return nil }
+            // After a rollback of the other disks, its log is not the one that the cluster serves.
+            if answer.isTrue("contradicts_leader", node)
+                || answer.numbers("refused_disks", node).contains(where: { "\($0)" == leader })
+            {
+                return nil
+            }
             return Node(
                 id: id, isLeader: answer.text("id", node) == leader, archivedThrough: through)
         }

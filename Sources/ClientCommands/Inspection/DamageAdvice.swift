@@ -243,10 +243,12 @@ struct DamageAdvice {
         } else {
             meaning += " To go on,"
         }
+        var command = Self.replacement(of: root, from: root) + loss.flag
         if canRun, archived.count == segments.count, isInUse || starts(without: archived) {
             let token = ShellWord.quoted("\(root)/\(StoredFile.tokenName)")
             return (
-                meaning + " give up the unreadable part for good, while Daybook runs.",
+                meaning + " give up the unreadable part for good, while Daybook runs. If it does "
+                    + "not start, use `\(command)` instead.",
                 "daybook compact --policy drop-damaged --wait"
                     + (directory.serveRoot == nil ? "" : " --token-file \(token)")
             )
@@ -254,7 +256,6 @@ struct DamageAdvice {
         meaning +=
             " stop Daybook, copy the readable events to a new log, and start it. The present files "
             + "are set aside, and the new log has a new signing key."
-        var command = Self.replacement(of: root, from: root) + loss.flag
         if directory.serveRoot == nil, let member {
             meaning += " The node then needs --data \(root)/node, and gateways \(root)/genesis."
             command += " --members \(ShellWord.quoted("1=\(member.address)"))"

@@ -199,7 +199,7 @@ extension JSONAnswer {
         member(name, object).flatMap { document.boolean($0) }
     }
 
-    fileprivate func numbers(_ name: StaticString, _ object: Int) -> [UInt64] {
+    package func numbers(_ name: StaticString, _ object: Int) -> [UInt64] {
         elements(name, object).compactMap { UInt64(raw($0)) }
     }
 }

@@ -23,8 +23,10 @@ extension ClusterExamination {
             .logDiverged, node: id(row),
             problem: "\(title(row)) has committed entries that \(cause)",
             meaning: "Its directory may be the only copy of some acknowledged events, so do not "
-                + "wipe it. Stop the node, and give the command its directory. "
-                + "\(Self.recoverySteps) Then let the node join again with an empty directory.",
+                + "wipe it. Stop the node, restart the other nodes and the gateways, and give the "
+                + "command the stopped node's directory. \(Self.recoverySteps) Then delete the separate "
+                + "store, remove the node from the cluster, and add it again with a new directory from "
+                + "daybook init node --join.",
             host: host(row), command: Self.recoveryCommand(usualDirectory))
     }
 }

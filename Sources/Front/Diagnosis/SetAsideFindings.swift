@@ -59,7 +59,9 @@ extension ClusterExamination {
     static let recoverySteps: String =
         "The command makes a separate store of it. Start that with `daybook serve --data recovered "
         + "--listen 127.0.0.1:7500`, read it with `daybook replay --to http://127.0.0.1:7500 "
-        + "--token-file recovered/admin-token`, and append the events that the cluster lacks."
+        + "--token-file recovered/admin-token`, and append the events that the cluster lacks. "
+        + "A rollback also undoes erasures, holds and revocations, so erased events may be readable "
+        + "again. Replay with --resource administration to see them, and repeat each."
 
     static func recoveryCommand(_ directory: String) -> String {
         "daybook restore \(ShellWord.quoted(directory)) --data recovered"

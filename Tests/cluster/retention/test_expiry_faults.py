@@ -156,7 +156,7 @@ def test_a_start_names_a_damaged_expired_segment(cluster):
     flip(cluster.files(), segment.name)
     done = cluster.offline(*cluster.arguments(1), code=None)
     assert f"{segment.name} is damaged at offset" in done.output
-    assert "restore a backup" in done.output
+    assert "in your backups" in done.output and "--replace --keep-tokens" in done.output
     shutil.copy(good, segment)
     cluster.start_all()
     assert event_ids(cluster) == ["new"]

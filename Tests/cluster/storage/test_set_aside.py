@@ -126,6 +126,7 @@ def test_a_follower_that_refuses_both_disks_says_so(cluster, scratch):
     finding = until_found(cluster, "log-diverged")
     assert "nodes 2 and 3" in finding["problem"] and "rolled back" in finding["problem"]
     assert not {"node-cut-off", "link-down", "disk-went-back"} & set(findings(cluster))
+    assert "restart the other nodes" in finding["meaning"] and "undoes erasures" in finding["meaning"]
     cluster.stop(1)
     start_majority(cluster)
     recover(cluster, scratch, finding)
