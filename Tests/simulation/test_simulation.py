@@ -11,7 +11,7 @@ def simulator(test_build):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("sample", ["first", "round"])
+@pytest.mark.parametrize("sample", [pytest.param("first", marks=pytest.mark.long_only), "round"])
 @pytest.mark.parametrize("mode", ["cluster", "delivery"])
 def test_seeds(simulator, amounts, mode, sample):
     count = amounts.delivery_seeds if mode == "delivery" else amounts.seeds

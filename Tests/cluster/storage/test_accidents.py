@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.long, pytest.mark.skipif(os.geteuid() != 0, reason="on
 ONLINE = ("daybook compact", "daybook token reset", "daybook target update")
 
 
-def accidents(subject, step=1):
+def accidents(subject, step):
     """Every `step`th fault of each kind of file runs by default, and the others with --long."""
     cases = [
         pytest.param(kind, fault, marks=[pytest.mark.long_only] if (row + column + ROUND) % step else [])
@@ -106,7 +106,7 @@ def assert_restore_agrees(site, source, advice, touched):
         assert "--drop-damaged" not in advice
 
 
-@accidents("serve")
+@accidents("serve", step=2)
 def test_serve(host, rng, kind, fault):
     data = host.cluster.data()
     touched = strike(host, data, "serve", kind, fault, rng)
@@ -115,7 +115,7 @@ def test_serve(host, rng, kind, fault):
     assert_serves(host, host.stored, touched)
 
 
-@accidents("backup")
+@accidents("backup", step=2)
 def test_a_backup(host, rng, kind, fault):
     touched = strike(host, host.backup, "backup", kind, fault, rng)
     fails, commands, advice = consult(host, host.backup)

@@ -2,14 +2,14 @@
 
 from dataclasses import dataclass
 
-# Raise it with each change. Half of the seeds, the crash scripts, the drills and the attacks follow it, so
+# Raise it with each change. The seeds, the crash scripts, the drills and the attacks follow it, so
 # every change is tried on others than the one before, and whoever made it has run what everybody else will.
 ROUND = 28
 
 
 @dataclass(frozen=True)
 class Amounts:
-    # Seeds of the simulator: the first ones, and as many others.
+    # Seeds of the simulator in this round. --long also runs as many from 1 on.
     seeds: int
     # The same for runs with sinks.
     delivery_seeds: int
