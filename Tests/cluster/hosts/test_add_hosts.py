@@ -71,6 +71,7 @@ def serve_one_event(site):
     files = ("--genesis", data / "genesis", "--admin-token-file", data / "admin-token")
     # Nothing listens where this genesis says that the node is.
     daybook("init", "cluster", *files, "--members", f"1=127.0.0.1:{site.port + 2}")
+    daybook("init", "node", "--genesis", data / "genesis", "--node", "1", "--data", data / "node")
     with Daybook("serve", "--data", data, "--listen", address):
         until(lambda: is_ready(site.port), 120, "the server is ready")
         to, token = ("--to", f"http://{address}"), site.desk / "app-token"
