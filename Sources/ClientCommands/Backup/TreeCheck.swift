@@ -13,7 +13,7 @@ enum TreeCheck {
     /// And the key that it is signed with. Whoever checks a log uses a copy from elsewhere.
     static let keyName = "log.vkey"
 
-    /// What the files of the tree say of each other.
+    /// Checks the files of the tree against each other.
     static func treeReports(on disk: DirectoryDisk) throws(DiskError) -> [FileReport] {
         let check = try TreeFileCheck(on: disk)
         return check.files.map { file in

@@ -15,7 +15,7 @@ struct FileChecks {
     private(set) var fileCount: Int = 0
     /// nil unless every event was read.
     private(set) var validation: EventValidation?
-    /// What a start would find; nil for a backup, and beside a running node.
+    /// The result of recovery, as a start would get it; nil for a backup, and beside a running node.
     private(set) var recovery: Result<Recovered, RecoveryFailure>?
 
     var speed: String { progress.speed() }

@@ -1,7 +1,7 @@
 package import Linux
 package import SegmentLog
 
-/// What is at a path, by the names of its files. Every command that takes a directory starts here.
+/// The kind of store at a path, by the names of its files. Every command that takes a directory starts here.
 package enum StoreLayout {
     /// No store is there, and nothing suggests that one was.
     case new

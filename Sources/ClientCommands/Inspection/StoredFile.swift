@@ -33,7 +33,7 @@ package enum StoredFile: CaseIterable, Sendable {
         case keys
     }
 
-    /// What repairs a node's damaged or missing file. `DamageAdvice` makes the command.
+    /// The repair for a node's damaged or missing file. `DamageAdvice` makes the command.
     enum Remedy {
         /// The node makes the file again, or does without it.
         case rebuild

@@ -1,7 +1,7 @@
 import Bytes
 package import Records
 
-/// What `drop-damaged` would give up in the segments of one `CompactionEstimate`.
+/// The events that `drop-damaged` would give up in the segments of one `CompactionEstimate`.
 package struct DropPreview: Equatable, Sendable {
     /// Held unique_ids that are named. Further ones are only counted.
     package static let heldLimit: Int = 256

@@ -52,7 +52,7 @@ package struct ReplicaSettings: Sendable {
     package var repairedChunks: UInt64 = 0
     /// The first event that differed, where the log was replaced before this start.
     package var differedFrom: Sequence?
-    /// What the driver stored of `Replica.commitMark` before this start.
+    /// The `Replica.commitMark` that the driver stored before this start.
     package var commitMark: CommitMark?
     /// How long a page that waits for events is kept before it is answered empty.
     package var pageWaitNanoseconds: UInt64 = 2_000_000_000

@@ -1,7 +1,7 @@
 import Bytes
 package import Records
 
-/// What damage has cost a backup or the log of a stopped node.
+/// The entries and state that damage has cost a backup or the log of a stopped node.
 package struct LogLoss: Equatable, Sendable {
     /// Consecutive entries that were durable and cannot be read.
     package struct Gap: Equatable, Sendable {

@@ -22,7 +22,7 @@ package struct Restored: Equatable, Sendable {
     /// Whether the state was rebuilt across gaps or stubs.
     package let isStateSalvaged: Bool
 
-    /// What was left out because of damage; nil if the log was whole.
+    /// A description of the entries left out because of damage; nil if the log was whole.
     package var cut: String? { parent.loss.isEmpty ? tornWrite : parent.loss.summary }
 
     /// The log that was backed up.

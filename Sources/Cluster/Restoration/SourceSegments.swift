@@ -19,7 +19,7 @@ struct SourceSegments {
         case unusable(RestorationFailure)
     }
 
-    /// What the files say of the last entry that may have been acknowledged.
+    /// The last entry that may have been acknowledged, according to the files.
     private enum DurableIndex {
         /// Damage after this entry is a torn write.
         case exactly(LogIndex)
@@ -36,7 +36,7 @@ struct SourceSegments {
     private(set) var gaps: [LogLoss.Gap] = []
     /// Where the log ends with a write that was never acknowledged.
     private(set) var tornWrite: String?
-    /// By the segment's first index.
+    /// Each segment's contents, by its first index.
     private var contents: [LogIndex: Contents] = [:]
 
     var files: [SegmentFile] { SegmentFiles.archive(manifest, among: []) }

@@ -127,7 +127,7 @@ struct StateSalvage {
 }
 
 extension Entry {
-    /// What follows the entry's records or stubs.
+    /// The bytes after the entry's records or stubs.
     private var payload: ByteCursor? {
         var (offset, count) = (header.bodyRange.lowerBound, 0)
         let end = header.bodyRange.upperBound

@@ -10,7 +10,7 @@ package struct StoredSetup {
     package let rules: LogRules
     package let targets: [TargetRow]
     package let provider: IdentityProvider?
-    /// What a restore would lose; nil if it would fail, or the segments were not read.
+    /// The loss that a restore would have; nil if it would fail, or the segments were not read.
     package private(set) var loss: LogLoss?
 
     /// The state at the log's end, as a restore finds it. Reads all segments.

@@ -38,7 +38,7 @@ package struct RemovalRecord: Equatable, Sendable {
     /// Whether this record's entry and the earlier ones record every stub of the log.
     package let isBaselineComplete: Bool
     package let ranges: [RemovalRange]
-    /// What a step of `drop-damaged` gave up. It is written for people, and not read back.
+    /// The events that a step of `drop-damaged` gave up. They are written for people, and not read back.
     package var dropped: DroppedEvents?
 
     package init(

@@ -3,7 +3,7 @@
 // - filler is never zeros and never shortens a file, so it cannot pass for a cut write or the log's end
 // - filler is stored only in a bad block that a write or a cut covers in part
 
-/// What readers see in place of blocks that the disk cannot read. Their checksums reject it.
+/// The filler that readers see in place of blocks that the disk cannot read. Their checksums reject it.
 package enum BadBlocks {
     /// No header, length or UTF-8 text consists of this byte.
     package static let filler: UInt8 = 0xFD
@@ -37,7 +37,7 @@ package enum BadBlocks {
 }
 
 extension StoredFiles {
-    /// As `read`, with filler for the blocks that fail with EIO.
+    /// Reads like `read`, with filler for the blocks that fail with EIO.
     func readAroundBadBlocks(
         _ name: String, at offset: Int, count: Int
     ) throws(DiskError) -> [UInt8] {

@@ -40,13 +40,13 @@ package protocol Disk {
     /// returns filler for `BadBlocks`, so the caller must verify the bytes.
     func read(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
-    /// As `read`, but a bad block is an error: for bytes that are written back unverified.
+    /// Reads like `read`, but a bad block is an error: for bytes that are written back unverified.
     func readIntact(_ name: String, at offset: Int, count: Int) throws(DiskError) -> [UInt8]
 
     /// One gathered write, durable on return; grows the file when it reaches beyond its end.
     func write(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError)
 
-    /// As `write`, but a bad block is an error: for appends, whose first block holds earlier entries.
+    /// Writes like `write`, but a bad block is an error: for appends, whose first block holds earlier entries.
     func writeOnce(_ parts: [[UInt8]], to name: String, at offset: Int) throws(DiskError)
 
     /// Cuts the file, or grows it with zeros. Durable on return.

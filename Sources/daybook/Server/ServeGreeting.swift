@@ -4,7 +4,7 @@ import Linux
 import Records
 import Server
 
-/// What `serve` prints when it is ready: its URL, and how the administrator logs in.
+/// The lines that `serve` prints when it is ready: its URL, and how the administrator logs in.
 final class ServeGreeting: Sendable {
     private enum State { case checking, valid, invalid, printed }
 

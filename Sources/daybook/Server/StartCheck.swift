@@ -5,7 +5,7 @@ import Records
 import SegmentLog
 import Server
 
-/// What `serve` and `node` do with the inspection of their directory.
+/// Decides from the inspection of their directory whether `serve` and `node` start.
 enum StartCheck {
     /// Returns the directory of the log, which is founded if `root` is new.
     static func prepareServe(_ root: String, isDemo: Bool) throws -> String {

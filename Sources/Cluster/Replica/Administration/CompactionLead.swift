@@ -31,7 +31,7 @@ struct CompactionLead {
     private var lostOutputs: LostOutputs = .init()
     private var lateCoverage: LateCoverage = .init()
     var scheduled = ScheduledRuns()
-    /// What this node's outputs of the open step give up. `drop-damaged` needs the same outputs of
+    /// The events that this node's outputs of the open step give up. `drop-damaged` needs the same outputs of
     /// all members, so it holds for all.
     var dropped: DroppedEvents?
 
