@@ -234,7 +234,7 @@ let package = Package(
             "Server",
             imports: [
                 "Bytes", "CConsole", "ClusterClient", "Columns", "Compression", "Consensus",
-                "Crypto", "Delivery", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
+                "Crypto", "Delivery", "Diagnosis", "Gateway", "HTTPWire", "JSON", "Ledger", "Linux",
                 "Maintenance",
                 "Monitoring", "PeerWire", "Reading", "Records", "Replica", "RevisionTables",
                 "SegmentLog", "Times", "Transparency",

@@ -1,3 +1,4 @@
+import Diagnosis
 import Records
 import Testing
 
@@ -28,7 +29,7 @@ struct CertificateRowsTests {
     func `the status counts the days that are left, and shows files to few`(_ showsFiles: Bool) {
         var bytes: [UInt8] = []
         let now = Timestamp(microseconds: (1_700_000_000 + 86_400 * 3) * 1_000_000)
-        rows.append(showsFiles: showsFiles, at: now, to: &bytes)
+        rows.map { $0.view(showsFile: showsFiles, at: now) }.appendJSON(to: &bytes)
         let text = String(decoding: bytes, as: UTF8.self)
         #expect(text.contains("\"days_left\":-3"))
         #expect(text.contains("\"expires_at\":\"2023-11-14T22:13:20"))

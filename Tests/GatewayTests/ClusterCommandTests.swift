@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import Ledger
 import PeerWire
 import Records
@@ -19,10 +20,10 @@ struct ClusterCommandTests {
             client.heard(status)
         }
         func upgrade() -> String {
-            var body: [UInt8] = []
-            ClusterStatus.append(
+            let body = ClusterStatus.view(
                 client.nodes, addresses: [:], clusterID: Identifier(high: 1, low: 2),
-                version: "1", to: &body)
+                version: "1"
+            ).json
             let text = String(decoding: body, as: UTF8.self)
             let name = text.ranges(of: "\"upgrade\":").first?.upperBound ?? text.startIndex
             return String(text[name...].prefix { $0 != "}" })

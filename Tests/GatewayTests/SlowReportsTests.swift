@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 import Ledger
 import PeerWire
 import Records
@@ -16,11 +16,7 @@ struct SlowReportsTests {
         leader.storage.disk = DiskSpace(free: 2_200, total: 10_000, watermark: 1_000)
         leader.columns = ColumnStatus(byteCount: 0, missingSegments: missing)
         change(&leader)
-        guard let slow = SlowReports(leader) else { return nil }
-        var output: [UInt8] = []
-        var object = JSONObjectWriter(to: &output)
-        slow.append(&object, to: &output)
-        return String(decoding: output, as: UTF8.self)
+        return SlowReports(leader).map { String(decoding: $0.view.json, as: UTF8.self) }
     }
 
     @Test func `the file of a segment that was just sealed is no reason`() {

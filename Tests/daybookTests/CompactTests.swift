@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Replica
 import Testing
@@ -13,8 +14,8 @@ struct CompactTests {
     ) throws -> ClusterState {
         let text =
             "{\"leader\":\(leader),\"compaction\":{\"run\":\(run),\"done_through\":9,"
-            + "\"pending_erasures\":\(pending)},\"nodes\":[\(nodes)]}"
-        return ClusterState(answer: try JSONAnswer(Array(text.utf8)))
+            + "\"pending_erasures\":\(pending)},\"serves\":true,\"nodes\":[\(nodes)]}"
+        return ClusterState(view: ClusterView(try JSONAnswer(Array(text.utf8))))
     }
 
     private func node(
@@ -82,7 +83,7 @@ struct CompactTests {
         for (ahead, isTold) in [("999", false), ("1000", true)] {
             let body =
                 "{\"serves\":true,\"nodes\":[{\"id\":3,\"reachable\":true,\"log_ahead_ms\":\(ahead)}]}"
-            let text = try StatusCommand.describe(Array(body.utf8)).text
+            let text = try StatusCommand.describe(ClusterView(JSONAnswer(Array(body.utf8)))).text
             #expect(text.contains("The log's time is 1 s ahead") == isTold)
         }
     }

@@ -1,6 +1,5 @@
 import Bytes
 import Diagnosis
-import Gateway
 import JSON
 import Records
 import Testing
@@ -47,19 +46,19 @@ struct DoctorTests {
                 ("nodes", "[\(node(1, others)),\(node(2, second)),\(node(3, others))]"),
             ])
         let now = try #require(EventTimes.moment(Self.now))
-        let response = try JSONAnswer(
-            ClusterFindings(JSONAnswer(Array(text.utf8)), now: now).status)
-        let found = ClusterExamination(response, flags: " --to http://g:7400", now: now).findings
-        let shown = response.elements("findings", response.document.root)
-        #expect(shown.map { response.text("finding", $0) } == found.map(\.name))
-        #expect(shown.map { response.text("problem", $0) } == found.map(\.problem))
+        let view = ClusterView(try JSONAnswer(Array(text.utf8)))
+        let shown = ClusterView(try JSONAnswer(ClusterExamination(view, now: now).response.json))
+        let found = ClusterExamination(shown, flags: " --to http://g:7400", now: now).findings
+        #expect(shown.findings.map(\.name) == found.map(\.name))
+        #expect(shown.findings.map(\.problem) == found.map(\.problem))
         return found
     }
 
     @Test(arguments: [10, 90]) func `a certificate is named weeks ahead`(days: Int) throws {
         let found = try findings(
             root:
-                #""certificates":[{"holder":"a","expires_at":"2027-01-01","days_left":\#(days)}],"#)
+                #""certificates":[{"holder":"a","expires_at":"2027-01-01T00:00:00.000000Z","days_left":\#(days)}],"#
+        )
         let expected = days == 10 ? ["The certificate of a runs out on 2027-01-01."] : []
         #expect(found.map(\.problem) == expected)
     }
@@ -167,8 +166,10 @@ struct DoctorTests {
 
     @Test func `a terminal is told plainly of messages that were not sent`() throws {
         let body: String =
-            #"{"serves":true,"nodes":[],"mail":{"owed":1,"oldest_owed_at":"2026-12-21T19:00:00Z"}}"#
-        let text: String = try StatusCommand.describe(Array(body.utf8), form: .brief).text
+            #"{"serves":true,"nodes":[],"mail":{"owed":1,"oldest_owed_at":"2026-12-21T19:00:00.000000Z"}}"#
+        let text: String = try StatusCommand.describe(
+            ClusterView(JSONAnswer(Array(body.utf8))), form: .brief
+        ).text
         #expect(text.contains("not sent yet: 1 email or chat message, waiting since"))
     }
 

@@ -106,8 +106,8 @@ struct BackupSource {
                 do {
                     return try send(HTTPRequest(target: target))
                 } catch let refusal as Refused where refusal.status == 503 {
-                    let view = try JSONAnswer(try send(HTTPRequest(target: "/v1/cluster")))
-                    if view.isTrue("serves", view.document.root) { failures += 1 }
+                    let view = ClusterView(try JSONAnswer(try send(ClusterView.request)))
+                    if view.serves { failures += 1 }
                     if failures > 1 { throw refusal.failure }
                     throw refusal
                 }
@@ -153,22 +153,15 @@ struct BackupSource {
     }
 
     private func nodes() throws -> [Node] {
-        let body = try repeating { try send(HTTPRequest(target: "/v1/cluster")) }
-        let answer = try JSONAnswer(body)
-        let root = answer.document.root
-        let leader = answer.text("leader", root)
-        return answer.elements("nodes", root).compactMap { node in
-            guard answer.isTrue("reachable", node), let id = UInt64(answer.text("id", node)),
-                let through = UInt64(answer.text("archived_through", node))
-            else { return nil }
+        let view = ClusterView(try JSONAnswer(try repeating { try send(ClusterView.request) }))
+        return view.nodes.filter(\.isReachable).compactMap { node in
             // After a rollback of the other disks, its log is not the one that the cluster serves.
-            if answer.isTrue("contradicts_leader", node)
-                || answer.numbers("refused_disks", node).contains(where: { "\($0)" == leader })
-            {
+            if node.contradictsLeader || node.refusedDisks.contains(where: { $0 == view.leader }) {
                 return nil
             }
             return Node(
-                id: id, isLeader: answer.text("id", node) == leader, archivedThrough: through)
+                id: node.id, isLeader: node.id == view.leader,
+                archivedThrough: node.storage.archivedThrough)
         }
     }
 

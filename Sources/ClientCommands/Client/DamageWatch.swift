@@ -1,5 +1,4 @@
 import Diagnosis
-import JSON
 
 /// Follows the attempts of one streamed read, so that damaged storage is not reported as an outage.
 ///
@@ -37,19 +36,13 @@ struct DamageWatch {
     /// Why the read is given up; nil if damage is not known to be involved.
     func failure(asking client: HTTPClient) -> CommandFailure? {
         if let damage { return damage.failure }
-        guard breakCount > 0,
-            let body = try? client.answer(to: HTTPRequest(target: "/v1/cluster")),
-            let status = try? JSONAnswer(body)
+        guard breakCount > 0, let status = try? ClusterView(asking: client),
+            let leader = status.node(status.leader), !leader.damage.isEmpty
         else { return nil }
-        let root: Int = status.document.root
-        let leader: String = status.text("leader", root)
-        for node in status.elements("nodes", root) where status.text("id", node) == leader {
-            let entries: String = status.text("damaged_entries", node)
-            guard !EntryRanges(entries).isEmpty else { continue }
-            return CommandFailure(
-                damage: "the response broke off, and node \(leader) has damaged entries \(entries)")
-        }
-        return nil
+        return CommandFailure(
+            damage:
+                "the response broke off, and node \(leader.id) has damaged entries \(leader.damage)"
+        )
     }
 }
 

@@ -2,14 +2,29 @@ import Diagnosis
 import JSON
 
 extension ClusterView {
+    static var request: HTTPRequest { HTTPRequest(target: "/v1/cluster") }
+
+    init(asking client: HTTPClient) throws(CommandFailure) {
+        self.init(try JSONAnswer(try client.answer(to: Self.request)))
+    }
+
+    /// The response and its view, with who answers the leader. An older gateway tells that only in
+    /// its list of members.
     static func fetch(_ client: HTTPClient) throws(CommandFailure) -> (JSONAnswer, ClusterView) {
-        let answer = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/cluster")))
+        let answer = try JSONAnswer(try client.answer(to: request))
         var view = ClusterView(answer)
         if !view.reportsLinks, view.serves,
             let list = try? JSONAnswer(
                 client.answer(to: HTTPRequest(target: "/v1/cluster/members")))
         {
-            view.take(members: list)
+            for member in list.elements("members", list.document.root).compactMap({
+                NodeView.read($0, in: list)
+            }) {
+                guard let index = view.nodes.firstIndex(where: { $0.id == member.id }) else {
+                    continue
+                }
+                view.nodes[index].answersLeader = member.isReachable
+            }
         }
         return (answer, view)
     }

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Records
 
@@ -29,26 +30,19 @@ struct PolicySavings {
     }
 
     /// Without `days` it takes those of the retention schedule, if that has any.
-    init(days: String?, _ status: JSONAnswer, _ client: HTTPClient) throws {
-        let root: Int = status.document.root
-        let schedule: String =
-            status.member("retention", root).map { status.text("policy", $0) } ?? ""
+    init(days: String?, _ status: ClusterView, _ client: HTTPClient) throws {
+        let schedule = status.retention?.schedule.rule.policy ?? ""
         let scheduled: Substring? = schedule.split(separator: ":").dropFirst().first
         let days: String = days ?? scheduled.map { String($0) } ?? Self.defaultDays
         var policies: [String] = ["latest", "newer-than:\(days)"]
-        let rules: UInt64? = status.member("upgrade", root).flatMap {
-            UInt64(status.text("rules", $0))
-        }
-        if rules ?? 0 >= UInt64(LogRules.v4.rawValue) { policies.append("expire:\(days)") }
-        let leader: Int? = status.elements("nodes", root).first {
-            status.text("id", $0) == status.text("leader", root)
-        }
-        let limit: UInt64 = leader.flatMap { Self.indexAndTreeBytes(of: $0, status) } ?? .max
+        if status.hasRules(.v4) { policies.append("expire:\(days)") }
+        let leader = status.node(status.leader)?.storage
+        let limit = leader?.space.map { $0.indexBytes.saturatingAdd($0.treeBytes) } ?? .max
         for policy in policies {
             let sum: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
             let expired: UInt64 = min(sum.expired, limit / Self.bytesPerEvent)
             let freed: Int64 = Int64(clamping: sum.before) - Int64(clamping: sum.after)
-            let columns: UInt64 = leader.flatMap { Self.columnBytes(freed, of: $0, status) } ?? 0
+            let columns: UInt64 = leader.flatMap { Self.columnBytes(freed, of: $0) } ?? 0
             rows.append(
                 Row(
                     policy: policy, events: sum.gone, segmentBytes: freed,
@@ -57,20 +51,10 @@ struct PolicySavings {
         }
     }
 
-    private static func indexAndTreeBytes(of node: Int, _ status: JSONAnswer) -> UInt64? {
-        guard let space = status.member("space", node),
-            let index = UInt64(status.text("index_bytes", space)),
-            let tree = UInt64(status.text("tree_bytes", space))
-        else { return nil }
-        return index.saturatingAdd(tree)
-    }
-
     /// What column files lose if the segments lose `freed` bytes: about the same share.
-    private static func columnBytes(_ freed: Int64, of node: Int, _ status: JSONAnswer) -> UInt64? {
-        guard freed > 0, let columns = status.member("columns", node),
-            let bytes = UInt64(status.text("bytes", columns)),
-            let log = UInt64(status.text("log_bytes", node)), log > 0
-        else { return nil }
+    private static func columnBytes(_ freed: Int64, of node: StorageView) -> UInt64? {
+        let log = node.logBytes
+        guard freed > 0, log > 0, let bytes = node.columns?.bytes else { return nil }
         return UInt64(UInt128(bytes) * UInt128(min(UInt64(freed), log)) / UInt128(log))
     }
 

@@ -38,8 +38,8 @@ package enum StatusCommand {
             StandardStream.error.write(Printable.text(line) + "\n")
         }
         let body = survey.best.answer.bytes
-        let (text, serves) = try describe(
-            body, survey.best.view, flags: GatewayVisit.flags(arguments),
+        let (text, serves) = describe(
+            survey.best.view, flags: GatewayVisit.flags(arguments),
             form: !StandardStream.output.isTerminal
                 ? .piped : arguments.isSet("verbose") ? .verbose : .brief)
         let isJSON: Bool = arguments.isSet("json")
@@ -47,7 +47,7 @@ package enum StatusCommand {
         // A cluster with full disks still has a leader for dry runs.
         if arguments.isSet("space"), survey.best.view.serves {
             let savings = try PolicySavings(
-                days: days, survey.best.answer, survey.best.client)
+                days: days, survey.best.view, survey.best.client)
             StandardStream.output.write(
                 isJSON ? savings.json(appendedTo: body) : Array(savings.text.utf8))
         } else if isJSON {
@@ -67,65 +67,63 @@ package enum StatusCommand {
 
     /// The cluster's state for people, and whether it takes events.
     static func describe(
-        _ body: [UInt8], _ known: ClusterView? = nil, flags: String = "", form: Form = .piped
-    ) throws(CommandFailure) -> (text: String, serves: Bool) {
-        let answer = try JSONAnswer(body)
-        let view = known ?? ClusterView(answer)
-        let root = answer.document.root
+        _ view: ClusterView, flags: String = "", form: Form = .piped
+    ) -> (text: String, serves: Bool) {
         let low = view.nodes.filter { $0.hasDiskRoom == false }.map { "\($0.id)" }.joined(
             separator: ", ")
-        let serves = answer.isTrue("serves", root) && !view.disksAreFull
+        let serves = view.serves && !view.disksAreFull
         let obstacle: String =
             view.disksAreFull
             ? "too little room on the disk of node \(low)" : LinkText.noService(view)
-        let examination = ClusterExamination(answer, view: view, flags: flags, now: Timestamp.now)
+        let examination = ClusterExamination(view, flags: flags, now: Timestamp.now)
         let sentence: String = StatusSummary.sentence(
             obstacle: serves ? nil : obstacle, examination)
         guard form != .brief else {
             let sections: [String] = [
                 sentence, findings(examination),
-                StatusSummary.facts(answer, view) + compaction(answer)
-                    + StatusSummary.unsentMessages(answer),
-                view.nodes.count > 1 ? nodes(answer, hasPositions: false) : "",
+                StatusSummary.facts(view) + compaction(view)
+                    + StatusSummary.unsentMessages(view),
+                view.nodes.count > 1 ? nodes(view, hasPositions: false) : "",
                 "`daybook status --verbose` shows all details.\n",
             ]
             return (sections.filter { !$0.isEmpty }.joined(separator: "\n"), serves)
         }
-        let leader = answer.text("leader", root)
+        let leader = cell(view.leader)
         let verdict =
             serves
-            ? "takes events: node \(leader) leads in term \(answer.text("term", root))"
+            ? "takes events: node \(leader) leads in term \(view.term)"
             : "takes no events at the moment: \(obstacle)"
         let text =
-            Printable.text("cluster \(answer.text("cluster_id", root)), ")
-            + Printable.text("version \(answer.text("version", root))") + "\n"
+            Printable.text("cluster \(view.clusterID), ")
+            + Printable.text("version \(view.version)") + "\n"
             + ([verdict] + LinkText.lines(view)).map { Printable.text($0) + "\n" }.joined()
-            + RetentionLines.text(answer) + compaction(answer) + trees(answer) + mail(answer)
-            + AccessLines.text(answer) + SpaceLines.text(answer) + findings(examination)
-            + nodes(answer, hasPositions: true)
+            + RetentionLines.text(view) + compaction(view) + trees(view) + mail(view)
+            + AccessLines.text(view) + SpaceLines.text(view) + findings(examination)
+            + nodes(view, hasPositions: true)
         return (form == .piped ? text : sentence + "\n" + text, serves)
     }
 
     /// The table of nodes. `hasPositions`: with each one's term and indexes.
-    private static func nodes(_ answer: JSONAnswer, hasPositions: Bool) -> String {
-        let positions: [StaticString] = hasPositions ? ["term", "commit", "applied"] : []
+    private static func nodes(_ view: ClusterView, hasPositions: Bool) -> String {
+        let positions = hasPositions ? ["TERM", "COMMIT", "APPLIED"] : []
         let first: [(title: String, alignment: Table.Alignment)] = [
             ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left),
         ]
         let last: [(title: String, alignment: Table.Alignment)] = [
             ("LAG", .right), ("FREE", .right), ("DAYS LEFT", .right), ("REACHABLE", .left),
         ]
-        var table = Table(first + positions.map { ("\($0)".uppercased(), .right) } + last)
-        let members: [StaticString] = ["id", "address", "role"] + positions + ["lag_entries"]
-        for node in answer.elements("nodes", answer.document.root) {
-            table.append(
-                members.map { answer.text($0, node) } + [
-                    free(of: node, in: answer), answer.text("days_left", node),
-                    answer.isTrue("reachable", node) ? "yes" : "no",
-                ])
+        var table = Table(first + positions.map { ($0, .right) } + last)
+        for node in view.nodes {
+            var row = [cell(node.id), node.address, node.role]
+            if hasPositions { row += [node.term, node.commit, node.applied].map(cell) }
+            row += [cell(node.lagEntries), free(node.storage), cell(node.storage.daysLeft)]
+            table.append(row + [node.isReachable ? "yes" : "no"])
         }
         return table.text()
     }
+
+    /// The number, or a dash if it is unknown.
+    static func cell(_ number: UInt64?) -> String { number.map { "\($0)" } ?? "-" }
 
     /// Each finding with its command. `daybook doctor` adds what it means.
     private static func findings(_ examination: ClusterExamination) -> String {
@@ -144,27 +142,23 @@ package enum StatusCommand {
     }
 
     /// One line on compactions; none when there was none and nothing is held.
-    private static func compaction(_ answer: JSONAnswer) -> String {
-        guard let log = answer.member("compaction", answer.document.root) else { return "" }
+    private static func compaction(_ view: ClusterView) -> String {
+        guard let log = view.compaction else { return "" }
         var parts: [String] = []
-        if let run = answer.member("run", log), answer.text("id", run) != "-" {
+        if let run = log.run {
             parts.append(
-                "compaction \(answer.text("id", run)) (\(answer.text("policy", run))) "
-                    + "\(answer.text("state", run)): \(answer.text("done_segments", run)) of "
-                    + Counted.text(answer.text("segments", run), "segment"))
+                "compaction \(run.id) (\(run.policy)) \(run.state): \(run.doneSegments) of "
+                    + Counted.text(run.segments, "segment"))
         }
-        if case let count = answer.text("pending_erasures", log), count != "0" {
-            parts.append(Counted.text(count, "erasure is", "erasures are") + " under way")
+        if log.pendingErasures > 0 {
+            parts.append(
+                Counted.text(log.pendingErasures, "erasure is", "erasures are") + " under way")
         }
-        if !parts.isEmpty, let damage = CompactionObstacles(status: answer).damageWarning {
+        if !parts.isEmpty, let damage = CompactionObstacles(status: view).damageWarning {
             parts.append(damage)
         }
-        if case let count = answer.text("holds", log), count != "0" {
-            parts.append(count == "1" ? "1 legal hold" : "\(count) legal holds")
-        }
-        if let count = UInt64(answer.text("case_holds", log)), count > 0 {
-            parts.append(Counted.text(count, "case hold"))
-        }
+        if log.holds > 0 { parts.append(Counted.text(log.holds, "legal hold")) }
+        if log.caseHolds > 0 { parts.append(Counted.text(log.caseHolds, "case hold")) }
         return parts.isEmpty ? "" : Printable.text(parts.joined(separator: "; ")) + "\n"
     }
 
@@ -172,32 +166,26 @@ package enum StatusCommand {
     private static let treeEvents: UInt64 = 200_000
 
     /// One line for each node that makes the tree over all events, as after an upgrade.
-    private static func trees(_ answer: JSONAnswer) -> String {
-        let lines = answer.elements("nodes", answer.document.root).compactMap { node -> String? in
-            guard let made = UInt64(answer.text("tree_events", node)),
-                let all = UInt64(answer.text("next_sequence", node)),
-                made.saturatingAdd(treeEvents) < all
+    private static func trees(_ view: ClusterView) -> String {
+        let lines = view.nodes.compactMap { node -> String? in
+            guard let made = node.treeEvents, made.saturatingAdd(treeEvents) < node.nextSequence
             else { return nil }
-            return "node \(answer.text("id", node)) makes the signed tree: it has \(made) of "
-                + "\(all) events"
+            return
+                "node \(node.id) makes the signed tree: it has \(made) of \(node.nextSequence) events"
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }
 
     /// One line on mail; none when none is owed.
-    private static func mail(_ answer: JSONAnswer) -> String {
-        guard let mail = answer.member("mail", answer.document.root),
-            case let count = answer.text("owed", mail), count != "0"
-        else { return "" }
-        let owed = Counted.text(count, "message is", "messages are")
-        return Printable.text("\(owed) owed, since \(answer.text("oldest_owed_at", mail))") + "\n"
+    private static func mail(_ view: ClusterView) -> String {
+        guard let mail = view.mail, mail.owed > 0, let since = mail.oldestOwedAt else { return "" }
+        let owed = Counted.text(mail.owed, "message is", "messages are")
+        return "\(owed) owed, since \(RFC3339.text(since))\n"
     }
 
     /// Free bytes of the node's disk in MiB, marked where that is too little for events.
-    private static func free(of node: Int, in answer: JSONAnswer) -> String {
-        guard let bytes = UInt64(answer.text("disk_free_bytes", node)),
-            answer.text("disk_total_bytes", node) != "0"
-        else { return "" }
-        return "\(bytes / 1_048_576) MiB" + (answer.isTrue("disk_low", node) ? " LOW" : "")
+    private static func free(_ disk: StorageView) -> String {
+        guard disk.totalBytes > 0 else { return "" }
+        return "\(disk.freeBytes / 1_048_576) MiB" + (disk.isLow ? " LOW" : "")
     }
 }

@@ -1,6 +1,6 @@
 import Bytes
 import Diagnosis
-import JSON
+import Records
 
 /// The parts of `daybook status` that only a terminal gets.
 enum StatusSummary {
@@ -25,33 +25,28 @@ enum StatusSummary {
     }
 
     /// One line on the alerts and mail that wait; none if there are none.
-    static func unsentMessages(_ status: JSONAnswer) -> String {
-        guard let mail = status.member("mail", status.document.root),
-            let count = UInt64(status.text("owed", mail)), count > 0
-        else { return "" }
-        let since: String = MonitorText.local(status.text("oldest_owed_at", mail))
+    static func unsentMessages(_ view: ClusterView) -> String {
+        guard let mail = view.mail, mail.owed > 0, let oldest = mail.oldestOwedAt else { return "" }
+        let since = MonitorText.local(RFC3339.text(oldest))
         return Printable.text(
-            "not sent yet: \(Counted.text(count, "email or chat message")), waiting since \(since)")
+            "not sent yet: \(Counted.text(mail.owed, "email or chat message")), waiting since \(since)"
+        )
             + "\n"
     }
 
     /// The version, how long events are kept, and a single server's disk or a cluster's links.
-    static func facts(_ status: JSONAnswer, _ view: ClusterView) -> String {
-        let root: Int = status.document.root
-        var lines: [String] = ["version: \(status.text("version", root))"]
-        if let retention = status.member("retention", root) {
-            let isScheduled: Bool = UInt64(status.text("every_seconds", retention)) != nil
+    static func facts(_ view: ClusterView) -> String {
+        var lines = ["version: \(view.version)"]
+        if let retention = view.retention {
+            let isScheduled = retention.schedule.rule.everySeconds != nil
             lines.append(
                 "old events: "
                     + (isScheduled ? "see `daybook retention show`" : "not deleted automatically"))
         }
-        let nodes: [Int] = status.elements("nodes", root)
-        if nodes.count != 1 {
+        if view.nodes.count != 1 {
             lines += LinkText.lines(view)
-        } else if status.text("disk_total_bytes", nodes[0]) != "0",
-            let bytes = Int(status.text("disk_free_bytes", nodes[0]))
-        {
-            let days: UInt64? = UInt64(status.text("days_left", nodes[0]))
+        } else if let disk = view.nodes.first?.storage, disk.totalBytes > 0 {
+            let (bytes, days) = (Int(clamping: disk.freeBytes), disk.daysLeft)
             lines.append(
                 "free disk space: \(ByteText.text(bytes))"
                     + (days.map { ", enough for about \(Counted.text($0, "day"))" } ?? ""))

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Linux
 
@@ -35,7 +36,7 @@ package enum UpgradeCommand {
         .refused, "the gateway runs an older release: upgrade it")
 
     static func status(_ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(HTTPRequest(target: "/v1/cluster"), arguments, describe)
+        try HTTPClient.show(ClusterView.request, arguments, describe)
     }
 
     static func finish(_ arguments: Arguments) throws -> ExitCode {
@@ -55,9 +56,9 @@ package enum UpgradeCommand {
     /// Who reaches what by these rules, for an administrator to look through.
     private static func showAccess(_ client: HTTPClient) throws {
         for _ in 0..<pauseLimit {
-            let answer = try JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
-            if case let text = AccessLines.text(answer), !text.isEmpty {
-                return StandardStream.output.write(text + RetentionLines.baseline(answer))
+            let view = try ClusterView(asking: client)
+            if case let text = AccessLines.text(view), !text.isEmpty {
+                return StandardStream.output.write(text + RetentionLines.baseline(view))
             }
             client.pause(nanoseconds: 250_000_000)
         }
@@ -74,22 +75,15 @@ package enum UpgradeCommand {
 
     /// What each node speaks, the log's rules, and what keeps it from newer ones.
     static func describe(_ body: [UInt8]) throws(CommandFailure) -> String {
-        let answer = try JSONAnswer(body)
-        let root = answer.document.root
-        guard let upgrade = answer.member("upgrade", root) else {
-            throw olderGateway
-        }
+        let view = ClusterView(try JSONAnswer(body))
+        guard let upgrade = view.upgrade else { throw olderGateway }
         var table = Table([("NODE", .right), ("ADDRESS", .left), ("PROTOCOL", .right)])
-        for node in answer.elements("nodes", root) {
-            table.append([
-                answer.text("id", node), answer.text("address", node),
-                answer.text("protocol", node),
-            ])
+        for node in view.nodes {
+            table.append(["\(node.id)", node.address, StatusCommand.cell(node.protocolVersion)])
         }
-        let (rules, newest) = (answer.text("rules", upgrade), answer.text("newest_rules", upgrade))
-        let obstacles = answer.texts("waits_for", upgrade)
+        let (rules, newest, obstacles) = (upgrade.rules, upgrade.newestRules, upgrade.waitsFor)
         let next =
-            if answer.text("leader", root) == "-" {
+            if view.leader == nil {
                 ["There is no leader, so the state of the upgrade is unknown."]
             } else if rules == newest {
                 obstacles.isEmpty
@@ -104,8 +98,8 @@ package enum UpgradeCommand {
             } else {
                 ["For rules \(newest) it waits:"] + obstacles.map { "- " + $0 }
             }
-        let lines = ["The log has rules \(rules), since entry \(answer.text("since", upgrade))."]
+        let lines = ["The log has rules \(rules), since entry \(upgrade.since)."]
         return (lines + next).map { Printable.text($0) + "\n" }.joined()
-            + RetentionLines.baseline(answer) + table.text()
+            + RetentionLines.baseline(view) + table.text()
     }
 }

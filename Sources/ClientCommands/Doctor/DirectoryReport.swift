@@ -1,5 +1,4 @@
 import Diagnosis
-import JSON
 import Linux
 import Records
 import SegmentLog
@@ -8,7 +7,7 @@ import SegmentLog
 enum DirectoryReport {
     /// `cluster`: the status that the same command fetched. `flags`: how it reached the gateway.
     static func make(
-        _ path: String, cluster: JSONAnswer?, flags: String
+        _ path: String, cluster: ClusterView?, flags: String
     ) throws(CommandFailure) -> DoctorReport {
         let directory: StoreDirectory
         switch try StoreLayout(path) {
@@ -49,11 +48,11 @@ enum DirectoryReport {
 
     /// A finding if the cluster does not know the directory as a member's disk.
     private static func mismatch(
-        of directory: StoreDirectory, with cluster: JSONAnswer, flags: String
+        of directory: StoreDirectory, with cluster: ClusterView, flags: String
     ) -> Finding? {
         guard let identity = directory.identity else { return nil }
-        let (path, node, root) = (directory.disk.path, "\(identity.nodeID)", cluster.document.root)
-        guard cluster.text("cluster_id", root) == "\(identity.clusterID)" else {
+        let (path, node) = (directory.disk.path, "\(identity.nodeID)")
+        guard cluster.clusterID == "\(identity.clusterID)" else {
             return Finding(
                 name: "cluster-foreign", node: node,
                 problem: "\(path) belongs to a different cluster than the gateway.",
@@ -61,8 +60,7 @@ enum DirectoryReport {
                     "Its node cannot join this cluster. Neither cluster's events are affected.",
                 command: "daybook status\(flags)")
         }
-        let member = cluster.elements("nodes", root).first { cluster.text("id", $0) == node }
-        guard let member, case let known = cluster.text("incarnation", member), known != "-",
+        guard let member = cluster.node(UInt64(node)), case let known?? = member.incarnation,
             known != "\(identity.incarnation)"
         else { return nil }
         return Finding(

@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 import Linux
 
 /// `daybook doctor`: what is wrong with a cluster or a node's directory, and which command helps.
@@ -8,7 +8,7 @@ package enum DoctorCommand {
             return try StopCheck.run(node, arguments)
         }
         var diagnosis = DoctorReport()
-        var cluster: JSONAnswer?
+        var cluster: ClusterView?
         let path = arguments.positional.first
         // A directory alone needs neither gateway nor token.
         if path == nil || arguments.value("to") != nil

@@ -94,7 +94,7 @@ struct DoctorReport: Sendable {
         object.member("not_seen", unseen, to: &output)
         object.member("warnings", warnings, to: &output)
         object.name("findings", to: &output)
-        findings.append(to: &output)
+        findings.appendJSON(to: &output)
         object.close(to: &output)
         return output + [0x0A]
     }

@@ -21,7 +21,7 @@ struct GatewayVisit {
     private let gateways: Gateways
     private let security: TLSContext?
     /// The last answer to `GET /v1/cluster`; nil while there was none.
-    private(set) var cluster: JSONAnswer?
+    private(set) var cluster: ClusterView?
 
     init(_ arguments: Arguments) throws {
         self.arguments = arguments
@@ -57,16 +57,16 @@ struct GatewayVisit {
         }
         let client = try HTTPClient(
             answering, token: gateways.token, security: security)
-        let (answer, view) = try settled(client)
-        cluster = answer
+        let view = try settled(client)
+        cluster = view
         let examination = ClusterExamination(
-            answer, view: view, flags: Self.flags(arguments), now: Timestamp.now)
+            view, flags: Self.flags(arguments), now: Timestamp.now)
         var diagnosis = DoctorReport(
             serves: examination.takesEvents, findings: examination.findings,
             warnings: examination.warnings)
         // The rest would be waited for in vain.
         if diagnosis.serves { try askFurther(client, examination, &diagnosis) }
-        if diagnosis.serves, answer.isTrue("client_secret_readable", answer.document.root) {
+        if diagnosis.serves, view.isClientSecretReadable == true {
             for (endpoint, state) in states where state == .ready {
                 lookAtSignIn(from: endpoint, examination, &diagnosis)
             }
@@ -74,10 +74,8 @@ struct GatewayVisit {
         diagnosis.findings += silent + unready(states, diagnosis.serves)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
-        if let retention = answer.member("retention", answer.document.root),
-            answer.text("policy", retention) != "-"
-        {
-            diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention, answer))")
+        if let retention = view.retention, retention.schedule.rule.policy != nil {
+            diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention))")
         }
         if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
         diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
@@ -90,7 +88,7 @@ struct GatewayVisit {
     ) throws {
         diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
         diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
-        let limits = LimitWarnings(examination.answer)
+        let limits = LimitWarnings(examination.view)
         do {
             let tokens: TokenSurvey = try surveyTokens(now: Timestamp.now)
             diagnosis.warnings += tokens.warnings
@@ -130,10 +128,7 @@ struct GatewayVisit {
     /// Nothing if an administrator user stands in for the only token.
     private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
     {
-        let users = examination.answer.member("access", examination.root).flatMap {
-            examination.answer.member("administrators", $0)
-        }
-        guard users.map({ examination.number("count", $0) }) ?? 0 == 0 else { return [] }
+        guard examination.view.access?.administrators.count ?? 0 == 0 else { return [] }
         let create = "token create --kind admin --name spare --out admin-token-2"
         return [
             Finding(
@@ -152,13 +147,9 @@ struct GatewayVisit {
     /// Mail rules or monitors without a gateway to send their mail. Gateways that were not named are
     /// unknown.
     private func mailWarnings(_ examination: ClusterExamination) -> [String] {
-        let status = examination.answer
-        guard let mail = status.member("mail", examination.root) else { return [] }
+        guard let mail = examination.view.mail else { return [] }
         // Older gateways do not say whether they need a mail server.
-        let hasRules: Bool =
-            examination.number("alerts", mail) > 0 || status.isTrue("welcome", mail)
-        guard hasRules || status.isTrue("needs_mail_server", mail),
-            status.text("needs_mail_server", mail) != "false",
+        guard mail.needsMailServer ?? (mail.alerts > 0 || mail.welcomes),
             gateways.endpoints.allSatisfy(lacksMailServer)
         else { return [] }
         return [
@@ -170,17 +161,17 @@ struct GatewayVisit {
     /// False if the gateway does not say.
     private func lacksMailServer(_ endpoint: Endpoint) -> Bool {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
-            let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
+            let status = try? ClusterView(asking: client)
         else { return false }
-        return status.text("gateway_sends_mail", status.document.root) == "false"
+        return status.sendsMail == false
     }
 
     /// The cluster keeps no record of backups. But each one seals the log, so a log without a
     /// sealed segment has never had one.
     private func backupWarnings(_ client: HTTPClient, _ examination: ClusterExamination) -> [String]
     {
-        let isUnsealed = examination.nodes.filter(examination.isReachable).allSatisfy {
-            examination.answer.text("archived_through", $0) == "0"
+        let isUnsealed = examination.view.nodes.filter(\.isReachable).allSatisfy {
+            $0.storage.archivedThrough == 0
         }
         guard isUnsealed,
             let newest = try? client.answer(to: HTTPRequest(target: "/v1/events?newest=1")),
@@ -303,9 +294,9 @@ struct GatewayVisit {
     /// What only this further gateway can tell: its links and its witnesses.
     private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
-            let (answer, view) = try? ClusterView.fetch(client)
+            let (_, view) = try? ClusterView.fetch(client)
         else { return [] }
-        let examination = ClusterExamination(answer, view: view, now: Timestamp.now)
+        let examination = ClusterExamination(view, now: Timestamp.now)
         let gateway = (endpoint.url, endpoint.host)
         return examination.witnesses(of: gateway) + examination.missingLibrary(at: gateway)
             + examination.forbiddenTargets(at: gateway)
@@ -334,19 +325,18 @@ struct GatewayVisit {
     // MARK: The cluster
 
     /// The cluster's state, after what may pass by itself: an election, a start, a short lag.
-    private func settled(_ client: HTTPClient) throws -> (JSONAnswer, ClusterView) {
+    private func settled(_ client: HTTPClient) throws -> ClusterView {
         let end = Clock.monotonicNanoseconds() + Self.settleNanoseconds
         var first: ClusterView?
         while true {
-            let (answer, fetched) = try ClusterView.fetch(client)
-            var view = fetched
+            var view = try ClusterView.fetch(client).1
             let motionless = view.motionless(since: first ?? view)
             first = first ?? view
-            let examination = ClusterExamination(answer, view: view, now: Timestamp.now)
-            if examination.isSteady, view.isSettled, motionless.isEmpty { return (answer, view) }
+            let examination = ClusterExamination(view, now: Timestamp.now)
+            if examination.isSteady, view.isSettled, motionless.isEmpty { return view }
             if Clock.monotonicNanoseconds() >= end {
                 view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
-                return (answer, view)
+                return view
             }
             client.pause(nanoseconds: Self.pauseNanoseconds)
         }

@@ -70,7 +70,7 @@ struct StopAssessment {
             return (.unknown, Reason(name: "not-serving", text: text))
         }
         let members = { (view: ClusterView) in view.nodes.map { "\($0.id) \($0.isVoter == true)" } }
-        if view.isChangingMembers || members(history?.first ?? view) != members(view) {
+        if view.isChangingMembers == true || members(history?.first ?? view) != members(view) {
             return (
                 .no, Reason(name: "members-changing", text: "A change of members is under way.")
             )
@@ -123,7 +123,7 @@ struct StopAssessment {
 
     /// Why the voter cannot be counted on; nil if it can.
     private static func problem(
-        of node: ClusterView.Node, in view: ClusterView, _ history: History?
+        of node: NodeView, in view: ClusterView, _ history: History?
     ) -> Reason? {
         func reason(_ name: String, _ text: String, isUnknown: Bool = false) -> Reason {
             Reason(
@@ -171,12 +171,12 @@ struct StopAssessment {
     /// The voters that are linked to each other, if they are a majority. A leader that stays is
     /// one of them.
     private func majority(
-        of candidates: [ClusterView.Node], in view: ClusterView, unknownLinksWork: Bool
-    ) -> [ClusterView.Node]? {
+        of candidates: [NodeView], in view: ClusterView, unknownLinksWork: Bool
+    ) -> [NodeView]? {
         let needed = view.majority
         func extend(
-            _ group: [ClusterView.Node], with rest: ArraySlice<ClusterView.Node>
-        ) -> [ClusterView.Node]? {
+            _ group: [NodeView], with rest: ArraySlice<NodeView>
+        ) -> [NodeView]? {
             guard group.count + rest.count >= needed else { return nil }
             guard let next = rest.first else { return group }
             let fits = group.allSatisfy { view.isLinked($0, next) ?? unknownLinksWork }
@@ -189,7 +189,7 @@ struct StopAssessment {
             .sorted { $0.id < $1.id }
     }
 
-    private func linkProblems(among fit: [ClusterView.Node], in view: ClusterView) -> [Reason] {
+    private func linkProblems(among fit: [NodeView], in view: ClusterView) -> [Reason] {
         var found = LinkText.cuts(among: fit).map {
             Reason(name: "link-down", text: LinkText.sentence($0))
         }
@@ -205,7 +205,7 @@ struct StopAssessment {
     // MARK: Files
 
     /// Entries that are damaged on all voters that would remain, and may be whole on the target.
-    private func onlyCopy(in view: ClusterView, besides fit: [ClusterView.Node]) -> Reason? {
+    private func onlyCopy(in view: ClusterView, besides fit: [NodeView]) -> Reason? {
         guard let node = view.node(target), node.isReachable || node.answersLeader != false,
             let first = fit.first
         else { return nil }
@@ -219,7 +219,7 @@ struct StopAssessment {
 
     // MARK: Notes
 
-    private func consequences(_ view: ClusterView, _ group: [ClusterView.Node]) -> [String] {
+    private func consequences(_ view: ClusterView, _ group: [NodeView]) -> [String] {
         guard let node = view.node(target) else { return [] }
         var notes: [String] = []
         if view.leader == target {

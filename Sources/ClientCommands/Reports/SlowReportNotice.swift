@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Linux
 import Synchronization
@@ -58,12 +59,12 @@ final class SlowReportNotice: Sendable {
     }
 
     private static func reason(asking client: HTTPClient) -> (message: String, progresses: Bool)? {
-        let request = HTTPRequest(target: "/v1/cluster")
+        let request = ClusterView.request
         guard let body = try? client.answer(to: request, idleNanoseconds: timeoutNanoseconds),
             let status = try? JSONAnswer(body),
-            let slow = status.member("slow_reports", status.document.root)
+            let slow = ClusterView(status).slowReports
         else { return nil }
-        return (status.text("message", slow), status.member("waits_for", slow) == nil)
+        return (slow.message, slow.waitsFor == nil)
     }
 
     private static func printOnce(_ message: String) {

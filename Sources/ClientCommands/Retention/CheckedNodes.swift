@@ -17,39 +17,28 @@ struct CheckedNodes {
     let setAside: [ReportedStore]
 
     init(_ cluster: ClusterState) {
-        let status: JSONAnswer = cluster.answer
         removed = cluster.removedNodes
-        setAside = ReportedStore.all(in: status)
-        let root: Int = status.document.root
-        let log: Int? = status.member("compaction", root)
-        let done: UInt64 = log.flatMap { UInt64(status.text("done_through", $0)) } ?? 0
-        for node in status.elements("nodes", root) {
-            let id: UInt64 = UInt64(status.text("id", node)) ?? 0
-            guard status.isTrue("reachable", node) else {
-                unchecked.append(id)
-                continue
-            }
-            let part: Int? = status.member("compaction", node)
-            let swapped: UInt64 = part.flatMap { UInt64(status.text("swapped_through", $0)) } ?? 0
-            if let part, swapped >= done, status.isTrue("settled", part) {
-                checked.append(id)
+        setAside = ReportedStore.all(in: cluster.view)
+        for node in cluster.view.nodes {
+            if !node.isReachable {
+                unchecked.append(node.id)
+            } else if node.compactedThrough >= cluster.view.compactedThrough,
+                node.storage.compaction.isSettled
+            {
+                checked.append(node.id)
             } else {
-                pending.append((id, Self.reason(node, status)))
+                pending.append((node.id, Self.reason(node)))
             }
         }
     }
 
-    private static func reason(_ node: Int, _ status: JSONAnswer) -> String {
-        if status.member("answers_leader", node).map(status.raw) == "false" {
-            return " (it does not answer the leader)"
-        }
-        if status.member("needs_room", node) != nil,
-            let need = RoomAdvice(status: status).need(of: node)
-        {
+    private static func reason(_ node: NodeView) -> String {
+        if node.answersLeader == false { return " (it does not answer the leader)" }
+        if node.storage.shortage != nil, let need = RoomAdvice.need(of: node) {
             return " (it \(need))"
         }
-        if status.member("takeover", node) != nil { return " (it is catching up)" }
-        return status.isTrue("disk_low", node) ? " (its disk is full)" : ""
+        if node.isTransferring { return " (it is catching up)" }
+        return node.storage.isLow ? " (its disk is full)" : ""
     }
 
     var responding: [UInt64] { checked + pending.map(\.id) }
@@ -82,13 +71,13 @@ struct CheckedNodes {
 
     func setAsideWarnings(mayHave what: String) -> String {
         setAside.map { store in
-            "not finished: the set-aside store \(Printable.text(store.path)) of node \(store.node) "
+            "not finished: the set-aside store \(Printable.text(store.path)) of node \(store.node.id) "
                 + "may still have \(what). Recover what you need from it, and delete it\n"
         }.joined()
     }
 
     func append(_ object: inout JSONObjectWriter, to output: inout [UInt8]) {
-        let unfinished = Set(unchecked + removed + setAside.map(\.node))
+        let unfinished = Set(unchecked + removed + setAside.map(\.node.id))
         let lists: [(name: StaticString, ids: [UInt64])] = [
             ("checked_nodes", checked.filter { !unfinished.contains($0) }),
             ("unchecked_nodes", unfinished.sorted()),

@@ -58,7 +58,7 @@ package enum CompactCommand {
         var damage: String?
         let result = try Settling.wait(client) { state in
             if kind != .dropDamaged, CheckedNodes(state).unchecked.isEmpty {
-                damage = CompactionObstacles(status: state.answer).damageWarning ?? damage
+                damage = CompactionObstacles(status: state.view).damageWarning ?? damage
             }
             return state.isOver(run: run)
         }
@@ -118,31 +118,29 @@ struct RunSummary {
     init(run: String, _ cluster: ClusterState, earlierDamage: String? = nil) {
         self.run = run
         (state, policy, segments) = cluster.run(run)
-        let answer = cluster.answer
         files = CheckedNodes(cluster)
-        let obstacles = CompactionObstacles(status: answer)
+        let obstacles = CompactionObstacles(status: cluster.view)
         (damage, roomNeeds) = (obstacles.damageWarning ?? earlierDamage, obstacles.roomNeeds)
-        for node in answer.elements("nodes", answer.document.root) {
-            guard let part = answer.member("compaction", node), answer.text("run", part) == run
-            else { continue }
-            if let ahead = Int64(answer.text("clock_ahead_ms", part)) {
+        for node in cluster.view.nodes {
+            let part = node.storage.compaction
+            guard part.run == UInt64(run) else { continue }
+            if let ahead = part.clockAheadMilliseconds {
                 withheld.append(
-                    "node \(answer.text("id", node)) took no part: its clock was "
+                    "node \(node.id) took no part: its clock was "
                         + "\(ahead.magnitude / 1_000) s \(ahead < 0 ? "behind" : "ahead of") "
                         + "the log's time")
             }
-            func number(_ name: StaticString) -> UInt64 { UInt64(answer.text(name, part)) ?? 0 }
             // Bytes alone mislead: a node that lags may have compressed less.
             let count =
-                number("events_compacted") &+ number("events_erased") &+ number("events_expired")
-            guard (count, number("bytes_before")) >= (compacted &+ erased &+ expired, before) else {
+                part.eventsCompacted &+ part.eventsErased &+ part.eventsExpired
+            guard (count, part.bytesBefore) >= (compacted &+ erased &+ expired, before) else {
                 continue
             }
-            compacted = number("events_compacted")
-            erased = number("events_erased")
-            expired = number("events_expired")
-            before = number("bytes_before")
-            after = number("bytes_after")
+            compacted = part.eventsCompacted
+            erased = part.eventsErased
+            expired = part.eventsExpired
+            before = part.bytesBefore
+            after = part.bytesAfter
         }
     }
 

@@ -51,7 +51,7 @@ enum CompactionPreview {
         } catch {
             // An older gateway lacks the route.
             if isDryRun, let order = CompactionOrder(policy, sealsFirst: false),
-                let (status, _) = try? ClusterView.fetch(client)
+                let status = try? ClusterView(asking: client)
             {
                 warnings = CompactionObstacles(status: status).dryRunWarnings(for: order.policy)
             }

@@ -64,10 +64,9 @@ package enum EraseCommand {
     /// Says on standard error where erased data may remain. `--wait` has named set-aside stores already.
     private static func warnOfRemains(_ arguments: Arguments) throws {
         let client = try HTTPClient(arguments)
-        guard let status = try? JSONAnswer(client.answer(to: HTTPRequest(target: "/v1/cluster")))
-        else { return }
+        guard let status = try? ClusterView(asking: client) else { return }
         if !arguments.isSet("wait") {
-            let nodes = CheckedNodes(ClusterState(answer: status))
+            let nodes = CheckedNodes(ClusterState(view: status))
             StandardStream.error.write(nodes.setAsideWarnings(mayHave: "the bytes"))
         }
         OrphanedHosts.warn(status, client)

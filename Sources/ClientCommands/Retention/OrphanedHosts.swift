@@ -1,15 +1,13 @@
 import Bytes
+import Diagnosis
 import HTTPWire
-import JSON
 import Linux
 
 /// Hosts that have no event left, while a notification about a wrong setting still names them.
 enum OrphanedHosts {
     /// Names them on standard error after an erasure. Their names get into no record of a read.
-    static func warn(_ status: JSONAnswer, _ client: HTTPClient) {
-        let hosts = status.elements("doubted_settings", status.document.root).map {
-            status.text("host_name", $0)
-        }
+    static func warn(_ status: ClusterView, _ client: HTTPClient) {
+        let hosts = status.doubtedSettings.map(\.host)
         for host in Set(hosts).sorted() where !host.isEmpty {
             let target =
                 "/v1/events?purpose=erasure&newest=1&host_name=\(PercentEncoding.encode(host))"

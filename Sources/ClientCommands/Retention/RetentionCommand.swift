@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Linux
 import Records
@@ -52,7 +53,8 @@ package enum RetentionCommand {
         let current: JSONAnswer = try fetch(target, try HTTPClient(arguments))
         StandardStream.output.write(
             arguments.isSet("json")
-                ? current.raw(current.document.root) + "\n" : RetentionLines.setting(current))
+                ? current.raw(current.document.root) + "\n"
+                : RetentionLines.text(RetentionSettingView(current)))
         return .done
     }
 
@@ -64,7 +66,7 @@ package enum RetentionCommand {
         guard arguments.isSet("confirm") else {
             let total: EstimateSum = try CompactionPreview.fetch(
                 target, client, members: wanted.append)
-            let before: String = RetentionLines.summary(current.document.root, current)
+            let before: String = RetentionLines.summary(RetentionSettingView(current))
             StandardStream.output.write(
                 arguments.isSet("json")
                     ? total.json(wanted.policy)
@@ -74,7 +76,7 @@ package enum RetentionCommand {
             return .done
         }
         CompactionPreview.warn(policy: wanted.policy, isDryRun: false, client)
-        let earlier: [String] = runWarnings(try? fetch("/v1/cluster", client))
+        let earlier: [String] = runWarnings(try? ClusterView(asking: client))
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         wanted.append(&object, to: &body)
@@ -92,11 +94,11 @@ package enum RetentionCommand {
     private static func clear(_ arguments: Arguments) throws -> ExitCode {
         let client = try HTTPClient(arguments)
         let current: JSONAnswer = try fetch(target, client)
-        guard current.text("source", current.document.root) == "setting" else {
+        guard RetentionSettingView(current).schedule.source == "setting" else {
             StandardStream.output.write("there is no retention setting\n")
             return .done
         }
-        let status: JSONAnswer = try fetch("/v1/cluster", client)
+        let status = try ClusterView(asking: client)
         let flags: [String] = RetentionLines.flagsAfterClearing(status)
         guard flags.isEmpty || arguments.isSet("confirm") else {
             throw CommandFailure(
@@ -113,11 +115,9 @@ package enum RetentionCommand {
     }
 
     /// A change of the setting does not stop a run that began before it.
-    private static func runWarnings(_ status: JSONAnswer?) -> [String] {
-        guard let status, let compaction = status.member("compaction", status.document.root),
-            let run = status.member("run", compaction), status.text("state", run) == "under-way"
-        else { return [] }
-        let name: String = "\(status.text("id", run)) (\(status.text("policy", run)))"
+    private static func runWarnings(_ status: ClusterView?) -> [String] {
+        guard let run = status?.compaction?.run, run.state == "under-way" else { return [] }
+        let name = "\(run.id) (\(run.policy))"
         return [
             Printable.text("warning: run \(name) began earlier, and continues unchanged") + "\n"
         ]

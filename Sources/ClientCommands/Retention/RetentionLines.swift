@@ -1,53 +1,53 @@
 import Bytes
 import Diagnosis
-import JSON
 import Records
 import Times
 
 /// What `daybook status`, `doctor` and `retention` say of retention.
 enum RetentionLines {
     /// Empty without a leader, and for servers of older releases.
-    static func text(_ status: JSONAnswer) -> String {
-        let root: Int = status.document.root
-        guard let retention = status.member("retention", root) else { return "" }
-        var lines: [String] = [headline(retention, status)]
-        for node in status.elements("nodes", root) {
-            guard let own = status.member("retention", node) else { continue }
-            let id: String = status.text("id", node)
-            if let flags = status.member("ignored_flags", own) {
-                lines.append("the setting overrides node \(id)'s flags: \(schedule(flags, status))")
+    static func text(_ status: ClusterView) -> String {
+        guard let retention = status.retention else { return "" }
+        var lines = [headline(summary(retention), retention.schedule)]
+        for node in status.nodes {
+            guard let own = node.retention else { continue }
+            if let flags = own.ignoredFlags {
+                lines.append("the setting overrides node \(node.id)'s flags: \(schedule(flags))")
             }
             // A node that lags has an earlier setting, but never leads with it.
-            if status.text("source", retention) != "setting",
-                schedule(own, status) != schedule(retention, status)
-            {
+            if retention.schedule.source != "setting", own.rule != retention.schedule.rule {
                 lines.append(
-                    "retention differs on node \(id), and applies when it leads: "
-                        + schedule(own, status))
+                    "retention differs on node \(node.id), and applies when it leads: "
+                        + schedule(own.rule))
             }
         }
-        lines.append("oldest event: \(oldestEvent(retention, status))")
+        lines.append("oldest event: \(oldestEvent(retention))")
         return lines.map { Printable.text($0) + "\n" }.joined() + baseline(status)
     }
 
-    /// The response of `GET /v1/retention`.
-    static func setting(_ response: JSONAnswer) -> String {
-        let root: Int = response.document.root
-        let notes: [String?] = [
-            CompactionObstacles.heldBack(root, response, advises: true), suspension(root, response),
+    static func text(_ setting: RetentionSettingView) -> String {
+        let lines = [
+            headline(summary(setting), setting.schedule),
+            CompactionObstacles.heldBack(setting.schedule, advises: true),
+            suspension(setting.schedule),
         ]
-        let lines: [String] = [headline(root, response)] + notes.compactMap { $0 }
-        return lines.map { Printable.text($0) + "\n" }.joined()
+        return lines.compactMap(\.self).map { Printable.text($0) + "\n" }.joined()
+    }
+
+    static func summary(_ setting: RetentionSettingView) -> String {
+        summary(setting.schedule, periods: list(setting.periods))
+    }
+
+    static func summary(_ retention: RetentionView) -> String {
+        let count = retention.periodCount
+        let periods = ", with \(Counted.text(count, "shorter period")) (`daybook retention show`)"
+        return summary(retention.schedule, periods: count > 0 ? periods : "")
     }
 
     /// The schedule in force, and where it comes from.
-    static func summary(_ retention: Int, _ response: JSONAnswer) -> String {
-        var text: String =
-            schedule(retention, response) + list(response.texts("periods", retention))
-        if let count = UInt64(response.text("period_count", retention)), count > 0 {
-            text += ", with \(Counted.text(count, "shorter period")) (`daybook retention show`)"
-        }
-        return switch response.text("source", retention) {
+    private static func summary(_ retention: RetentionView.Schedule, periods: String) -> String {
+        let text = schedule(retention.rule) + periods
+        return switch retention.source {
         case "setting": "\(text), the cluster's setting"
         case "flags": "\(text), from the leader's flags"
         default: text
@@ -55,25 +55,20 @@ enum RetentionLines {
     }
 
     /// For each node whose flags have a schedule, or may have one, which it is.
-    static func flagsAfterClearing(_ status: JSONAnswer) -> [String] {
-        status.elements("nodes", status.document.root).compactMap { node in
-            let name: String = "node \(status.text("id", node))"
-            guard status.isTrue("reachable", node), let own = status.member("retention", node)
-            else {
-                return "\(name): not known"
+    static func flagsAfterClearing(_ status: ClusterView) -> [String] {
+        status.nodes.compactMap { node in
+            guard node.isReachable, let own = node.retention else {
+                return "node \(node.id): not known"
             }
             // A node that lags has not applied the setting yet.
-            let flags: Int = status.member("ignored_flags", own) ?? own
-            guard flags != own || status.text("source", own) == "flags" else { return nil }
-            return "\(name): \(schedule(flags, status))"
+            let flags = own.ignoredFlags ?? (own.source == "flags" ? own.rule : nil)
+            return flags.map { "node \(node.id): \(schedule($0))" }
         }
     }
 
     /// Empty unless earlier removals are being recorded.
-    static func baseline(_ status: JSONAnswer) -> String {
-        guard let retention = status.member("retention", status.document.root),
-            let count = UInt64(status.text("segments_to_record", retention)), count > 0
-        else { return "" }
+    static func baseline(_ status: ClusterView) -> String {
+        guard let count = status.retention?.segmentsToRecord, count > 0 else { return "" }
         return "recording earlier removals: \(Counted.text(count, "segment")) to go; "
             + "until then they cannot be proven\n"
     }
@@ -87,21 +82,20 @@ enum RetentionLines {
         periods.isEmpty ? "" : " (periods: \(periods.joined(separator: ", ")))"
     }
 
-    private static func headline(_ retention: Int, _ response: JSONAnswer) -> String {
-        let next: String = response.text("next_run_at", retention)
-        return "retention: \(summary(retention, response))"
-            + (next == "-" ? "" : "; next run \(next)")
+    private static func headline(_ summary: String, _ retention: RetentionView.Schedule) -> String {
+        "retention: \(summary)"
+            + (retention.nextRunAt.map { "; next run \(RFC3339.text($0))" } ?? "")
     }
 
-    private static func schedule(_ retention: Int, _ response: JSONAnswer) -> String {
-        guard let seconds = UInt64(response.text("every_seconds", retention)) else {
+    private static func schedule(_ rule: RetentionView.Rule) -> String {
+        guard let policy = rule.policy, let seconds = rule.everySeconds else {
             return "no schedule, events are kept"
         }
-        return schedule(response.text("policy", retention), seconds: seconds)
+        return schedule(policy, seconds: seconds)
     }
 
-    private static func suspension(_ retention: Int, _ response: JSONAnswer) -> String? {
-        switch response.text("suspended_by", retention) {
+    private static func suspension(_ retention: RetentionView.Schedule) -> String? {
+        switch retention.suspendedBy {
         case "restore":
             "retention is suspended since the restore; preview it with `daybook retention set`, "
                 + "and resume it with --confirm"
@@ -110,10 +104,9 @@ enum RetentionLines {
         }
     }
 
-    private static func oldestEvent(_ retention: Int, _ status: JSONAnswer) -> String {
-        guard let event = status.member("oldest_event", retention) else { return "not known yet" }
-        guard status.document.kind(event) == .object else { return "none" }
-        return "sequence \(status.text("sequence", event)), recorded "
-            + status.text("recorded_at", event)
+    private static func oldestEvent(_ retention: RetentionView) -> String {
+        guard let known = retention.oldestEvent else { return "not known yet" }
+        guard let event = known else { return "none" }
+        return "sequence \(event.sequence), recorded \(RFC3339.text(event.recordedAt))"
     }
 }

@@ -1,97 +1,68 @@
 import Diagnosis
 import HTTPWire
-import JSON
 import Linux
 import Records
 
 /// What `GET /v1/cluster` says of compactions.
 struct ClusterState {
-    let answer: JSONAnswer
+    let view: ClusterView
     /// Members that an earlier response listed, and this one does not.
     var removedNodes: [UInt64] = []
 
-    /// The leader's word on the log.
-    private var log: Int? { answer.member("compaction", answer.document.root) }
-
     func run(_ run: String) -> (state: String, policy: String, segments: String) {
-        guard let log, let found = answer.member("run", log), answer.text("id", found) == run
+        guard let found = view.compaction?.run, found.id == UInt64(run)
         else { return ("followed by another", "-", "-") }
-        return (
-            answer.text("state", found), answer.text("policy", found),
-            answer.text("done_segments", found)
-        )
+        return (found.state, found.policy, "\(found.doneSegments)")
     }
 
     /// Whether the run is over and every node that answers shows what it did.
     func isOver(run: String) -> Bool {
-        guard let log, let found = answer.member("run", log),
-            let newest = UInt64(answer.text("id", found)), let wanted = UInt64(run),
-            newest >= wanted
+        guard let newest = view.compaction?.run, let wanted = UInt64(run), newest.id >= wanted
         else { return false }
-        let isUnderWay = answer.text("state", found) == "under-way" && newest == wanted
+        let isUnderWay = newest.state == "under-way" && newest.id == wanted
         return !isUnderWay && isSettled
     }
 
     /// Whether deleted users leave the files: older rules keep what commands say of them.
-    var forgetsUsers: Bool {
-        let upgrade = answer.member("upgrade", answer.document.root)
-        let rules = upgrade.flatMap { UInt32(answer.text("rules", $0)) }
-        return rules.map { $0 >= LogRules.v3.rawValue } ?? false
-    }
+    var forgetsUsers: Bool { view.hasRules(.v3) }
 
     /// Whether no erased unique_id, and no deleted user, is in a file of a node that answers.
     var hasErased: Bool {
         // A leader that does not serve yet may not have applied the erasure.
-        guard let log, answer.member("serves", answer.document.root).map(answer.raw) != "false"
-        else { return false }
-        return answer.text("pending_erasures", log) == "0" && isSettled
+        view.serves && view.compaction?.pendingErasures == 0 && isSettled
     }
 
     /// The same for the erasures up to this entry, while later ones may wait for their round.
     func hasErased(through index: UInt64) -> Bool {
-        let root: Int = answer.document.root
-        let oldest: UInt64? = answer.member("retention", root).flatMap {
-            UInt64(answer.text("oldest_pending_erasure", $0))
-        }
-        return hasErased || oldest ?? 0 > index && answer.isTrue("serves", root) && isSettled
+        let oldest = view.retention?.oldestPendingErasure ?? 0
+        return hasErased || oldest > index && view.serves && isSettled
     }
 
     /// The newest entry that the leader has applied; nil unless it serves.
-    var applied: UInt64? {
-        answer.isTrue("serves", answer.document.root) ? leaderValue("applied") : nil
-    }
+    var applied: UInt64? { view.serves ? leader.applied : nil }
 
     /// Whether the leader's status includes this entry: another gateway may have an earlier one.
-    func includes(entry index: UInt64) -> Bool { leaderValue("applied") >= index }
+    func includes(entry index: UInt64) -> Bool { leader.applied >= index }
 
     /// The same for events, which include the records of erasures.
     func includes(eventsBefore sequence: UInt64) -> Bool {
-        leaderValue("next_sequence") >= sequence
+        leader.nextSequence >= sequence
     }
 
-    private func leaderValue(_ name: StaticString) -> UInt64 {
-        let leader: String = answer.text("leader", answer.document.root)
-        let node: Int? = answer.elements("nodes", answer.document.root).first {
-            answer.text("id", $0) == leader
-        }
-        return node.flatMap { UInt64(answer.text(name, $0)) } ?? 0
-    }
+    private var leader: NodeView { view.node(view.leader) ?? NodeView() }
 
     private var isSettled: Bool {
-        guard let log, answer.member("leader", answer.document.root).map(answer.raw) != "null",
-            UInt64(answer.text("done_through", log)) != nil
-        else { return false }
-        return CheckedNodes(self).isSettled
+        view.compaction != nil && view.leader != nil && CheckedNodes(self).isSettled
     }
 
     /// Changes whenever something moves.
-    var progress: String {
-        var words = log.map { answer.raw($0) } ?? ""
-        for node in answer.elements("nodes", answer.document.root) {
-            words += answer.member("compaction", node).map { answer.raw($0) } ?? ""
-            words += answer.member("takeover", node).map { answer.raw($0) } ?? ""
+    var progress: [UInt8] {
+        var bytes = view.compaction?.json ?? []
+        for node in view.nodes {
+            node.storage.compaction.appendJSON(to: &bytes)
+            node.storage.takeover?.appendJSON(to: &bytes)
         }
-        return words
+        return bytes
     }
 }
 
@@ -110,7 +81,7 @@ enum Settling {
         _ client: HTTPClient, until isDone: (ClusterState) -> Bool
     ) throws -> ClusterState {
         var patience = Patience(seconds: patienceSeconds, now: Clock.monotonicNanoseconds())
-        var known = ""
+        var known: [UInt8] = []
         var isSilent = false
         var changedAt: UInt64 = Clock.monotonicNanoseconds()
         var told: String = ""
@@ -119,9 +90,8 @@ enum Settling {
         while true {
             var failure = CommandFailure(.notReady, "the operation has started but not finished")
             do throws(CommandFailure) {
-                let body = try client.answer(to: HTTPRequest(target: "/v1/cluster"))
+                var state = ClusterState(view: try ClusterView(asking: client))
                 isSilent = false
-                var state = ClusterState(answer: try JSONAnswer(body))
                 let nodes = CheckedNodes(state)
                 let members: [UInt64] = nodes.responding + nodes.unchecked
                 seen.formUnion(members)
@@ -136,7 +106,7 @@ enum Settling {
                     changedAt = Clock.monotonicNanoseconds()
                     patience.progress(now: changedAt)
                 }
-                let damage = CompactionObstacles(status: state.answer).damageWarning
+                let damage = CompactionObstacles(status: state.view).damageWarning
                 let obstacles: String = nodes.obstacles + (damage.map { "; " + $0 } ?? "")
                 failure = CommandFailure(
                     .notReady, "the operation has started but not finished" + obstacles)

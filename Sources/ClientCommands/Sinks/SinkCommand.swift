@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Linux
 import Queries
@@ -115,12 +116,7 @@ package enum SinkCommand {
 
     /// Gateways of release 0.2.0 ignore both `q` and `strict`. None of them serves under rules 4.
     private static func requireQueries(_ client: HTTPClient) throws {
-        let status = try JSONAnswer(
-            try client.answer(to: HTTPRequest(target: "/v1/cluster")))
-        let rules: UInt64? = status.member("upgrade", status.document.root).flatMap {
-            UInt64(status.text("rules", $0))
-        }
-        guard rules ?? 0 >= UInt64(LogRules.v4.rawValue) else {
+        guard try ClusterView(asking: client).hasRules(.v4) else {
             throw CommandFailure(
                 .refused, "--query needs `daybook upgrade finish` first: no sink was created")
         }

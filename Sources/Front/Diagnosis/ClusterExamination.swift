@@ -1,5 +1,4 @@
 import Bytes
-package import JSON
 package import Records
 
 /// What `GET /v1/cluster` shows of trouble. A value without a clock or connection: `now` is a parameter.
@@ -18,18 +17,15 @@ package struct ClusterExamination {
     /// Days that a certificate has left when warnings begin, unless the gateway says otherwise.
     static let certificateDays: Int64 = 30
 
-    package let answer: JSONAnswer
-    let view: ClusterView
+    package let view: ClusterView
     /// ` --to … --token-file …` for the commands that help.
     let flags: String
     let now: Timestamp
     /// The gravest first.
     package internal(set) var findings: [Finding] = []
 
-    package init(_ answer: JSONAnswer, view: ClusterView? = nil, flags: String = "", now: Timestamp)
-    {
-        self.answer = answer
-        self.view = view ?? ClusterView(answer)
+    package init(_ view: ClusterView, flags: String = "", now: Timestamp) {
+        self.view = view
         self.flags = flags
         self.now = now
         look()
@@ -38,8 +34,8 @@ package struct ClusterExamination {
     /// Risks that may be intended, as sentences.
     package var warnings: [String] {
         SigningFindings(self).warnings
-            + CompactionObstacles(status: answer).scheduleWarnings.map(LinkText.sentence)
-            + LimitWarnings(answer).warnings + setAsideWarnings
+            + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
+            + LimitWarnings(view).warnings + setAsideWarnings
     }
 
     /// Each gateway has its own witnesses. These are the findings of one beside the first.
@@ -47,16 +43,17 @@ package struct ClusterExamination {
         SigningFindings(self).witnesses(of: gateway)
     }
 
-    package var root: Int { answer.document.root }
-    package var nodes: [Int] { answer.elements("nodes", root) }
-    /// The log's part in compactions; the root, which has none of its members, in old answers.
-    var compaction: Int { answer.member("compaction", root) ?? root }
-
-    /// Those with a vote. Without a leader nobody says who has one, and all count.
-    private var voters: [Int] {
-        let known = nodes.filter { answer.text("member", $0) == "voter" }
-        return known.isEmpty ? nodes : known
+    /// The status with this diagnosis in it.
+    package var response: ClusterView {
+        var response = view
+        (response.findings, response.warnings) = (findings, warnings)
+        response.isRetentionPaused = CompactionObstacles(status: view).isRetentionPaused
+        return response
     }
+
+    var nodes: [NodeView] { view.nodes }
+    private var voters: [NodeView] { view.voters }
+    private var isOneProcess: Bool { view.isOneProcess }
 
     /// What was looked at, for people.
     package var seen: String {
@@ -69,10 +66,6 @@ package struct ClusterExamination {
             + (isOneProcess ? "" : LinkText.tolerance(view).map { "; " + $0 } ?? "")
             + (knowsGrowth ? "" : "; days until disks are full: not known yet")
     }
-
-    /// Under `daybook serve` there are no services for node and gateway, and nothing listens on the
-    /// node's address.
-    private var isOneProcess: Bool { answer.isTrue("one_process", root) }
 
     /// The `--data` of the packaged service. The status does not say where a node keeps its data.
     var usualDirectory: String { isOneProcess ? "/var/lib/daybook" : "/var/lib/daybook/node" }
@@ -94,20 +87,18 @@ package struct ClusterExamination {
     }
 
     private var knowsGrowth: Bool {
-        nodes.compactMap { answer.member("space", $0) }.contains {
-            number("growth_seconds", $0) >= Self.historySeconds
-        }
+        nodes.contains { $0.storage.space?.growthSeconds ?? 0 >= Self.historySeconds }
     }
 
     private mutating func look() {
         lookAtService()
-        for node in nodes where !isReachable(node) { lookAtSilence(of: node) }
-        for node in nodes where isReachable(node) { lookAtLog(of: node) }
+        for node in nodes where !node.isReachable { lookAtSilence(of: node) }
+        for node in nodes where node.isReachable { lookAtLog(of: node) }
         lookAtLinks()
         lookAtSetAsideStores()
         lookAtDamage()
         findings += SigningFindings(self).findings
-        for node in nodes where isReachable(node) {
+        for node in nodes where node.isReachable {
             lookAtRoom(of: node)
             lookAtGrowth(of: node)
         }
@@ -125,28 +116,22 @@ package struct ClusterExamination {
 
     // MARK: Words
 
-    package func isReachable(_ node: Int) -> Bool { answer.isTrue("reachable", node) }
-
-    package func number(_ name: StaticString, _ node: Int) -> UInt64 {
-        UInt64(answer.text(name, node)) ?? 0
-    }
-
-    func id(_ node: Int) -> String { answer.text("id", node) }
+    func id(_ node: NodeView) -> String { "\(node.id)" }
 
     /// `node 2 (10.0.0.2:7401)`; readers who may not know addresses get the number alone.
-    func name(_ node: Int) -> String {
-        let address = answer.text("address", node)
+    func name(_ node: NodeView) -> String {
+        let address = node.address
         return "node \(id(node))"
-            + (isOneProcess || address.isEmpty || address == "-" ? "" : " (\(address))")
+            + (isOneProcess || address.isEmpty ? "" : " (\(address))")
     }
 
     /// The same at the beginning of a sentence.
-    func title(_ node: Int) -> String { "N" + name(node).dropFirst() }
+    func title(_ node: NodeView) -> String { "N" + name(node).dropFirst() }
 
     /// Where commands about the node run.
-    func host(_ node: Int) -> String {
+    func host(_ node: NodeView) -> String {
         guard !isOneProcess else { return "the server" }
-        let address = answer.text("address", node)
+        let address = node.address
         guard let colon = address.lastIndex(of: ":") else { return "the host of node \(id(node))" }
         return String(address[..<colon])
     }
@@ -155,22 +140,22 @@ package struct ClusterExamination {
 
     // MARK: Leader and nodes
 
-    private var answeringVoters: Int { voters.count(where: isReachable) }
-    var majority: Int { voters.count / 2 + 1 }
+    private var answeringVoters: Int { voters.count(where: \.isReachable) }
+    var majority: Int { view.majority }
 
     /// Whether events are taken and will be: a leader that lost its majority takes a moment to notice.
-    package var isSteady: Bool { answer.isTrue("serves", root) && answeringVoters >= majority }
+    package var isSteady: Bool { view.serves && answeringVoters >= majority }
 
     var lacksRoom: Bool { view.disksAreFull }
 
-    package var takesEvents: Bool { answer.isTrue("serves", root) && !lacksRoom }
+    package var takesEvents: Bool { view.serves && !lacksRoom }
 
     private mutating func lookAtService() {
-        guard !answer.isTrue("serves", root), view.unreachedLeader == nil else { return }
+        guard !view.serves, view.unreachedLeader == nil else { return }
         let count = "\(answeringVoters) of \(Counted.text(voters.count, "node"))"
         guard answeringVoters >= majority else {
             let missing = majority - answeringVoters
-            let down = voters.first { !isReachable($0) }
+            let down = voters.first { !$0.isReachable }
             findings.append(
                 Finding(
                     .noMajority,
@@ -185,11 +170,10 @@ package struct ClusterExamination {
                     host: down.map(host), command: "systemctl start daybook-node"))
             return
         }
-        let leader = answer.text("leader", root)
-        guard leader == "-" else {
+        if let leader = view.leader {
             findings.append(
                 Finding(
-                    .leaderNotServing, node: leader,
+                    .leaderNotServing, node: "\(leader)",
                     problem: "No events are accepted: node \(leader) is the leader, but is not "
                         + "ready yet.",
                     meaning:
@@ -206,26 +190,26 @@ package struct ClusterExamination {
                 meaning:
                     "An election takes about a second. If this persists, the nodes cannot reach "
                     + "each other, and their logs say why. Acknowledged events are safe.",
-                host: voters.first(where: isReachable).map(host),
+                host: voters.first(where: \.isReachable).map(host),
                 command: "journalctl -u daybook-node -g 'does not reach a node'"))
     }
 
-    private mutating func lookAtSilence(of node: Int) {
+    private mutating func lookAtSilence(of node: NodeView) {
         if let finding = unreached(node) { return findings.append(finding) }
         let working = view.voters.count { $0.answersLeader ?? $0.isReachable }
         let spare = working - majority
         let meaning =
-            if answer.text("member", node) == "learner" {
+            if node.isVoter == false {
                 "It has no vote, so the cluster is as safe as before."
             } else if lacksRoom {
                 "The other nodes are low on disk space, so the cluster may need it to accept "
                     + "events."
-            } else if spare < 0, answer.isTrue("serves", root) {
+            } else if spare < 0, view.serves {
                 "Events are accepted, so other nodes reach it, but this gateway does not. Check "
                     + "the gateway's network."
             } else if spare < 0 {
                 "The cluster needs it, or another node, to accept events."
-            } else if !answer.isTrue("serves", root) {
+            } else if !view.serves {
                 "The cluster has one voter less."
             } else if spare == 0 || view.survivesNodeLoss == false {
                 "Events are accepted and safe on \(working) nodes. If one more node fails, writes "
@@ -241,12 +225,11 @@ package struct ClusterExamination {
     }
 
     /// Whether it has the log that it should have.
-    private mutating func lookAtLog(of node: Int) {
-        let state = view.node(number("id", node))
-        let refusers = refusers(of: number("id", node))
-        if let state, hasDiverged(state) { return findings.append(diverged(state, node)) }
+    private mutating func lookAtLog(of node: NodeView) {
+        let refusers = refusers(of: node.id)
+        if hasDiverged(node) { return findings.append(diverged(node)) }
         guard !refusers.contains(where: hasDiverged) else { return }
-        if answer.isTrue("disk_went_back", node) || !refusers.isEmpty {
+        if node.diskWentBack || !refusers.isEmpty {
             findings.append(
                 Finding(
                     .diskWentBack, node: id(node),
@@ -256,14 +239,12 @@ package struct ClusterExamination {
                     meaning: "Its vote does not count. Remove it, add it again and promote it. "
                         + "`daybook member --help` has the commands.",
                     command: daybook("member remove \(id(node))")))
-        } else if let state, state.isCutOff {
-            findings.append(cutOff(state, node))
-        } else if let state, state.isStalled == true {
-            findings.append(stalled(state, node))
-        } else if let takeover = answer.member("takeover", node) {
-            let (fetched, total) = (
-                number("fetched_bytes", takeover), number("total_bytes", takeover)
-            )
+        } else if node.isCutOff {
+            findings.append(cutOff(node))
+        } else if node.isStalled == true {
+            findings.append(stalled(node))
+        } else if let takeover = node.storage.takeover {
+            let (fetched, total) = (takeover.fetchedBytes, takeover.totalBytes)
             findings.append(
                 Finding(
                     .nodeTakingOver, node: id(node),
@@ -271,14 +252,14 @@ package struct ClusterExamination {
                         + "archive: \(ByteText.text(Int(clamping: fetched))) of "
                         + "\(ByteText.text(Int(clamping: total))).",
                     meaning: "Until it is done, new events are not on its disk." + toleranceSentence
-                        + (state?.lacksRoom == true
+                        + (node.lacksRoom
                             ? "" : " If the number does not rise, check its network."),
                     command: daybook("status")))
-        } else if case let lag = number("lag_entries", node), lag > Self.lagEntries {
+        } else if node.lag > Self.lagEntries {
             findings.append(
                 Finding(
                     .nodeLags, node: id(node),
-                    problem: "\(title(node)) lacks the last \(lag) entries of the log.",
+                    problem: "\(title(node)) lacks the last \(node.lag) entries of the log.",
                     meaning:
                         "Until it catches up, new events are stored only on the other nodes. If "
                         + "the number does not fall, its disk or network is slow.",

@@ -3,8 +3,6 @@
 extension ClusterExamination {
     private static let linkLog = "journalctl -u daybook-node -n 50"
 
-    private func row(_ id: UInt64) -> Int? { nodes.first { number("id", $0) == id } }
-
     /// Whether the cluster survives another loss, as a sentence after a space; empty if unknown.
     var toleranceSentence: String {
         guard view.survivesNodeLoss != nil, let phrase = LinkText.tolerance(view) else { return "" }
@@ -12,18 +10,17 @@ extension ClusterExamination {
     }
 
     /// The finding for a node that the gateway misses while other nodes hear it; nil if none does.
-    func unreached(_ row: Int) -> Finding? {
-        let node = number("id", row)
-        let listeners = view.listeners(of: node)
-        let isLeader = node == view.unreachedLeader
-        guard isLeader || !listeners.isEmpty || view.node(node)?.answersLeader == true
+    func unreached(_ node: NodeView) -> Finding? {
+        let listeners = view.listeners(of: node.id)
+        let isLeader = node.id == view.unreachedLeader
+        guard isLeader || !listeners.isEmpty || node.answersLeader == true
         else { return nil }
         let advice =
             "If this lasts more than a few seconds, the node runs and needs no restart. Check the "
             + "network, firewall and certificates between the gateway and the node."
         return Finding(
-            isLeader ? .leaderUnreached : .nodeSilent, node: id(row),
-            problem: "\(title(row)) \(isLeader ? "leads" : "was just heard by other nodes"), but "
+            isLeader ? .leaderUnreached : .nodeSilent, node: id(node),
+            problem: "\(title(node)) \(isLeader ? "leads" : "was just heard by other nodes"), but "
                 + "this gateway does not reach it.",
             meaning: (isLeader
                 ? "Clients cannot post through this gateway; gateways that reach the leader still "
@@ -32,35 +29,34 @@ extension ClusterExamination {
             host: "the host of the gateway", command: "journalctl -u daybook-gateway -n 50")
     }
 
-    func cutOff(_ node: ClusterView.Node, _ row: Int) -> Finding {
+    func cutOff(_ node: NodeView) -> Finding {
         let missed = node.doesNotHear
         let missing = view.nodes.filter { $0.doesNotHear.contains(node.id) }.map(\.id)
         var details = missed.isEmpty ? "" : " It does not hear \(LinkText.nodes(missed))."
         if !missing.isEmpty { details += " It is not heard by \(LinkText.nodes(missing))." }
         return Finding(
-            .nodeCutOff, node: id(row),
-            problem: "\(title(row)) answers the gateway, but not the leader." + details,
+            .nodeCutOff, node: id(node),
+            problem: "\(title(node)) answers the gateway, but not the leader." + details,
             meaning: "The leader gets no confirmation that it stores new events."
                 + toleranceSentence + " Check the network between the nodes.",
-            host: host(row), command: Self.linkLog)
+            host: host(node), command: Self.linkLog)
     }
 
-    func stalled(_ node: ClusterView.Node, _ row: Int) -> Finding {
+    func stalled(_ node: NodeView) -> Finding {
         Finding(
-            .nodeStalled, node: id(row), problem: "\(title(row)) \(LinkText.stall(node)).",
+            .nodeStalled, node: id(node), problem: "\(title(node)) \(LinkText.stall(node)).",
             meaning: "New events are not on its disk." + toleranceSentence
                 + (node.lacksRoom
                     ? " It waits for disk space."
                     : " Check its disk, and whether its network passes large packets."),
-            host: host(row), command: node.lacksRoom ? Self.freeSpace : Self.linkLog)
+            host: host(node), command: node.lacksRoom ? Self.freeSpace : Self.linkLog)
     }
 
     /// Cuts that no finding about one node explains.
     mutating func lookAtLinks() {
         for (first, second) in view.pairs(linked: false) {
             guard first.answersLeader != false, second.answersLeader != false,
-                !first.refusedDisks.contains(second.id), !second.refusedDisks.contains(first.id),
-                let row = row(first.id)
+                !first.refusedDisks.contains(second.id), !second.refusedDisks.contains(first.id)
             else { continue }
             let phrases = LinkText.cuts(among: [first, second])
             let effect =
@@ -74,7 +70,7 @@ extension ClusterExamination {
                         ? LinkText.sentence(phrases[0])
                         : "Nodes \(first.id) and \(second.id) do not hear each other.",
                     meaning: effect + toleranceSentence + " Check the network between them.",
-                    host: host(row), command: Self.linkLog))
+                    host: host(first), command: Self.linkLog))
         }
     }
 }

@@ -1,5 +1,4 @@
 import Bytes
-import JSON
 import Records
 import Times
 
@@ -10,10 +9,9 @@ extension ClusterExamination {
 
     /// Damage that peers mend, and damage that none of them can.
     mutating func lookAtDamage() {
-        let reachable = nodes.filter(isReachable)
-        let damage = reachable.map { EntryRanges(answer.text("damaged_entries", $0)) }
-        for (place, node) in reachable.enumerated() where !damage[place].isEmpty {
-            let isLost = view.lostEntries.overlaps(damage[place])
+        let reachable = nodes.filter(\.isReachable)
+        for node in reachable where !node.damage.isEmpty {
+            let isLost = view.lostEntries.overlaps(node.damage)
             let isWhole = reachable.count == nodes.count
             let meaning =
                 if !isLost {
@@ -31,19 +29,20 @@ extension ClusterExamination {
                 Finding(
                     isLost ? .damageUnmended : .damageUnderRepair, node: id(node),
                     problem: "\(title(node)) has damaged entries: "
-                        + answer.text("damaged_entries", node)
+                        + node.storage.damagedEntries
                         + (isLost ? ", and no reachable node has an intact copy." : "."),
                     meaning: meaning
                         + " Give the command the --data that Daybook was started with.",
                     host: host(node), command: "daybook segment verify --data \(usualDirectory)"))
         }
         findings += reachable.compactMap(alteration)
-        for node in reachable where answer.member("differed_from", node) != nil {
+        for node in reachable {
+            guard let sequence = node.differedFrom else { continue }
             findings.append(
                 Finding(
                     .eventsDiffered, node: id(node),
                     problem: "\(title(node)) had events that differed from the majority's, "
-                        + "first at sequence \(number("differed_from", node)), and has "
+                        + "first at sequence \(sequence), and has "
                         + "repaired its log.",
                     meaning:
                         "Readers may have seen both versions. The checksums were valid, so this is no "
@@ -52,8 +51,7 @@ extension ClusterExamination {
                     host: host(node), command: "journalctl -u daybook-node --grep majority"))
         }
         for node in reachable {
-            let repaired = number("repaired_chunks", node)
-                .saturatingAdd(number("repaired_entries", node))
+            let repaired = node.storage.repairedChunks.saturatingAdd(node.storage.repairedEntries)
             guard repaired > 0 else { continue }
             findings.append(
                 Finding(
@@ -68,17 +66,14 @@ extension ClusterExamination {
         }
     }
 
-    private func alteration(of node: Int) -> Finding? {
-        guard answer.member("alteration", node) != nil else { return nil }
+    private func alteration(of node: NodeView) -> Finding? {
+        guard let alteration = node.alteration else { return nil }
         // Damage has a finding of its own.
-        let damage = Alteration.message(.damaged, at: Sequence(number("altered_from", node)))
-        guard
-            answer.text("alteration", node) != damage
-                || answer.text("damaged_entries", node).isEmpty
-        else { return nil }
+        let damage = Alteration.message(.damaged, at: Sequence(node.alteredFrom ?? 0))
+        guard alteration != damage || node.damage.isEmpty else { return nil }
         return Finding(
             .filesAltered, node: id(node),
-            problem: "\(title(node)) has altered files: \(answer.text("alteration", node)).",
+            problem: "\(title(node)) has altered files: \(alteration).",
             meaning:
                 "It repairs them once a majority of the nodes has intact ones. Until then readers "
                 + "may get the altered events. Without such a majority, copy its directory as "
@@ -89,12 +84,11 @@ extension ClusterExamination {
     /// Without a path, because the status does not say where a node keeps its data.
     static let freeSpace: String = "df -h"
 
-    mutating func lookAtRoom(of node: Int) {
-        let advice = RoomAdvice(status: answer)
-        let expiry = advice.expiry(now: now)
-        guard let need = advice.need(of: node) else { return }
-        let isLow = answer.isTrue("disk_low", node)
-        let free = ByteText.text(Int(clamping: number("disk_free_bytes", node)))
+    mutating func lookAtRoom(of node: NodeView) {
+        let expiry = RoomAdvice.expiry(in: view, now: now)
+        guard let need = RoomAdvice.need(of: node) else { return }
+        let isLow = node.storage.isLow
+        let free = ByteText.text(Int(clamping: node.storage.freeBytes))
         let effect =
             if !isLow {
                 "The work goes on when there is room."
@@ -118,14 +112,13 @@ extension ClusterExamination {
     }
 
     /// Only a node that has measured its growth for some hours can tell.
-    mutating func lookAtGrowth(of node: Int) {
-        guard !answer.isTrue("disk_low", node), number("disk_total_bytes", node) > 0,
-            let space = answer.member("space", node),
-            number("growth_seconds", space) >= Self.historySeconds,
-            case let bytesPerDay = number("bytes_per_day", space), bytesPerDay > 0
+    mutating func lookAtGrowth(of node: NodeView) {
+        guard node.hasDiskRoom == true, let space = node.storage.space,
+            space.growthSeconds ?? 0 >= Self.historySeconds,
+            let bytesPerDay = space.bytesPerDay, bytesPerDay > 0
         else { return }
-        let free = number("disk_free_bytes", node)
-        let days = (free - min(free, number("disk_watermark_bytes", node))) / bytesPerDay
+        let free = node.storage.freeBytes
+        let days = (free - min(free, node.storage.watermarkBytes)) / bytesPerDay
         guard days <= Self.daysLeft else { return }
         findings.append(
             Finding(
@@ -138,22 +131,21 @@ extension ClusterExamination {
     }
 
     mutating func lookAtCertificates() {
-        for row in answer.elements("certificates", root) {
-            let isExternal = answer.member("external_issuer", row) != nil
-            guard let days = Int64(answer.text("days_left", row)),
-                isExternal ? answer.isTrue("renewal_overdue", row) : days < Self.certificateDays
+        for row in view.certificates {
+            let (isExternal, days) = (row.externalIssuer != nil, row.daysLeft)
+            guard isExternal ? row.isRenewalOverdue == true : days < Self.certificateDays
             else { continue }
-            let (file, date) = (answer.text("file", row), answer.text("expires_at", row).prefix(10))
+            let (file, date) = (row.file, RFC3339.date(row.expiresAt))
             let remedy =
                 isExternal
-                ? "Get a new one from its issuer, \"\(answer.text("external_issuer", row))\", and reload "
+                ? "Get a new one from its issuer, \"\(row.externalIssuer ?? "")\", and reload "
                     + "the gateway. The command applies if you use certbot."
                 : "Renew it on the machine that has the CA key."
             findings.append(
                 Finding(
                     .certificateRunsOut,
-                    problem: "The certificate of \(answer.text("holder", row))"
-                        + (file == "-" ? "" : " in \(file)")
+                    problem: "The certificate of \(row.holder)"
+                        + (file.isEmpty ? "" : " in \(file)")
                         + (days < 0 ? " has run out, on \(date)." : " runs out on \(date)."),
                     meaning: "Once it has expired, new connections fail. No event is lost. "
                         + remedy,
@@ -165,8 +157,8 @@ extension ClusterExamination {
     // MARK: Clocks
 
     mutating func lookAtClocks() {
-        for node in nodes where isReachable(node) {
-            guard let ahead = Int64(answer.text("clock_ahead_ms", node)),
+        for node in nodes where node.isReachable {
+            guard let ahead = node.clockAheadMilliseconds,
                 ahead.magnitude >= Self.clockMilliseconds
             else { continue }
             findings.append(
@@ -180,7 +172,7 @@ extension ClusterExamination {
                     host: host(node), command: "timedatectl set-ntp true"))
         }
         // The clock that misdated the log may still be wrong.
-        let lags = nodes.filter(isReachable).map { number("log_ahead_ms", $0) }.sorted()
+        let lags = nodes.filter(\.isReachable).map { $0.logAheadMilliseconds ?? 0 }.sorted()
         let ahead = lags.isEmpty ? 0 : lags[(lags.count - 1) / 2]
         let clocks = lags.first ?? 0 >= Self.clockMilliseconds ? "all" : "most"
         guard ahead >= Self.clockMilliseconds else { return }
@@ -200,18 +192,18 @@ extension ClusterExamination {
     // MARK: Compactions and erasures
 
     mutating func lookAtCompaction() {
-        guard let run = answer.member("run", compaction) else { return }
-        let state = answer.text("state", run)
+        guard let run = view.compaction?.run else { return }
+        let state = run.state
         guard state == "no-majority" || state == "stopped" else { return }
-        let (done, all) = (answer.text("done_segments", run), answer.text("segments", run))
+        let (done, all) = (run.doneSegments, run.segments)
         // The status does not say how many days.
-        let kind: String = answer.text("policy", run)
+        let kind = run.policy
         let policy: String = kind == "latest" || kind == "drop-damaged" ? kind : "\(kind):DAYS"
         findings.append(
             Finding(
                 .compactionFailed,
                 problem: "The last compaction ended early (\(state))"
-                    + (all == "0"
+                    + (all == 0
                         ? "." : ", with \(done) of \(Counted.text(all, "segment")) done."),
                 meaning:
                     "No event is lost, but the unfinished segments freed no disk space. Run it "
@@ -220,8 +212,7 @@ extension ClusterExamination {
     }
 
     mutating func lookAtRetention() {
-        guard let retention = answer.member("retention", answer.document.root),
-            case let cause = answer.text("suspended_by", retention), cause != "-"
+        guard let schedule = view.retention?.schedule, let cause = schedule.suspendedBy
         else { return }
         let isRestored: Bool = cause == "restore"
         findings.append(
@@ -229,7 +220,7 @@ extension ClusterExamination {
                 .retentionSuspended,
                 problem: isRestored
                     ? "The retention setting is suspended since the restore."
-                    : "The policy \(answer.text("policy", retention)) waits for the end of the upgrade.",
+                    : "The policy \(schedule.rule.policy ?? "-") waits for the end of the upgrade.",
                 meaning: "No scheduled run removes old events."
                     + (isRestored
                         ? " Add missing legal holds, preview the setting, and repeat with --confirm."
@@ -238,15 +229,14 @@ extension ClusterExamination {
     }
 
     mutating func lookAtErasures() {
-        let since = answer.text("erasures_wait_since", root)
-        guard isLongAgo(since) else { return }
-        let count = answer.text("pending_erasures", compaction)
+        guard let since = view.erasuresWaitSince, isLongAgo(since) else { return }
+        let count = view.compaction?.pendingErasures ?? 0
         findings.append(
             Finding(
                 .erasuresPending,
                 problem:
                     "\(Counted.text(count, "erasure is", "erasures are")) not finished, and none "
-                    + "has finished since \(since).",
+                    + "has finished since \(RFC3339.text(since)).",
                 meaning:
                     "The events are hidden, but their bytes are still in files. A majority of the "
                     + "nodes must rewrite those files. Look for nodes that are down, low on "
@@ -254,16 +244,15 @@ extension ClusterExamination {
                 command: daybook("status")))
     }
 
-    private func isLongAgo(_ time: String) -> Bool {
-        RFC3339.timestamp(time).map { $0.advanced(byMicroseconds: Self.patienceMicroseconds) < now }
-            ?? false
+    private func isLongAgo(_ time: Timestamp) -> Bool {
+        time.advanced(byMicroseconds: Self.patienceMicroseconds) < now
     }
 
     // MARK: Mail and sinks
 
     mutating func lookAtDeliveries() {
         lookAtMail()
-        for sink in answer.elements("sinks", root) { look(atSink: sink) }
+        for sink in view.sinks ?? [] { look(atSink: sink) }
         findings += missingLibrary(at: nil) + unreadableTargets(at: nil) + missingHeartbeat(at: nil)
         findings += forbiddenTargets(at: nil)
         findings += unreadableClientSecret(at: nil) + tokensOfAbsentUsers
@@ -277,7 +266,7 @@ extension ClusterExamination {
 
     /// Stored targets that a gateway cannot decrypt.
     package func unreadableTargets(at gateway: (url: String, host: String)?) -> [Finding] {
-        let names = answer.texts("unreadable_targets", root)
+        let names = view.unreadableTargets ?? []
         guard !names.isEmpty else { return [] }
         return [
             Finding(
@@ -293,7 +282,7 @@ extension ClusterExamination {
 
     /// Stored targets whose addresses a gateway may not reach.
     package func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
-        let names = answer.texts("forbidden_targets", root)
+        let names = view.forbiddenTargets ?? []
         guard let first = names.first else { return [] }
         return [
             Finding(
@@ -309,9 +298,7 @@ extension ClusterExamination {
 
     /// A client secret that a gateway cannot decrypt.
     package func unreadableClientSecret(at gateway: (url: String, host: String)?) -> [Finding] {
-        guard answer.member("client_secret_readable", root) != nil,
-            !answer.isTrue("client_secret_readable", root)
-        else { return [] }
+        guard view.isClientSecretReadable == false else { return [] }
         return [
             Finding(
                 .targetUnreadable,
@@ -324,8 +311,8 @@ extension ClusterExamination {
     }
 
     private var tokensOfAbsentUsers: [Finding] {
-        guard let tokens = answer.member("tokens_of_absent_users", root) else { return [] }
-        let (count, names) = (Int(answer.text("count", tokens)) ?? 0, answer.texts("first", tokens))
+        guard let tokens = view.tokensOfAbsentUsers else { return [] }
+        let (count, names) = (Int(clamping: tokens.count), tokens.first)
         return [
             Finding(
                 .tokensOfAbsentUsers,
@@ -341,8 +328,7 @@ extension ClusterExamination {
 
     /// A gateway whose --heartbeat names nothing that it can send to.
     package func missingHeartbeat(at gateway: (url: String, host: String)?) -> [Finding] {
-        guard answer.member("missing_heartbeat_target", root) != nil else { return [] }
-        let name = answer.text("missing_heartbeat_target", root)
+        guard let name = view.missingHeartbeatTarget else { return [] }
         return [
             Finding(
                 .targetUnreadable,
@@ -356,12 +342,12 @@ extension ClusterExamination {
 
     /// A gateway that is set up to deliver, and has no libcurl that can.
     package func missingLibrary(at gateway: (url: String, host: String)?) -> [Finding] {
-        guard answer.member("gateway_library_error", root) != nil else { return [] }
+        guard let error = view.libraryError else { return [] }
         return [
             Finding(
                 .gatewayLacksLibcurl,
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot deliver: "
-                    + "\(answer.text("gateway_library_error", root)).",
+                    + "\(error).",
                 meaning: "Its HTTP sinks, mail and witnesses wait until the library is installed.",
                 host: gateway?.host ?? "the host of the gateway",
                 command: "apt-get install libcurl4 ca-certificates")
@@ -369,16 +355,15 @@ extension ClusterExamination {
     }
 
     private mutating func lookAtMail() {
-        guard let mail = answer.member("mail", root) else { return }
-        let isHeld = answer.member("oldest_unmuted_at", mail) != nil
-        let oldest = answer.text(isHeld ? "oldest_unmuted_at" : "oldest_owed_at", mail)
-        if case let owed = answer.text("owed", mail), owed != "0", isLongAgo(oldest) {
+        guard let mail = view.mail else { return }
+        if mail.owed > 0, let oldest = mail.oldestUnmutedAt ?? mail.oldestOwedAt, isLongAgo(oldest)
+        {
             findings.append(
                 Finding(
                     .mailStuck,
                     problem:
-                        "\(Counted.text(owed, "email or chat message has", "email or chat messages have")) "
-                        + "not been sent. The oldest has been waiting since \(oldest).",
+                        "\(Counted.text(mail.owed, "email or chat message has", "email or chat messages have")) "
+                        + "not been sent. The oldest has been waiting since \(RFC3339.text(oldest)).",
                     meaning:
                         "They are dropped after 24 hours. Daybook's log says why they wait. For "
                         + "mail, Daybook must be started with a mail server or a Mandrill key; "
@@ -386,8 +371,7 @@ extension ClusterExamination {
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
             )
         }
-        if case let unread = answer.text("unread_notifications", mail), unread != "0", unread != "-"
-        {
+        if case let unread = mail.unreadNotifications, unread > 0 {
             findings.append(
                 Finding(
                     .notificationsUnread,
@@ -399,29 +383,27 @@ extension ClusterExamination {
         }
     }
 
-    private mutating func look(atSink sink: Int) {
-        let (name, state) = (answer.text("name", sink), answer.text("state", sink))
-        let behind = answer.text("behind", sink)
-        if number("skipped", sink) > 0 {
+    private mutating func look(atSink sink: SinkView) {
+        let (name, state, behind) = (sink.name, sink.state, sink.behind)
+        if sink.skipped > 0 {
             findings.append(
                 Finding(
                     .sinkSkipped,
                     problem:
-                        "The sink \(name) has skipped \(Counted.text(answer.text("skipped", sink), "event")).",
+                        "The sink \(name) has skipped \(Counted.text(sink.skipped, "event")).",
                     meaning:
                         "Its receiver may lack up to that many, since every sequence in a skipped "
                         + "range is counted. Fix the cause and run `daybook sink resend`, or "
                         + "dismiss them with `daybook sink dismiss`.",
                     command: daybook("sink skipped \(ShellWord.quoted(name))")))
         }
-        guard state == "failing" || (state != "delivering" && behind != "0") else { return }
-        let reason = answer.text("reason", sink)
+        guard state == "failing" || (state != "delivering" && behind > 0) else { return }
         let help = help(forSink: ShellWord.quoted(name), state)
         findings.append(
             Finding(
                 state == "paused" ? .sinkPaused : state == "failing" ? .sinkFailing : .sinkWaiting,
                 problem: "The sink \(name) is \(state) and \(behind) events behind"
-                    + (reason == "-" ? "." : ": \(reason)."),
+                    + (sink.reason.isEmpty ? "." : ": \(sink.reason)."),
                 meaning: help.meaning, host: help.host, command: help.command))
     }
 

@@ -1,13 +1,12 @@
 import Bytes
-import JSON
 
 // Releases side by side, and settings that events speak against.
 
 extension ClusterExamination {
     mutating func lookAtReleases() {
-        let known = nodes.filter { isReachable($0) && answer.member("protocol", $0) != nil }
-        let newest = known.map { number("protocol", $0) }.max() ?? 0
-        let older = known.filter { number("protocol", $0) < newest }
+        let known = nodes.filter { $0.isReachable && $0.protocolVersion != nil }
+        let newest = known.compactMap(\.protocolVersion).max() ?? 0
+        let older = known.filter { $0.protocolVersion != newest }
         for node in older {
             findings.append(
                 Finding(
@@ -18,10 +17,10 @@ extension ClusterExamination {
                         + "are upgraded.",
                     host: host(node), command: "apt install ./daybook_*.deb"))
         }
-        guard older.isEmpty, let upgrade = answer.member("upgrade", root) else { return }
-        let (rules, newestRules) = (number("rules", upgrade), number("newest_rules", upgrade))
-        guard rules < newestRules, answer.text("leader", root) != "-" else { return }
-        let obstacles = answer.texts("waits_for", upgrade)
+        guard older.isEmpty, let upgrade = view.upgrade else { return }
+        let (rules, newestRules) = (upgrade.rules, upgrade.newestRules)
+        guard rules < newestRules, view.leader != nil else { return }
+        let obstacles = upgrade.waitsFor
         findings.append(
             Finding(
                 .upgradeUnfinished,
@@ -37,8 +36,8 @@ extension ClusterExamination {
     mutating func lookAtSettings() {
         var moved: [String] = []
         for node in nodes {
-            for member in answer.elements("reaches_elsewhere", node) {
-                let (id, address) = (answer.text("id", member), answer.text("address", member))
+            for member in node.reachesElsewhere {
+                let (id, address) = ("\(member.id)", member.address)
                 guard !moved.contains(id) else { continue }
                 moved.append(id)
                 findings.append(
@@ -51,12 +50,12 @@ extension ClusterExamination {
                     ))
             }
         }
-        for doubt in answer.elements("doubted_settings", root) {
+        for doubt in view.doubtedSettings {
             findings.append(
                 Finding(
-                    .settingDoubtful, problem: answer.text("message", doubt) + ".",
+                    .settingDoubtful, problem: doubt.message + ".",
                     meaning: "The times of these events may be misinterpreted. Nothing is lost.",
-                    command: answer.text("command", doubt) + flags))
+                    command: doubt.command + flags))
         }
     }
 }

@@ -1,4 +1,3 @@
-package import JSON
 package import Records
 
 /// What `GET /v1/cluster` shows that makes a run differ from its dry run or its schedule.
@@ -17,72 +16,65 @@ package struct CompactionObstacles {
         "the log's time is more than 5 minutes ahead of the clock, so no compaction by age "
         + "completes until the clock has reached it"
 
-    private let status: JSONAnswer
+    private let status: ClusterView
 
-    package init(status: JSONAnswer) { self.status = status }
-
-    private var nodes: [Int] { status.elements("nodes", status.document.root) }
+    package init(status: ClusterView) { self.status = status }
 
     /// Whether clocks that are behind the log's time leave a run by age without a majority.
     private var isLogAhead: Bool {
-        let voters: [Int] = nodes.filter { status.text("member", $0) != "learner" }
-        let reachable: [Int] = voters.filter { status.isTrue("reachable", $0) }
-        let behind: Int = reachable.count { node in
-            UInt64(status.text("log_ahead_ms", node)) ?? 0 > Self.clockToleranceMilliseconds
+        let voters = status.nodes.filter { $0.isVoter != false }
+        let reachable = voters.filter(\.isReachable)
+        let behind = reachable.count {
+            $0.logAheadMilliseconds ?? 0 > Self.clockToleranceMilliseconds
         }
         return behind > 0 && reachable.count - behind <= voters.count / 2
     }
 
     private var hasOlderLeader: Bool {
-        let leader: String = status.text("leader", status.document.root)
-        guard leader != "-", let node = nodes.first(where: { status.text("id", $0) == leader })
-        else { return false }
-        return UInt64(status.text("protocol", node)) ?? 0 < Self.wholePreviewProtocol
+        guard let leader = status.node(status.leader) else { return false }
+        return leader.protocolVersion ?? 0 < Self.wholePreviewProtocol
     }
 
     /// What damage keeps runs and erasures from; nil if a reachable node can repair it.
     package var damageWarning: String? {
-        let view = ClusterView(status)
-        guard !view.lostEntries.isEmpty else { return nil }
-        let silent = view.nodes.filter { !$0.isReachable }.map(\.id)
+        guard !status.lostEntries.isEmpty else { return nil }
+        let silent = status.nodes.filter { !$0.isReachable }.map(\.id)
         let runs =
             silent.isEmpty
             ? "damaged segments are left as they are by runs"
             : "runs wait at damaged segments for \(LinkText.nodes(silent))"
         return "\(runs), and an erasure in one keeps all erasures from finishing "
-            + "(entries \(view.lostEntries)); run `daybook doctor`"
+            + "(entries \(status.lostEntries)); run `daybook doctor`"
     }
 
     /// A sentence for each node that lacks room.
     package var roomNeeds: [String] {
-        nodes.filter { status.member("needs_room", $0) != nil }.compactMap { node in
-            RoomAdvice(status: status).need(of: node).map {
-                "node \(status.text("id", node)) \($0)"
-            }
+        status.nodes.filter { $0.storage.shortage != nil }.compactMap { node in
+            RoomAdvice.need(of: node).map { "node \(node.id) \($0)" }
         }
     }
 
     /// Whether the schedule's runs fail because the log's time is ahead of the clocks.
     package var isRetentionPaused: Bool {
-        guard let retention = status.member("retention", status.document.root) else { return false }
-        let order = CompactionOrder(status.text("policy", retention), sealsFirst: false)
+        guard let policy = status.retention?.schedule.rule.policy else { return false }
+        let order = CompactionOrder(policy, sealsFirst: false)
         return order?.policy.isByAge == true && isLogAhead
     }
 
     /// Why events stay longer than the schedule says, as far as clocks are the cause.
     var scheduleWarnings: [String] {
-        guard let retention = status.member("retention", status.document.root) else { return [] }
+        guard let schedule = status.retention?.schedule else { return [] }
         let paused = isRetentionPaused ? "retention is paused: \(Self.logAheadText)" : nil
-        return [Self.heldBack(retention, status, advises: paused == nil), paused].compactMap(\.self)
+        return [Self.heldBack(schedule, advises: paused == nil), paused].compactMap(\.self)
     }
 
-    package static func heldBack(_ retention: Int, _ response: JSONAnswer, advises: Bool) -> String?
-    {
-        guard response.isTrue("held_back", retention) else { return nil }
+    package static func heldBack(_ schedule: RetentionView.Schedule, advises: Bool) -> String? {
+        guard schedule.isHeldBack else { return nil }
         let command =
-            response.text("source", retention) == "setting"
-            ? "retention set --confirm" : "compact --policy \(response.text("policy", retention))"
-        return "retention is held back at \(response.text("time_bound", retention)), as after a "
+            schedule.source == "setting"
+            ? "retention set --confirm" : "compact --policy \(schedule.rule.policy ?? "-")"
+        return
+            "retention is held back at \(schedule.timeBound.map(RFC3339.text) ?? "-"), as after a "
             + "clock jump or a downtime"
             + (advises ? "; if the clock is right, catch up: daybook \(command)" : "")
     }

@@ -1,18 +1,16 @@
-import JSON
-
 /// One thing that is wrong, with what it means and the command that helps.
 package struct Finding: Equatable, Sendable {
     /// For programs; stays the same between releases.
-    package let name: String
+    package private(set) var name: String
     /// The node that it is about.
     package var node: String?
     /// What is wrong, in a sentence.
-    package let problem: String
+    package private(set) var problem: String
     /// What that means for the events.
-    package let meaning: String
+    package private(set) var meaning: String
     /// Where the command runs; nil: where this one does.
     package var host: String?
-    package let command: String
+    package private(set) var command: String
 
     package var severity: String {
         FindingKind(rawValue: name)?.isCritical == true ? "critical" : "warning"
@@ -40,27 +38,22 @@ package struct Finding: Equatable, Sendable {
     }
 }
 
-extension [Finding] {
-    /// Appends a JSON array.
-    package func append(to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for finding in self {
-            array.element(to: &output)
-            var row = JSONObjectWriter(to: &output)
-            row.member("finding", finding.name, to: &output)
-            if let node = finding.node.flatMap({ UInt64($0) }) {
-                row.member("node", node, to: &output)
-            }
-            row.member("problem", finding.problem, to: &output)
-            row.member("meaning", finding.meaning, to: &output)
-            if let host = finding.host { row.member("host", host, to: &output) }
-            row.member("command", finding.command, to: &output)
-            if let kind = FindingKind(rawValue: finding.name) {
-                row.member("severity", finding.severity, to: &output)
-                if let runbook = kind.runbook { row.member("runbook", runbook, to: &output) }
-            }
-            row.close(to: &output)
-        }
-        array.close(to: &output)
+extension Finding: StatusObject {
+    package init() { self.init(name: "", problem: "", meaning: "", command: "") }
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("finding", &name)
+        var number = node.flatMap { UInt64($0) }
+        coder.optional("node", &number)
+        node = number.map { "\($0)" }
+        coder.member("problem", &problem)
+        coder.member("meaning", &meaning)
+        coder.optional("host", &host)
+        coder.member("command", &command)
+        // The other members follow from the name.
+        guard let kind = FindingKind(rawValue: name) else { return }
+        var derived = (severity: severity, runbook: kind.runbook)
+        coder.member("severity", &derived.severity)
+        coder.optional("runbook", &derived.runbook)
     }
 }

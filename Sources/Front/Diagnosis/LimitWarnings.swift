@@ -1,5 +1,3 @@
-package import JSON
-
 /// What the member `limits` of `GET /v1/cluster` means.
 package struct LimitWarnings {
     /// From this share of a limit on there is a warning.
@@ -11,9 +9,8 @@ package struct LimitWarnings {
     /// Whether `daybook token create` would be refused; nil if the gateway does not say.
     package private(set) var isAtTokenLimit: Bool?
 
-    package init(_ status: JSONAnswer) {
-        let rows: [Int] = status.elements("limits", status.document.root)
-        guard !rows.isEmpty else {
+    package init(_ status: ClusterView) {
+        guard !status.limits.isEmpty else {
             unseen = [
                 "limits (a gateway reports them from release 0.3.0 on, and only to administrators "
                     + "of the cluster)"
@@ -21,19 +18,18 @@ package struct LimitWarnings {
             return
         }
         isAtTokenLimit = false
-        for row in rows { examine(row, of: status) }
+        for row in status.limits { examine(row) }
     }
 
-    private mutating func examine(_ row: Int, of status: JSONAnswer) {
-        let noun: String = status.text("name", row).split(separator: "_").joined(separator: " ")
-        guard let used = UInt64(status.text("used", row)),
-            let limit = UInt64(status.text("limit", row))
+    private mutating func examine(_ row: LimitView) {
+        let (noun, limit) = (row.name.split(separator: "_").joined(separator: " "), row.limit)
+        guard let used = row.used
         else { return unseen.append("the number of \(noun) (the leader does not report it)") }
         guard Double(used) * 100 >= Double(limit) * Self.warningPercent else { return }
         if used >= limit, noun.hasSuffix("tokens") { isAtTokenLimit = true }
         let state: String = used >= limit ? "has reached" : "is close to"
         warnings.append(
             "With \(used) \(noun), the cluster \(state) the limit of \(limit): "
-                + "\(status.text("remedy", row)).")
+                + "\(row.remedy).")
     }
 }

@@ -36,13 +36,14 @@ package enum LinkText {
         return switch view.survivesNodeLoss {
         case true?: "the cluster survives the loss of any one node"
         case false?:
-            "the cluster does not survive the loss of " + nodes(view.criticalNodes, joinedBy: "or")
+            "the cluster does not survive the loss of "
+                + nodes(view.criticalNodes ?? [], joinedBy: "or")
         case nil: "it is unknown whether the cluster survives the loss of a node"
         }
     }
 
     /// Who does not hear whom. Nodes that miss the same peers share a phrase.
-    package static func cuts(among chosen: [ClusterView.Node]) -> [String] {
+    package static func cuts(among chosen: [NodeView]) -> [String] {
         let ids = chosen.map(\.id)
         var groups: [(receivers: [UInt64], senders: [UInt64])] = []
         for node in chosen {
@@ -79,10 +80,10 @@ package enum LinkText {
         return "whether nodes \(list) hear each other (\(reason))"
     }
 
-    package static func stall(_ node: ClusterView.Node) -> String {
+    package static func stall(_ node: NodeView) -> String {
         (node.lag > 0 ? "lacks \(Counted.text(node.lag, "entry", "entries")), and " : "")
             + "has made no progress for "
-            + DurationText.text(milliseconds: node.noProgressMilliseconds)
+            + DurationText.text(milliseconds: node.noProgressMilliseconds ?? 0)
     }
 
     /// The lines of `daybook status` that are no findings.

@@ -1,32 +1,30 @@
-import JSON
-
 // Disks that have lost acknowledged entries. Nodes refuse them, which looks like a cut link.
 
 extension ClusterExamination {
     /// Whether the node has committed entries that the leader or a majority lacks.
-    func hasDiverged(_ node: ClusterView.Node) -> Bool {
+    func hasDiverged(_ node: NodeView) -> Bool {
         node.contradictsLeader || node.refusedDisks.contains { $0 == view.leader }
             || node.refusedDisks.count(where: { view.node($0)?.isVoter != false }) >= majority
     }
 
     /// The nodes that refuse this one's disk.
-    func refusers(of id: UInt64) -> [ClusterView.Node] {
+    func refusers(of id: UInt64) -> [NodeView] {
         view.nodes.filter { $0.refusedDisks.contains(id) && !$0.hears.contains(id) }
     }
 
-    func diverged(_ node: ClusterView.Node, _ row: Int) -> Finding {
+    func diverged(_ node: NodeView) -> Finding {
         let cause =
             node.refusedDisks.isEmpty
             ? "the leader's log contradicts, as after a rollback of the other disks."
             : "\(LinkText.nodes(node.refusedDisks)) acknowledged and then lost: disks were rolled back."
         return Finding(
-            .logDiverged, node: id(row),
-            problem: "\(title(row)) has committed entries that \(cause)",
+            .logDiverged, node: id(node),
+            problem: "\(title(node)) has committed entries that \(cause)",
             meaning: "Its directory may be the only copy of some acknowledged events, so do not "
                 + "wipe it. Stop the node, restart the other nodes and the gateways, and give the "
                 + "command the stopped node's directory. \(Self.recoverySteps) Then delete the separate "
                 + "store, remove the node from the cluster, and add it again with a new directory from "
                 + "daybook init node --join.",
-            host: host(row), command: Self.recoveryCommand(usualDirectory))
+            host: host(node), command: Self.recoveryCommand(usualDirectory))
     }
 }

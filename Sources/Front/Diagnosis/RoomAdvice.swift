@@ -1,27 +1,18 @@
 import Bytes
-package import JSON
 import Records
 
 /// What needs room on the nodes' disks, and what frees it, by `GET /v1/cluster`.
-package struct RoomAdvice {
-    private let status: JSONAnswer
-
-    package init(status: JSONAnswer) { self.status = status }
-
-    private var root: Int { status.document.root }
-
+package enum RoomAdvice {
     /// `needs 12.0 MiB more disk space to …`; nil if the node has enough.
-    package func need(of node: Int) -> String? {
-        guard status.isTrue("reachable", node) else { return nil }
+    package static func need(of node: NodeView) -> String? {
+        guard node.isReachable else { return nil }
         var needs: [(bytes: UInt64, purpose: String)] = []
-        if status.isTrue("disk_low", node) {
-            let watermark = UInt64(status.text("disk_watermark_bytes", node)) ?? 0
-            let free = UInt64(status.text("disk_free_bytes", node)) ?? 0
+        if node.storage.isLow {
+            let (watermark, free) = (node.storage.watermarkBytes, node.storage.freeBytes)
             needs.append((watermark - min(free, watermark), "to accept events"))
         }
-        if let shortage = status.member("needs_room", node) {
-            let work = status.text("for", shortage)
-            needs.append((UInt64(status.text("bytes", shortage)) ?? 0, Self.purpose(of: work)))
+        if let shortage = node.storage.shortage {
+            needs.append((shortage.bytes, purpose(of: shortage.work)))
         }
         let parts = needs.enumerated().map { place, need in
             "\(ByteText.text(Int(clamping: need.bytes))) more \(place == 0 ? "disk space " : "")"
@@ -42,12 +33,11 @@ package struct RoomAdvice {
 
     /// The arguments of a dry run that would let the older half of the history expire; nil if the
     /// events are too young for that.
-    func expiry(now: Timestamp) -> String? {
-        let oldest = status.member("retention", root).flatMap { status.member("oldest_event", $0) }
-        guard let oldest else { return "status --space" }
-        guard status.document.kind(oldest) == .object,
-            let time = RFC3339.timestamp(status.text("recorded_at", oldest))
-        else { return nil }
+    static func expiry(in status: ClusterView, now: Timestamp) -> String? {
+        guard let retention = status.retention, let oldest = retention.oldestEvent else {
+            return "status --space"
+        }
+        guard let time = oldest?.recordedAt else { return nil }
         let days = (now.microseconds - time.microseconds) / 86_400_000_000
         return days < 1 ? nil : "compact --policy expire:\(max(days / 2, 1)) --dry-run"
     }

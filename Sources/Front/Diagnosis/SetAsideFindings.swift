@@ -1,21 +1,18 @@
 import Bytes
-package import JSON
 
 /// A set-aside store in `GET /v1/cluster`.
 package struct ReportedStore {
-    package let node: UInt64
+    package let node: NodeView
     package let path: String
-    let row: Int
     let isFromRepair: Bool
     let mayHoldErased: Bool
 
-    package static func all(in status: JSONAnswer) -> [ReportedStore] {
-        status.elements("nodes", status.document.root).flatMap { row in
-            status.elements("set_aside", row).map { store in
+    package static func all(in status: ClusterView) -> [ReportedStore] {
+        status.nodes.flatMap { node in
+            node.setAside.map { store in
                 ReportedStore(
-                    node: UInt64(status.text("id", row)) ?? 0, path: status.text("path", store),
-                    row: row, isFromRepair: status.text("by", store) == "repair",
-                    mayHoldErased: status.isTrue("may_hold_erased", store))
+                    node: node, path: store.path, isFromRepair: store.cause == "repair",
+                    mayHoldErased: store.mayHoldErased)
             }
         }
     }
@@ -24,14 +21,14 @@ package struct ReportedStore {
 extension ClusterExamination {
     /// Stores that the operator replaced on purpose, and that no erasure concerns yet.
     var setAsideWarnings: [String] {
-        ReportedStore.all(in: answer).filter { !$0.isFromRepair && !$0.mayHoldErased }.map {
-            "A restore moved the previous store to \($0.path) on \(host($0.row)). Erasures and "
+        ReportedStore.all(in: view).filter { !$0.isFromRepair && !$0.mayHoldErased }.map {
+            "A restore moved the previous store to \($0.path) on \(host($0.node)). Erasures and "
                 + "retention do not reach it. Delete it when you no longer need it."
         }
     }
 
     mutating func lookAtSetAsideStores() {
-        for store in ReportedStore.all(in: answer) {
+        for store in ReportedStore.all(in: view) {
             if store.isFromRepair { findings.append(logSetAside(store)) }
             if store.mayHoldErased { findings.append(unfinishedErasure(store)) }
         }
@@ -39,21 +36,21 @@ extension ClusterExamination {
 
     private func logSetAside(_ store: ReportedStore) -> Finding {
         Finding(
-            .logSetAside, node: id(store.row),
-            problem: "\(title(store.row)) had a log that differed from the majority's, or was "
+            .logSetAside, node: id(store.node),
+            problem: "\(title(store.node)) had a log that differed from the majority's, or was "
                 + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
                 + "acknowledged events. \(Self.recoverySteps) Then delete both directories.",
-            host: host(store.row), command: Self.recoveryCommand(store.path))
+            host: host(store.node), command: Self.recoveryCommand(store.path))
     }
 
     private func unfinishedErasure(_ store: ReportedStore) -> Finding {
         Finding(
-            .erasureUnfinished, node: id(store.row),
+            .erasureUnfinished, node: id(store.node),
             problem: "Erasures are not finished: \(store.path) may still have erased events.",
             meaning: "Daybook never changes a store that was set aside. Recover what you need "
                 + "from it first, because it may have events that exist nowhere else. Then delete it.",
-            host: host(store.row), command: "rm -r \(ShellWord.quoted(store.path))")
+            host: host(store.node), command: "rm -r \(ShellWord.quoted(store.path))")
     }
 
     static let recoverySteps: String =

@@ -1,4 +1,3 @@
-import JSON
 import Records
 import Times
 
@@ -9,19 +8,18 @@ struct SigningFindings {
 
     private let examination: ClusterExamination
     /// The nodes that report on signing. Older ones do not.
-    private let nodes: [Int]
+    private let nodes: [NodeView]
 
     init(_ examination: ClusterExamination) {
         self.examination = examination
-        nodes = examination.nodes.filter { examination.answer.member("has_log_key", $0) != nil }
+        nodes = examination.nodes.filter { $0.hasLogKey != nil }
     }
 
-    private var answer: JSONAnswer { examination.answer }
-    private var signers: [Int] { nodes.filter { answer.isTrue("has_log_key", $0) } }
+    private var signers: [NodeView] { nodes.filter { $0.hasLogKey == true } }
 
     /// The cluster has never signed, which may be intended.
     private var isUnsigned: Bool {
-        signers.isEmpty && nodes.allSatisfy { examination.number("signed_events", $0) == 0 }
+        signers.isEmpty && nodes.allSatisfy { $0.signedEvents ?? 0 == 0 }
     }
 
     var findings: [Finding] {
@@ -29,7 +27,7 @@ struct SigningFindings {
     }
 
     var warnings: [String] {
-        guard isUnsigned, nodes.count == examination.nodes.count(where: examination.isReachable),
+        guard isUnsigned, nodes.count == examination.nodes.count(where: \.isReachable),
             !nodes.isEmpty
         else { return [] }
         return [
@@ -43,7 +41,7 @@ struct SigningFindings {
             signers.isEmpty
             ? "Events are safe, but there are no checkpoints and no proofs."
             : "Other nodes sign for it, and proofs stop if they are down."
-        return nodes.filter { !answer.isTrue("has_log_key", $0) }.map { node in
+        return nodes.filter { $0.hasLogKey == false }.map { node in
             Finding(
                 .logKeyMissing, node: examination.id(node),
                 problem: "\(examination.title(node)) has no usable tlog-key.",
@@ -55,9 +53,9 @@ struct SigningFindings {
     }
 
     private var differentKeys: [Finding] {
-        guard Set(signers.map { answer.text("log_key_id", $0) }).count > 1 else { return [] }
+        guard Set(signers.map(\.logKeyID)).count > 1 else { return [] }
         let keys: [String] = signers.map {
-            "node \(examination.id($0)) has \(answer.text("log_key_id", $0))"
+            "node \(examination.id($0)) has \($0.logKeyID ?? "-")"
         }
         return [
             Finding(
@@ -72,20 +70,19 @@ struct SigningFindings {
 
     /// By the leader's report: a follower that lags or is cut off has findings of its own.
     private var stall: [Finding] {
-        let leader: String = answer.text("leader", examination.root)
-        guard let node = nodes.first(where: { examination.id($0) == leader }),
-            answer.isTrue("signing_stalled", node)
+        guard let node = nodes.first(where: { $0.id == examination.view.leader }),
+            node.isSigningStalled == true
         else { return [] }
-        let trees: [String] = examination.nodes.filter(examination.isReachable).map {
-            "\(examination.number("tree_events", $0)) on node \(examination.id($0))"
+        let trees: [String] = examination.nodes.filter(\.isReachable).map {
+            "\($0.treeEvents ?? 0) on node \(examination.id($0))"
         }
         return [
             Finding(
                 .signingStalled,
                 problem: "No checkpoint was signed for "
-                    + "\(DurationText.text(seconds: examination.number("unsigned_seconds", node), unitCount: 2)): "
-                    + "\(examination.number("signed_events", node)) of "
-                    + "\(examination.number("next_sequence", node)) events are signed.",
+                    + "\(DurationText.text(seconds: node.unsignedSeconds ?? 0, unitCount: 2)): "
+                    + "\(node.signedEvents ?? 0) of "
+                    + "\(node.nextSequence) events are signed.",
                 meaning: "The unsigned events are safe, but have no proofs. Signing needs the "
                     + "key, and a majority of the nodes with the same Merkle tree. Events in "
                     + "the trees: \(trees.joined(separator: ", ")).",
@@ -95,27 +92,25 @@ struct SigningFindings {
 
     /// Each gateway has its own witnesses. `gateway`: nil for the one that is examined first.
     func witnesses(of gateway: (url: String, host: String)?) -> [Finding] {
-        answer.elements("witnesses", examination.root).compactMap { witness in
+        examination.view.witnesses.compactMap { witness in
             let title: String =
-                "The witness \(answer.text("name", witness))"
+                "The witness \(witness.name)"
                 + (gateway.map { " of \($0.url)" } ?? "")
             let command: String = "journalctl -u daybook-gateway -g witness"
-            if answer.member("conflict_events", witness) != nil {
+            if let events = witness.conflictEvents {
                 return Finding(
                     .witnessConflict,
                     problem: "\(title) has a checkpoint of "
-                        + "\(answer.text("conflict_events", witness)) events, which this log does "
+                        + "\(events) events, which this log does "
                         + "not continue.",
                     meaning: "The log was rolled back or changed, or its key signed another log. "
                         + "Signed events may be missing. Keep all backups, and ask the "
                         + "witness's operator for the signed checkpoint.",
                     host: gateway?.host, command: command)
             }
-            let failures: UInt64 = examination.number("failures", witness)
+            let failures = witness.failures
             guard failures >= Self.witnessFailures else { return nil }
-            let error: String? = answer.member("error", witness).map { _ in
-                ": \(answer.text("error", witness))"
-            }
+            let error = witness.error.map { ": \($0)" }
             return Finding(
                 .witnessFailing,
                 problem: "\(title) has failed \(failures) requests in a row\(error ?? "").",

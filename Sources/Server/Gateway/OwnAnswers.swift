@@ -1,6 +1,6 @@
 import ClusterClient
+import Diagnosis
 import Gateway
-import JSON
 import Ledger
 import Linux
 import PeerWire
@@ -12,37 +12,40 @@ extension GatewayServer {
     func clusterAnswer(
         _ showsAddresses: Bool, _ tellsAccess: Bool, _ warnings: [ReportedWarning]
     ) -> Response {
-        let findings = ClusterFindings(
+        let examination = ClusterExamination(
             status(showsAddresses, tellsAccess, warnings), now: Self.wall)
         return Response(
-            status: 200, contentType: "application/json; charset=utf-8", body: findings.status,
+            status: 200, contentType: "application/json; charset=utf-8",
+            body: examination.response.json,
             isCompressible: true)
+    }
+
+    /// The findings that an administrator of the cluster sees, the gravest first.
+    var findings: [Finding] {
+        ClusterExamination(status(true, true, core.state.directory?.doubts ?? []), now: Self.wall)
+            .findings
     }
 
     func status(
         _ showsAddresses: Bool = false, _ tellsAccess: Bool = false,
         _ warnings: [ReportedWarning] = []
-    ) -> JSONAnswer {
-        var body: [UInt8] = []
+    ) -> ClusterView {
         var addresses: [NodeID: String] = [:]
         for link in links.links { addresses[link.peer] = link.address }
-        ClusterStatus.append(
+        var view = ClusterStatus.view(
             cluster.nodes, addresses: showsAddresses ? addresses : nil,
             clusterID: configuration.clusterID,
             version: configuration.version, mail: core.state.directory?.mail,
             monitors: core.state.directory?.monitors,
             heldMail: loops.heldMail.withLock { Set($0.values.joined()) },
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
-            certificates: certificates, sendsMail: configuration.mail != nil,
-            libraryProblem: showsAddresses ? libraryProblem : nil,
-            witnesses: loops.cosignatures.withLock { $0.witnesses },
-            erasuresWaitSince: features.warnings.erasure?.since,
-            targets: core.state.targetSite, zones: core.state.zones,
-            isOneProcess: configuration.isOneProcess, at: Self.wall, to: &body)
-        guard let status = try? JSONAnswer(parsing: body) else {
-            preconditionFailure("the status is no JSON")
-        }
-        return status
+            certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
+            targets: core.state.targetSite, zones: core.state.zones, at: Self.wall)
+        view.sendsMail = configuration.mail != nil
+        view.libraryError = showsAddresses ? libraryProblem : nil
+        view.erasuresWaitSince = features.warnings.erasure?.since
+        view.isOneProcess = configuration.isOneProcess
+        return view
     }
 
     /// Its own, and those of nodes. A link knows the one that it began with, the node's status a renewed one.
@@ -101,8 +104,7 @@ extension GatewayServer {
         counters.monitors.append(
             core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
         certificates.appendMetric(to: &body)
-        ClusterFindings(status(true, true, core.state.directory?.doubts ?? []), now: Self.wall)
-            .appendMetric(to: &body)
+        ClusterFindings.appendMetric(findings, to: &body)
         return Response(metrics: body)
     }
 }

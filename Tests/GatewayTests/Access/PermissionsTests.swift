@@ -1,3 +1,4 @@
+import Diagnosis
 import Ledger
 import Records
 import Testing
@@ -113,8 +114,7 @@ struct PermissionsTests {
             let fits = directory.apply(.directory(.createUser(user)), at: TestGateway.start)
             #expect(fits)
         }
-        var output: [UInt8] = []
-        AccessStatus.append(directory, to: &output)
+        let output = AccessStatus.view(directory).json
         let text = String(decoding: output, as: UTF8.self)
         for part in [
             "\"administrators\":{\"count\":2,\"first\":[\"cluster-admin@example.com\",\"chief@example.com\"]}",

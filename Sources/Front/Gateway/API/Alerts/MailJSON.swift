@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Ledger
 import Records
@@ -32,32 +33,16 @@ enum MailJSON {
     }
 
     /// Mail of the whole cluster, for `/v1/cluster`. `due`: the oldest that no mute holds.
-    static func append(
-        _ book: MailBook, due: OwedMail?, monitors: [MonitorRow], to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("owed", UInt64(book.owed.count), to: &output)
-        object.name("oldest_owed_at", to: &output)
-        if let oldest = book.owed.first {
-            JSONWriter.append(RFC3339.text(oldest.owedAt), to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        if due?.id != book.owed.first?.id {
-            object.name("oldest_unmuted_at", to: &output)
-            if let due {
-                JSONWriter.append(RFC3339.text(due.owedAt), to: &output)
-            } else {
-                JSONWriter.appendNull(to: &output)
-            }
-        }
-        object.member("unread_notifications", UInt64(book.unreadCount), to: &output)
-        object.member("alerts", UInt64(book.rules.alerts.count), to: &output)
-        object.member("welcome", book.rules.welcomes, to: &output)
+    static func view(_ book: MailBook, due: OwedMail?, monitors: [MonitorRow]) -> MailView {
+        var view = MailView()
+        (view.owed, view.oldestOwedAt) = (UInt64(book.owed.count), book.owed.first?.owedAt)
+        if due?.id != book.owed.first?.id { view.oldestUnmutedAt = .some(due?.owedAt) }
+        view.unreadNotifications = UInt64(book.unreadCount)
+        (view.alerts, view.welcomes) = (UInt64(book.rules.alerts.count), book.rules.welcomes)
         let monitorsSendMail: Bool = monitors.contains { (row: MonitorRow) -> Bool in
             row.definition.delivery.targets.contains { ChatTarget($0) == nil }
         }
-        object.member("needs_mail_server", book.rules.sendsMail || monitorsSendMail, to: &output)
-        object.close(to: &output)
+        view.needsMailServer = book.rules.sendsMail || monitorsSendMail
+        return view
     }
 }

@@ -1,10 +1,11 @@
+import Diagnosis
 import JSON
-package import Ledger
+import Ledger
 import Records
 
 /// Whom an administrator of the cluster should know: who administers it, what reaches the events of all
 /// applications, and who may still become a client without anybody's help.
-package enum AccessStatus {
+enum AccessStatus {
     /// Names of each kind; the others are counted.
     static let nameLimit = 10
 
@@ -16,28 +17,28 @@ package enum AccessStatus {
         .required("count", .integer()), .required("first", .array(.text())),
     ])
 
-    /// Appends them as an object; nothing is named twice.
-    package static func append(_ directory: Directory, to output: inout [UInt8]) {
+    /// Nothing is named twice.
+    static func view(_ directory: Directory) -> AccessView {
         let tokens: IndexedTable<TokenRow> = directory.tokenTable
         let users: IndexedTable<UserRow> = directory.userTable
         let roles: [RoleRow] = directory.roles.filter {
             $0.reach == .all && !$0.permissions.isEmpty
         }
         let administrators: [UserID] = directory.administrators
-        var object = JSONObjectWriter(to: &output)
-        append(
-            "administrators", count: administrators.count,
-            administrators.prefix(nameLimit).compactMap { users[$0]?.email }, &object, to: &output)
-        append(
-            "tokens_reaching_all", count: tokens.count(in: .reachesAll),
-            tokens.rows(in: .reachesAll, limit: nameLimit).map(name), &object, to: &output)
-        append(
-            "roles_reaching_all", count: roles.count,
-            roles.prefix(nameLimit).map { "\($0.application)/\($0.slug)" }, &object, to: &output)
-        append(
-            "may_register", count: users.count(in: .mayRegister),
-            users.rows(in: .mayRegister, limit: nameLimit).map(\.email), &object, to: &output)
-        object.close(to: &output)
+        var view = AccessView()
+        view.administrators = NameList(
+            count: administrators.count,
+            first: administrators.prefix(nameLimit).compactMap { users[$0]?.email })
+        view.tokensReachingAll = NameList(
+            count: tokens.count(in: .reachesAll),
+            first: tokens.rows(in: .reachesAll, limit: nameLimit).map(name))
+        view.rolesReachingAll = NameList(
+            count: roles.count,
+            first: roles.prefix(nameLimit).map { "\($0.application)/\($0.slug)" })
+        view.mayRegister = NameList(
+            count: users.count(in: .mayRegister),
+            first: users.rows(in: .mayRegister, limit: nameLimit).map(\.email))
+        return view
     }
 
     static func name(_ token: TokenRow) -> String {
@@ -49,9 +50,6 @@ package enum AccessStatus {
         to output: inout [UInt8]
     ) {
         object.name(name, to: &output)
-        var group = JSONObjectWriter(to: &output)
-        group.member("count", UInt64(count), to: &output)
-        group.member("first", names, to: &output)
-        group.close(to: &output)
+        NameList(count: count, first: names).appendJSON(to: &output)
     }
 }

@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 import Records
 
 /// A certificate that a gateway presents or was shown, for its status and metrics.
@@ -36,32 +36,21 @@ package struct CertificateRow: Equatable, Sendable {
         self.end = end
         self.external = external
     }
+
+    /// `showsFile`: paths are for readers who may know where things are.
+    func view(showsFile: Bool, at time: Timestamp) -> CertificateView {
+        let seconds = time.microseconds / 1_000_000
+        var view = CertificateView()
+        (view.holder, view.file) = (holder, showsFile ? file : "")
+        view.expiresAt = Timestamp(microseconds: end * 1_000_000)
+        view.daysLeft = (end - seconds) / 86_400
+        view.externalIssuer = external?.name
+        view.isRenewalOverdue = external.map { seconds >= $0.warningTime }
+        return view
+    }
 }
 
 extension [CertificateRow] {
-    /// Appends them as an array; paths are for readers who may know where things are.
-    func append(showsFiles: Bool, at time: Timestamp, to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for row in self {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("holder", row.holder, to: &output)
-            if showsFiles, !row.file.isEmpty { object.member("file", row.file, to: &output) }
-            object.member(
-                "expires_at", RFC3339.text(Timestamp(microseconds: row.end * 1_000_000)),
-                to: &output)
-            let days = (row.end - time.microseconds / 1_000_000) / 86_400
-            object.member("days_left", days, to: &output)
-            if let external = row.external {
-                object.member("external_issuer", external.name, to: &output)
-                let isOverdue = time.microseconds / 1_000_000 >= external.warningTime
-                object.member("renewal_overdue", isOverdue, to: &output)
-            }
-            object.close(to: &output)
-        }
-        array.close(to: &output)
-    }
-
     /// Appends the metric that alerts are made of.
     package func appendMetric(to output: inout [UInt8]) {
         guard !isEmpty else { return }

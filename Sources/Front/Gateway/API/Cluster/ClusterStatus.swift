@@ -1,6 +1,6 @@
 package import ClusterClient
 import Delivery
-import JSON
+package import Diagnosis
 package import Ledger
 import PeerWire
 package import Records
@@ -41,88 +41,60 @@ package enum ClusterStatus {
         .required("newest_rules", .integer()), .required("waits_for", .array(.text())),
     ])
 
-    /// Appends the state of the cluster as the gateway has heard it. `addresses`: nil for a reader who may not know
+    /// The state of the cluster as the gateway has heard it. `addresses`: nil for a reader who may not know
     /// where nodes are reached.
-    package static func append(
+    package static func view(
         _ nodes: [ClusterClient.Node], addresses: [NodeID: String]?, clusterID: Identifier,
         version: String, mail: MailBook? = nil, monitors: MonitorBook? = nil,
         heldMail: Set<UInt64> = [], access: Directory? = nil,
         warnings: [ReportedWarning] = [],
-        certificates: [CertificateRow] = [], sendsMail: Bool? = nil,
-        libraryProblem: String? = nil, witnesses: [WitnessStatus] = [],
-        erasuresWaitSince: Timestamp? = nil, targets: TargetSite = TargetSite(),
-        zones: TimeZones? = nil, isOneProcess: Bool = false, at time: Timestamp = .absent,
-        to output: inout [UInt8]
-    ) {
-        let statuses = nodes.compactMap(\.status)
-        let topology = ClusterTopology(nodes)
-        let leader = topology.leader
-        var object = JSONObjectWriter(to: &output)
-        object.member("cluster_id", clusterID.description, to: &output)
-        object.member("version", version, to: &output)
-        object.name("leader", to: &output)
-        output += (leader.map { "\($0.node.value)" } ?? "null").utf8
-        object.member("term", statuses.map(\.term).max()?.value ?? 0, to: &output)
-        object.member("serves", leader?.serves ?? false, to: &output)
-        object.member("disks_full", disksAreFull(nodes), to: &output)
-        leader.flatMap(SlowReports.init)?.append(&object, to: &output)
-        TopologyEncoder.append(topology, &object, to: &output)
-        let newest = statuses.max { $0.commit < $1.commit }
-        object.member("commit", newest?.commit.value ?? 0, to: &output)
-        let logEnd: Sequence = newest?.nextSequence ?? .zero
-        object.member("next_sequence", logEnd.value, to: &output)
-        appendRetention(leader: leader, newest: newest, &object, to: &output)
-        if let since = erasuresWaitSince {
-            object.member("erasures_wait_since", RFC3339.text(since), to: &output)
-        }
-        object.name("upgrade", to: &output)
-        append(leader, nodes, to: &output)
+        certificates: [CertificateRow] = [], witnesses: [WitnessStatus] = [],
+        targets: TargetSite = TargetSite(), zones: TimeZones? = nil, at time: Timestamp = .absent
+    ) -> ClusterView {
+        var view = view(of: nodes, addresses: addresses)
+        (view.clusterID, view.version) = (clusterID.description, version)
         if let mail {
-            object.name("mail", to: &output)
             let due = mail.owed.first { owed in
                 guard let monitors, let zones else { return true }
                 return !heldMail.contains(owed.id)
                     && !QuietMail.isWhollyMuted(owed, monitors, zones, now: time)
             }
-            MailJSON.append(mail, due: due, monitors: monitors?.monitors ?? [], to: &output)
-        }
-        if isOneProcess { object.member("one_process", true, to: &output) }
-        if let sendsMail { object.member("gateway_sends_mail", sendsMail, to: &output) }
-        if let libraryProblem {
-            object.member("gateway_library_error", libraryProblem, to: &output)
-        }
-        if let access, access.knowsOwners {
-            appendAccess(access, targets, logEnd: logEnd, at: time, &object, to: &output)
+            view.mail = MailJSON.view(mail, due: due, monitors: monitors?.monitors ?? [])
         }
         if let access {
-            object.name("limits", to: &output)
-            LimitStatus.append(access, nodes, at: time, to: &output)
+            if access.knowsOwners { addAccess(access, targets, at: time, to: &view) }
+            view.limits = LimitStatus.views(access, nodes, at: time)
         }
-        object.name("doubted_settings", to: &output)
-        append(warnings, to: &output)
-        if !certificates.isEmpty {
-            object.name("certificates", to: &output)
-            certificates.append(showsFiles: addresses != nil, at: time, to: &output)
-        }
-        if !witnesses.isEmpty {
-            object.name("witnesses", to: &output)
-            WitnessEncoder.append(witnesses, showsErrors: addresses != nil, to: &output)
-        }
-        object.name("nodes", to: &output)
-        append(nodes, topology, addresses: addresses, to: &output)
-        object.close(to: &output)
+        view.doubtedSettings = warnings.map(doubtedSetting)
+        view.certificates = certificates.map { $0.view(showsFile: addresses != nil, at: time) }
+        view.witnesses = witnesses.map { WitnessEncoder.view($0, showsError: addresses != nil) }
+        return view
     }
 
-    private static func append(
-        _ nodes: [ClusterClient.Node], _ topology: ClusterTopology, addresses: [NodeID: String]?,
-        to output: inout [UInt8]
-    ) {
-        var array = JSONArrayWriter(to: &output)
-        for node in nodes {
-            array.element(to: &output)
-            NodeStatusJSON.append(node, topology, addresses.map { $0[node.id] ?? "" }, to: &output)
+    /// The members that come from the nodes' reports.
+    private static func view(of nodes: [ClusterClient.Node], addresses: [NodeID: String]?)
+        -> ClusterView
+    {
+        let statuses = nodes.compactMap(\.status)
+        let topology = ClusterTopology(nodes)
+        let leader = topology.leader
+        let newest = statuses.max { $0.commit < $1.commit }
+        var view = ClusterView()
+        view.leader = leader.map { UInt64($0.node.value) }
+        view.term = statuses.map(\.term).max()?.value ?? 0
+        view.serves = leader?.serves ?? false
+        view.reportsFullDisks = disksAreFull(nodes)
+        view.slowReports = leader.flatMap(SlowReports.init)?.view
+        TopologyEncoder.add(topology, to: &view)
+        view.commit = newest?.commit.value ?? 0
+        view.nextSequence = newest?.nextSequence.value ?? 0
+        view.compaction = (leader ?? newest).map { CompactionJSON.view($0.storage.compaction) }
+        view.retention = leader?.retention.map(RetentionStatusEncoder.view)
+        view.upgrade = upgrade(leader, nodes)
+        view.nodes = nodes.map { node in
+            NodeStatusJSON.view(node, topology, addresses.map { $0[node.id] ?? "" })
         }
-        array.close(to: &output)
+        return view
     }
 
     /// Whether the leader refuses events for want of room, by the rule of `ReplicatedLog.lacksRoom`.
@@ -134,69 +106,41 @@ package enum ClusterStatus {
         return leader.storage.disk.isLow || low > (voters.count - 1) / 2
     }
 
-    private static func appendRetention(
-        leader: NodeStatus?, newest: NodeStatus?, _ object: inout JSONObjectWriter,
-        to output: inout [UInt8]
+    /// Adds the members that only the cluster's administrators see.
+    private static func addAccess(
+        _ directory: Directory, _ targets: TargetSite, at time: Timestamp,
+        to view: inout ClusterView
     ) {
-        if let newest = leader ?? newest {
-            object.name("compaction", to: &output)
-            CompactionJSON.append(newest.storage.compaction, to: &output)
-        }
-        if let retention = leader?.retention {
-            object.name("retention", to: &output)
-            RetentionStatusEncoder.append(retention, to: &output)
-        }
-    }
-
-    /// The members that only the cluster's administrators see.
-    private static func appendAccess(
-        _ directory: Directory, _ targets: TargetSite, logEnd: Sequence, at time: Timestamp,
-        _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        object.name("access", to: &output)
-        AccessStatus.append(directory, to: &output)
-        object.name("sinks", to: &output)
-        SinkJSON.append(directory.sinks, logEnd: logEnd, at: time, to: &output)
-        if let name = targets.missingHeartbeat(directory) {
-            object.member("missing_heartbeat_target", name, to: &output)
-        }
-        if let provider = directory.provider {
-            let isReadable = provider.clientSecret(key: targets.key) != nil
-            object.member("client_secret_readable", isReadable, to: &output)
+        view.access = AccessStatus.view(directory)
+        view.sinks = SinkJSON.views(directory.sinks, logEnd: Sequence(view.nextSequence), at: time)
+        view.missingHeartbeatTarget = targets.missingHeartbeat(directory)
+        view.isClientSecretReadable = directory.provider.map {
+            $0.clientSecret(key: targets.key) != nil
         }
         if case let tokens = MadeTokens.ofAbsentUsers(in: directory, at: time), !tokens.isEmpty {
-            AccessStatus.append(
-                "tokens_of_absent_users", count: tokens.count,
-                tokens.prefix(AccessStatus.nameLimit).map { MadeTokens.name($0, in: directory) },
-                &object, to: &output)
+            let names = tokens.prefix(AccessStatus.nameLimit).map {
+                MadeTokens.name($0, in: directory)
+            }
+            view.tokensOfAbsentUsers = NameList(count: tokens.count, first: names)
         }
         guard !directory.targets.rows.isEmpty else { return }
-        object.member("stored_targets", UInt64(directory.targets.rows.count), to: &output)
-        object.member("unreadable_targets", targets.unreadable, to: &output)
-        object.member("forbidden_targets", targets.forbidden, to: &output)
+        view.storedTargets = UInt64(directory.targets.rows.count)
+        view.unreadableTargets = targets.unreadable
+        view.forbiddenTargets = targets.forbidden
     }
 
-    private static func append(_ warnings: [ReportedWarning], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for warning in warnings {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("application", warning.doubt.application, to: &output)
-            object.member("host_name", warning.doubt.host, to: &output)
-            object.member("setting", warning.doubt.setting.slug, to: &output)
-            object.member("since", RFC3339.text(warning.since), to: &output)
-            object.member("message", warning.doubt.message, to: &output)
-            object.member("command", warning.doubt.command, to: &output)
-            object.close(to: &output)
-        }
-        array.close(to: &output)
+    private static func doubtedSetting(_ warning: ReportedWarning) -> DoubtedSettingView {
+        var view = DoubtedSettingView()
+        (view.application, view.host) = (warning.doubt.application, warning.doubt.host)
+        (view.setting, view.since) = (warning.doubt.setting.slug, warning.since)
+        (view.message, view.command) = (warning.doubt.message, warning.doubt.command)
+        return view
     }
 
     /// By which rules the log goes on, and who keeps it from newer ones that this gateway knows, or is
     /// left behind by them.
-    private static func append(
-        _ leader: NodeStatus?, _ nodes: [ClusterClient.Node], to output: inout [UInt8]
-    ) {
+    private static func upgrade(_ leader: NodeStatus?, _ nodes: [ClusterClient.Node]) -> UpgradeView
+    {
         let rules = leader?.rules ?? RulesInForce()
         let concerned = nodes.filter { rules.version < .newest || $0.versions != nil }
         let obstacles =
@@ -204,17 +148,9 @@ package enum ClusterStatus {
             ? []
             : UpgradeObstacles.describe(
                 concerned.map { ($0.id, $0.versions) }, olderGateways: leader?.olderClients ?? 0)
-        var object = JSONObjectWriter(to: &output)
-        object.member("rules", UInt64(rules.version.rawValue), to: &output)
-        object.member("since", rules.since.value, to: &output)
-        object.member("newest_rules", UInt64(LogRules.newest.rawValue), to: &output)
-        object.name("waits_for", to: &output)
-        var array = JSONArrayWriter(to: &output)
-        for obstacle in obstacles {
-            array.element(to: &output)
-            JSONWriter.append(obstacle, to: &output)
-        }
-        array.close(to: &output)
-        object.close(to: &output)
+        var view = UpgradeView()
+        (view.rules, view.since) = (UInt64(rules.version.rawValue), rules.since.value)
+        (view.newestRules, view.waitsFor) = (UInt64(LogRules.newest.rawValue), obstacles)
+        return view
     }
 }

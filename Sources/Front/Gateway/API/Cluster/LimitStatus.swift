@@ -1,5 +1,5 @@
 import ClusterClient
-import JSON
+import Diagnosis
 import Ledger
 import PeerWire
 import Records
@@ -15,27 +15,16 @@ enum LimitStatus {
             .required("limit", .integer()), .required("remedy", .text()),
         ]))
 
-    static func append(
-        _ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp,
-        to output: inout [UInt8]
-    ) {
-        var array = JSONArrayWriter(to: &output)
-        for usage in usages(directory, nodes, at: time) {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            let name: String = usage.limit.noun.split(separator: " ").joined(separator: "_")
-            object.member("name", name, to: &output)
-            if let used = usage.used {
-                object.member("used", UInt64(used), to: &output)
-            } else {
-                object.name("used", to: &output)
-                JSONWriter.appendNull(to: &output)
-            }
-            object.member("limit", UInt64(usage.limit.limit), to: &output)
-            object.member("remedy", usage.limit.remedy, to: &output)
-            object.close(to: &output)
+    static func views(_ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp)
+        -> [LimitView]
+    {
+        usages(directory, nodes, at: time).map { usage in
+            var view = LimitView()
+            view.name = usage.limit.noun.split(separator: " ").joined(separator: "_")
+            view.used = usage.used.map { UInt64($0) }
+            (view.limit, view.remedy) = (UInt64(usage.limit.limit), usage.limit.remedy)
+            return view
         }
-        array.close(to: &output)
     }
 
     private static func usages(

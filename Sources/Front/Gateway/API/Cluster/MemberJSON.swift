@@ -42,18 +42,6 @@ enum MemberJSON {
         var object = JSONObjectWriter(to: &output)
         object.member("id", UInt64(member.id.value), to: &output)
         object.member("address", member.address, to: &output)
-        append(member, &object, to: &output)
-        object.member("reachable", member.isReachable, to: &output)
-        object.member("durable_index", member.durable.value, to: &output)
-        let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
-        object.member("lag_entries", lag, to: &output)
-        object.close(to: &output)
-    }
-
-    /// The JSON members that a node's status has too.
-    static func append(
-        _ member: NodeStatus.Member, _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
         object.member("member", slug(of: member.role), to: &output)
         object.name("incarnation", to: &output)
         if member.incarnation == .unknown {
@@ -62,6 +50,11 @@ enum MemberJSON {
             JSONWriter.append(member.incarnation.description, to: &output)
         }
         object.member("disk_went_back", member.isDistrusted, to: &output)
+        object.member("reachable", member.isReachable, to: &output)
+        object.member("durable_index", member.durable.value, to: &output)
+        let lag: UInt64 = lastIndex.value - min(member.durable.value, lastIndex.value)
+        object.member("lag_entries", lag, to: &output)
+        object.close(to: &output)
     }
 
     static func slug(of role: Membership.Role) -> String {

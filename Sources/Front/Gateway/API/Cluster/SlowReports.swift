@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 import Ledger
 import PeerWire
 import Records
@@ -57,12 +57,9 @@ struct SlowReports {
         }
     }
 
-    func append(_ cluster: inout JSONObjectWriter, to output: inout [UInt8]) {
-        cluster.name("slow_reports", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        object.member("message", message, to: &output)
-        object.member("percent", percent, to: &output)
-        if let obstacle { object.member("waits_for", obstacle.rawValue, to: &output) }
-        object.close(to: &output)
+    var view: SlowReportsView {
+        var view = SlowReportsView()
+        (view.message, view.percent, view.waitsFor) = (message, percent, obstacle?.rawValue)
+        return view
     }
 }

@@ -1,7 +1,8 @@
-import JSON
+import Diagnosis
 import PeerWire
+import Records
 
-/// The members `space`, `columns` and `needs_room` of a node in `GET /v1/cluster`.
+/// The disk and files of a node in `GET /v1/cluster`.
 enum SpaceEncoder {
     static let schema: Schema = .object(
         [
@@ -18,44 +19,52 @@ enum SpaceEncoder {
     static let shortageSchema: Schema = .object(
         [.required("for", .text()), .required("bytes", .integer())], isOpen: true)
 
-    static func append(
-        _ shortage: RoomShortage, _ node: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        node.name("needs_room", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        object.member("for", shortage.work.slug, to: &output)
-        object.member("bytes", shortage.byteCount, to: &output)
-        object.close(to: &output)
-    }
-
-    static func append(
-        _ columns: ColumnStatus, _ node: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        node.name("columns", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        object.member("bytes", columns.byteCount, to: &output)
-        object.member("missing_segments", UInt64(columns.missingSegments), to: &output)
-        object.close(to: &output)
-    }
-
-    /// Writes nothing for a node that does not report its files.
-    static func append(
-        _ status: NodeStatus, _ node: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        guard let space = status.space else { return }
-        node.name("space", to: &output)
-        var object = JSONObjectWriter(to: &output)
-        object.member("segment_bytes", space.segmentBytes, to: &output)
-        object.member("index_bytes", space.indexBytes, to: &output)
-        object.member("tree_bytes", space.treeBytes, to: &output)
-        object.member("other_bytes", space.otherBytes, to: &output)
-        object.member("preallocated_bytes", space.preallocatedBytes, to: &output)
-        object.member("total_bytes", space.totalBytes, to: &output)
-        object.member("files", space.fileCount, to: &output)
-        if space.growthSeconds > 0 {
-            object.member("bytes_per_day", status.storage.bytesPerDay, to: &output)
-            object.member("growth_seconds", space.growthSeconds, to: &output)
+    static func view(_ status: NodeStatus?) -> StorageView {
+        let storage = status?.storage ?? StorageStatus()
+        var view = StorageView()
+        (view.logBytes, view.segments) = (status?.logBytes ?? 0, UInt64(storage.segments))
+        view.archivedThrough = storage.archivedThrough.value
+        (view.freeBytes, view.totalBytes) = (storage.disk.free, storage.disk.total)
+        (view.watermarkBytes, view.isLow) = (storage.disk.watermark, storage.disk.isLow)
+        (view.bytesPerDay, view.daysLeft) = (storage.bytesPerDay, storage.daysLeft)
+        view.scrubPasses = storage.care.scrubPasses
+        view.repairedChunks = storage.care.repairedChunks
+        view.repairedEntries = storage.care.repairedEntries
+        let damaged = storage.care.damaged.map { "\($0.lowerBound)-\($0.upperBound)" }
+        view.damagedEntries = damaged.joined(separator: " ")
+        view.takeover = storage.takeover.map {
+            var takeover = StorageView.Takeover()
+            (takeover.fetchedBytes, takeover.totalBytes) = ($0.fetchedBytes, $0.totalBytes)
+            return takeover
         }
-        object.close(to: &output)
+        view.compaction = CompactionJSON.nodeView(
+            storage.compaction, withheld: status?.withheldDifference)
+        view.space = status.flatMap(space)
+        view.columns = status?.columns.map {
+            var columns = StorageView.Columns()
+            (columns.bytes, columns.missingSegments) = ($0.byteCount, UInt64($0.missingSegments))
+            return columns
+        }
+        view.shortage = status?.shortage.map {
+            var shortage = StorageView.Shortage()
+            (shortage.work, shortage.bytes) = ($0.work.slug, $0.byteCount)
+            return shortage
+        }
+        return view
+    }
+
+    /// nil for a node that does not report its files.
+    private static func space(_ status: NodeStatus) -> StorageView.Space? {
+        guard let space = status.space else { return nil }
+        var view = StorageView.Space()
+        (view.segmentBytes, view.indexBytes) = (space.segmentBytes, space.indexBytes)
+        (view.treeBytes, view.otherBytes) = (space.treeBytes, space.otherBytes)
+        (view.preallocatedBytes, view.totalBytes) = (space.preallocatedBytes, space.totalBytes)
+        view.files = space.fileCount
+        if space.growthSeconds > 0 {
+            view.bytesPerDay = status.storage.bytesPerDay
+            view.growthSeconds = space.growthSeconds
+        }
+        return view
     }
 }

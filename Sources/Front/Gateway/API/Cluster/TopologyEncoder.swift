@@ -1,5 +1,5 @@
 import ClusterClient
-import JSON
+import Diagnosis
 import PeerWire
 import Records
 
@@ -7,56 +7,30 @@ import Records
 /// or null.
 enum TopologyEncoder {
     /// The members about the whole cluster.
-    static func append(
-        _ topology: ClusterTopology, _ object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        if let leader = topology.unreachedLeader {
-            object.member("unreached_leader", UInt64(leader.value), to: &output)
-        }
-        if let report = topology.leader?.connectivity {
-            object.member("members_changing", report.isChangingMembers, to: &output)
-        }
+    static func add(_ topology: ClusterTopology, to view: inout ClusterView) {
+        view.unreachedLeader = topology.unreachedLeader.map(number)
+        view.isChangingMembers = topology.leader?.connectivity?.isChangingMembers
         let tolerance = topology.tolerance
-        object.name("survives_node_loss", to: &output)
-        if let survives = tolerance.survives {
-            JSONWriter.append(survives, to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
-        }
-        object.name("critical_nodes", to: &output)
-        append(tolerance.critical, to: &output)
+        view.survivesNodeLoss = tolerance.survives
+        view.criticalNodes = tolerance.critical.map(number)
     }
 
     /// The members about one node.
-    static func append(
-        _ node: ClusterClient.Node, in topology: ClusterTopology,
-        _ object: inout JSONObjectWriter, to output: inout [UInt8]
+    static func add(
+        _ node: ClusterClient.Node, in topology: ClusterTopology, to view: inout NodeView
     ) {
         let peers = topology.members.map(\.id).filter { $0 != node.id }
-        object.name("hears", to: &output)
-        append(peers.filter { topology.hears(node.id, $0) == true }, to: &output)
-        object.name("does_not_hear", to: &output)
-        append(peers.filter { topology.hears(node.id, $0) == false }, to: &output)
-        if let answers = topology.answersLeader(node.id) {
-            object.member("answers_leader", answers, to: &output)
-        }
+        view.hears = peers.filter { topology.hears(node.id, $0) == true }.map(number)
+        view.doesNotHear = peers.filter { topology.hears(node.id, $0) == false }.map(number)
+        view.answersLeader = topology.answersLeader(node.id)
         if let milliseconds = topology.stalledMilliseconds(node.id) {
-            object.member("stalled", topology.isStalled(node.id) == true, to: &output)
-            object.member("no_progress_ms", UInt64(milliseconds), to: &output)
+            view.isStalled = topology.isStalled(node.id) == true
+            view.noProgressMilliseconds = UInt64(milliseconds)
         }
-        if let report = node.status?.connectivity {
-            object.member("uptime_ms", report.uptimeMilliseconds, to: &output)
-        }
+        view.uptimeMilliseconds = node.status?.connectivity?.uptimeMilliseconds
     }
 
-    private static func append(_ nodes: [NodeID], to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for node in nodes {
-            array.element(to: &output)
-            JSONWriter.append(UInt64(node.value), to: &output)
-        }
-        array.close(to: &output)
-    }
+    private static func number(_ node: NodeID) -> UInt64 { UInt64(node.value) }
 
     // MARK: Metrics
 

@@ -1,9 +1,7 @@
-import Diagnosis
-package import JSON
-package import Records
+package import Diagnosis
 
 /// The diagnosis that `daybook doctor` makes of `GET /v1/cluster`, for that response and for metrics.
-package struct ClusterFindings {
+package enum ClusterFindings {
     static let schemaMembers: [Schema.Member] = [
         .optional("findings", .array(findingSchema)), .optional("warnings", .array(.text())),
         .optional("retention_paused", .flag),
@@ -15,33 +13,12 @@ package struct ClusterFindings {
         .required("severity", .words(["critical", "warning"])), .optional("runbook", .text()),
     ])
 
-    private let examination: ClusterExamination
-
-    package init(_ status: JSONAnswer, now: Timestamp) {
-        examination = ClusterExamination(status, now: now)
-    }
-
-    /// The status with the members `findings`, `warnings` and `retention_paused`.
-    package var status: [UInt8] {
-        var body = Array(examination.answer.bytes.dropLast()) + ",\"findings\":".utf8
-        examination.findings.append(to: &body)
-        body += ",\"warnings\":".utf8
-        var array = JSONArrayWriter(to: &body)
-        for warning in examination.warnings {
-            array.element(to: &body)
-            JSONWriter.append(warning, to: &body)
-        }
-        array.close(to: &body)
-        let isPaused = CompactionObstacles(status: examination.answer).isRetentionPaused
-        return body + ",\"retention_paused\":\(isPaused)}".utf8
-    }
-
-    package func appendMetric(to output: inout [UInt8]) {
+    package static func appendMetric(_ findings: [Finding], to output: inout [UInt8]) {
         var text = Exposition()
         text.metric(
             "daybook_findings", "gauge", "Findings of this kind that `daybook doctor` reports.")
         for kind in FindingKind.allCases.map(\.rawValue) {
-            text.sample("{finding=\"\(kind)\"}", examination.findings.count { $0.name == kind })
+            text.sample("{finding=\"\(kind)\"}", findings.count { $0.name == kind })
         }
         output += text.text.utf8
     }

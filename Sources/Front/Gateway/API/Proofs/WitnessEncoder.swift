@@ -1,4 +1,4 @@
-import JSON
+import Diagnosis
 
 /// Witnesses in `GET /v1/cluster` and in the metrics.
 package enum WitnessEncoder {
@@ -9,22 +9,13 @@ package enum WitnessEncoder {
         .optional("error", .text()),
     ])
 
-    /// `showsErrors`: they may name addresses.
-    static func append(_ witnesses: [WitnessStatus], showsErrors: Bool, to output: inout [UInt8]) {
-        var array = JSONArrayWriter(to: &output)
-        for witness in witnesses {
-            array.element(to: &output)
-            var object = JSONObjectWriter(to: &output)
-            object.member("name", witness.name, to: &output)
-            object.member("signed_events", witness.signedSize, to: &output)
-            object.member("failures", witness.failures, to: &output)
-            if let size = witness.conflictSize {
-                object.member("conflict_events", size, to: &output)
-            }
-            if showsErrors, let error = witness.error { object.member("error", error, to: &output) }
-            object.close(to: &output)
-        }
-        array.close(to: &output)
+    /// `showsError`: it may name addresses.
+    static func view(_ witness: WitnessStatus, showsError: Bool) -> WitnessView {
+        var view = WitnessView()
+        (view.name, view.signedEvents) = (witness.name, witness.signedSize)
+        (view.failures, view.conflictEvents) = (witness.failures, witness.conflictSize)
+        view.error = showsError ? witness.error : nil
+        return view
     }
 
     package static func appendMetrics(_ witnesses: [WitnessStatus], to output: inout [UInt8]) {

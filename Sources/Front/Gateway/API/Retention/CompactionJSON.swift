@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import PeerWire
 import Records
@@ -12,41 +13,32 @@ enum CompactionJSON {
     ]
 
     /// The state of the log as the leader tells it.
-    static func append(_ status: CompactionStatus, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        object.name("run", to: &output)
-        if let run = status.run {
-            var member = JSONObjectWriter(to: &output)
-            member.member("id", run.index.value, to: &output)
-            member.member("policy", "\(run.policy.slug)", to: &output)
-            member.member("state", run.outcome.slug, to: &output)
-            member.member("started_at", RFC3339.text(run.startedAt), to: &output)
-            member.member("segments", run.segments, to: &output)
-            member.member("done_segments", run.done, to: &output)
-            member.close(to: &output)
-        } else {
-            JSONWriter.appendNull(to: &output)
+    static func view(_ status: CompactionStatus) -> CompactionView {
+        var view = CompactionView()
+        view.run = status.run.map {
+            var run = CompactionView.Run()
+            (run.id, run.policy, run.state) = ($0.index.value, "\($0.policy.slug)", $0.outcome.slug)
+            (run.startedAt, run.segments, run.doneSegments) = ($0.startedAt, $0.segments, $0.done)
+            return run
         }
-        object.member("done_through", status.doneThrough.value, to: &output)
-        object.member("pending_erasures", UInt64(status.pendingErasures), to: &output)
-        object.member("holds", UInt64(status.holds), to: &output)
-        object.member("case_holds", UInt64(status.caseHolds), to: &output)
-        object.close(to: &output)
+        view.doneThrough = status.doneThrough.value
+        view.pendingErasures = UInt64(status.pendingErasures)
+        (view.holds, view.caseHolds) = (UInt64(status.holds), UInt64(status.caseHolds))
+        return view
     }
 
     /// One node's part. `withheld`: microseconds that its clock was ahead of the log's time when it withheld
     /// that.
-    static func appendPart(
-        _ status: CompactionStatus, withheld: Int64?, to output: inout [UInt8]
-    ) {
-        var object = JSONObjectWriter(to: &output)
-        object.member("run", status.run?.index.value ?? 0, to: &output)
-        object.member("stage", status.stage.slug, to: &output)
-        if let withheld { object.member("clock_ahead_ms", withheld / 1_000, to: &output) }
-        object.member("swapped_through", status.swappedThrough.value, to: &output)
-        object.member("settled", status.isSettled, to: &output)
-        append(status.figures, &object, to: &output)
-        object.close(to: &output)
+    static func nodeView(_ status: CompactionStatus, withheld: Int64?) -> NodeCompactionView {
+        var view = NodeCompactionView()
+        (view.run, view.stage) = (status.run?.index.value ?? 0, status.stage.slug)
+        view.clockAheadMilliseconds = withheld.map { $0 / 1_000 }
+        (view.swappedThrough, view.isSettled) = (status.swappedThrough.value, status.isSettled)
+        let figures = status.figures
+        (view.eventsCompacted, view.eventsErased) = (figures.compacted, figures.erased)
+        (view.bytesBefore, view.bytesAfter) = (figures.bytesBefore, figures.bytesAfter)
+        view.eventsExpired = figures.expired
+        return view
     }
 
     static func append(

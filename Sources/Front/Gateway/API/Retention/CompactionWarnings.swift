@@ -65,7 +65,7 @@ struct CompactionWarnings: BufferedReader {
         let end = newest?.advanced(by: 1) ?? .zero
         let readers =
             sinkLines(end: end, at: context.time.wall, state) + subscriptionLines(end: end, state)
-        let respond: @Sendable (JSONAnswer) -> Response = { [policy] status in
+        let respond: @Sendable (ClusterView) -> Response = { [policy] status in
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
             object.member(

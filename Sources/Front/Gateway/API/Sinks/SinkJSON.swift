@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Ledger
 import Records
@@ -25,20 +26,15 @@ enum SinkJSON {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.name("sinks", to: &output)
-        append(sinks, logEnd: logEnd, at: time, to: &output)
+        views(sinks, logEnd: logEnd, at: time).appendJSON(to: &output)
         object.close(to: &output)
         return output
     }
 
-    static func append(
-        _ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
-    ) {
-        var array = JSONArrayWriter(to: &output)
-        for row in sinks {
-            array.element(to: &output)
-            append(row, logEnd: logEnd, at: time, to: &output)
-        }
-        array.close(to: &output)
+    static func views(_ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp)
+        -> [SinkView]
+    {
+        sinks.compactMap { view($0, logEnd: logEnd, at: time) }
     }
 
     static func state(of row: SubscriptionRow, _ sink: Sink, at time: Timestamp) -> String {
@@ -54,59 +50,47 @@ enum SinkJSON {
     static func append(
         _ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
     ) {
-        guard let sink = row.sink else { return }
-        var object = JSONObjectWriter(to: &output)
-        object.member("name", row.name, to: &output)
-        append(settingsOf: row, in: &object, to: &output)
-        object.member("made_by", row.maker, to: &output)
-        object.member("created_at", RFC3339.text(row.createdAt), to: &output)
-        object.member("next_sequence", row.position.value, to: &output)
-        object.member("behind", row.behind(logEnd), to: &output)
-        object.member("state", state(of: row, sink, at: time), to: &output)
-        if let reason = sink.pause ?? failure(of: sink), !reason.isEmpty {
-            object.member("reason", reason, to: &output)
+        view(row, logEnd: logEnd, at: time)?.appendJSON(to: &output)
+    }
+
+    private static func view(_ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp)
+        -> SinkView?
+    {
+        guard let sink = row.sink else { return nil }
+        var view = SinkView()
+        (view.name, view.settings) = (row.name, settings(of: row))
+        (view.madeBy, view.createdAt) = (row.maker, row.createdAt)
+        (view.nextSequence, view.behind) = (row.position.value, row.behind(logEnd))
+        view.state = state(of: row, sink, at: time)
+        view.reason = sink.pause ?? failure(of: sink) ?? ""
+        (view.skipped, view.resending) = (sink.history.skippedCount, sink.history.resendingCount)
+        let health = sink.history.health
+        if health.lastSuccessAt != .absent { view.lastSuccessAt = health.lastSuccessAt }
+        if health.lastErrorAt != .absent {
+            (view.lastError, view.lastErrorAt) = (health.lastError, health.lastErrorAt)
         }
-        append(sink.history, in: &object, to: &output)
-        object.close(to: &output)
+        return view
     }
 
     static func append(settingsOf row: SubscriptionRow, to output: inout [UInt8]) {
-        var object = JSONObjectWriter(to: &output)
-        append(settingsOf: row, in: &object, to: &output)
-        object.close(to: &output)
+        settings(of: row).appendJSON(to: &output)
     }
 
-    private static func append(
-        settingsOf row: SubscriptionRow, in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        guard let sink = row.sink else { return }
-        object.member("kind", sink.kind.slug, to: &output)
-        object.member("address", sink.address, to: &output)
-        SubscriptionJSON.append(conditionsOf: row, in: &object, to: &output)
-        for (name, option) in Sink.Options.named {
-            object.name(name.text, to: &output)
-            JSONWriter.append(sink.options.contains(option), to: &output)
-        }
-    }
-
-    /// The members that say how deliveries went.
-    private static func append(
-        _ history: SinkHistory, in object: inout JSONObjectWriter, to output: inout [UInt8]
-    ) {
-        object.member("skipped", history.skippedCount, to: &output)
-        object.member("resending", history.resendingCount, to: &output)
-        let health: SinkHealth = history.health
-        if health.lastSuccessAt != .absent {
-            object.member("last_success_at", RFC3339.text(health.lastSuccessAt), to: &output)
-        }
-        guard health.lastErrorAt != .absent else { return }
-        object.member("last_error", health.lastError, to: &output)
-        object.member("last_error_at", RFC3339.text(health.lastErrorAt), to: &output)
+    private static func settings(of row: SubscriptionRow) -> SinkView.Settings {
+        var view = SinkView.Settings()
+        guard let sink = row.sink else { return view }
+        (view.kind, view.address) = (sink.kind.slug, sink.address)
+        (view.filters, view.term, view.query) = (row.filters, row.term, row.query)
+        view.batches = sink.options.contains(.batches)
+        view.omitsNotes = sink.options.contains(.withoutNotes)
+        view.includesAdministration = sink.options.contains(.administration)
+        view.hasNewlineFraming = sink.options.contains(.newlineFraming)
+        return view
     }
 }
 
 extension Sink.Options {
-    /// Each option with its name as a parameter and as a JSON member.
+    /// Each option with its name as a parameter.
     static let named: [(name: ParameterName, option: Sink.Options)] = [
         (.batch, .batches), (.withoutNotes, .withoutNotes), (.administration, .administration),
         (.newlineFraming, .newlineFraming),

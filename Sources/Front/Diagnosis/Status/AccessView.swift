@@ -1,0 +1,31 @@
+/// The users, tokens and roles that an administrator of the cluster should know.
+package struct AccessView: StatusObject {
+    package var administrators: NameList = .init()
+    package var tokensReachingAll: NameList = .init()
+    package var rolesReachingAll: NameList = .init()
+    package var mayRegister: NameList = .init()
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("administrators", &administrators)
+        coder.member("tokens_reaching_all", &tokensReachingAll)
+        coder.member("roles_reaching_all", &rolesReachingAll)
+        coder.member("may_register", &mayRegister)
+    }
+}
+
+/// A count, and the first names.
+package struct NameList: StatusObject {
+    package var count: UInt64 = 0
+    package var first: [String] = []
+
+    package init() {}
+
+    package init(count: Int, first: [String]) { (self.count, self.first) = (UInt64(count), first) }
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("count", &count)
+        coder.member("first", &first)
+    }
+}

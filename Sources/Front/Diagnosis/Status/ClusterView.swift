@@ -1,0 +1,182 @@
+package import Records
+
+/// The response of `GET /v1/cluster`: the gateway fills and writes it, and commands read it.
+///
+/// nil means unknown or not shown to this reader, as with a gateway or node of an older release.
+package struct ClusterView: StatusObject {
+    package var clusterID: String = ""
+    package var version: String = ""
+    /// The leader that the gateway reaches.
+    package var leader: UInt64?
+    package var term: UInt64 = 0
+    package var serves: Bool = false
+    package var reportsFullDisks: Bool = false
+    package var slowReports: SlowReportsView?
+    package var unreachedLeader: UInt64?
+    package var isChangingMembers: Bool?
+    package var survivesNodeLoss: Bool?
+    package var criticalNodes: [UInt64]?
+    package var commit: UInt64 = 0
+    package var nextSequence: UInt64 = 0
+    package var compaction: CompactionView?
+    package var retention: RetentionView?
+    package var erasuresWaitSince: Timestamp?
+    package var upgrade: UpgradeView?
+    package var mail: MailView?
+    /// Under `daybook serve`, node and gateway have no services and the node has no port.
+    package var isOneProcess: Bool = false
+    package var sendsMail: Bool?
+    package var libraryError: String?
+    package var access: AccessView?
+    package var sinks: [SinkView]?
+    package var missingHeartbeatTarget: String?
+    package var isClientSecretReadable: Bool?
+    package var tokensOfAbsentUsers: NameList?
+    package var storedTargets: UInt64?
+    package var unreadableTargets: [String]?
+    package var forbiddenTargets: [String]?
+    package var limits: [LimitView] = []
+    package var doubtedSettings: [DoubtedSettingView] = []
+    package var certificates: [CertificateView] = []
+    package var witnesses: [WitnessView] = []
+    package var nodes: [NodeView] = []
+    /// The gateway's diagnosis. Commands make their own, which knows their flags.
+    package var findings: [Finding] = []
+    package var warnings: [String] = []
+    package var isRetentionPaused: Bool = false
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("cluster_id", &clusterID)
+        coder.member("version", &version)
+        coder.member("leader", &leader)
+        coder.member("term", &term)
+        coder.member("serves", &serves)
+        coder.member("disks_full", &reportsFullDisks)
+        coder.optional("slow_reports", &slowReports)
+        coder.optional("unreached_leader", &unreachedLeader)
+        coder.optional("members_changing", &isChangingMembers)
+        coder.member("survives_node_loss", &survivesNodeLoss)
+        coder.optional("critical_nodes", &criticalNodes)
+        coder.member("commit", &commit)
+        coder.member("next_sequence", &nextSequence)
+        coder.optional("compaction", &compaction)
+        coder.optional("retention", &retention)
+        coder.optional("erasures_wait_since", &erasuresWaitSince)
+        coder.optional("upgrade", &upgrade)
+        coder.optional("mail", &mail)
+        coder.member("one_process", &isOneProcess, unless: false)
+        coder.optional("gateway_sends_mail", &sendsMail)
+        coder.optional("gateway_library_error", &libraryError)
+        coder.optional("access", &access)
+        coder.optional("sinks", &sinks)
+        coder.optional("missing_heartbeat_target", &missingHeartbeatTarget)
+        coder.optional("client_secret_readable", &isClientSecretReadable)
+        coder.optional("tokens_of_absent_users", &tokensOfAbsentUsers)
+        coder.optional("stored_targets", &storedTargets)
+        coder.optional("unreadable_targets", &unreadableTargets)
+        coder.optional("forbidden_targets", &forbiddenTargets)
+        coder.member("limits", &limits, unless: [])
+        coder.member("doubted_settings", &doubtedSettings)
+        coder.member("certificates", &certificates, unless: [])
+        coder.member("witnesses", &witnesses, unless: [])
+        coder.member("nodes", &nodes)
+        coder.member("findings", &findings)
+        coder.member("warnings", &warnings)
+        coder.member("retention_paused", &isRetentionPaused)
+    }
+
+    /// Older gateways do not report this; there the leader's disk decides.
+    package var disksAreFull: Bool { reportsFullDisks || node(leader)?.storage.isLow == true }
+
+    /// The newest compaction that the log calls done.
+    package var compactedThrough: UInt64 { compaction?.doneThrough ?? 0 }
+
+    /// False for a gateway of an older release.
+    package var reportsLinks: Bool { criticalNodes != nil }
+
+    package func hasRules(_ rules: LogRules) -> Bool {
+        upgrade?.rules ?? 0 >= UInt64(rules.rawValue)
+    }
+
+    package func node(_ id: UInt64?) -> NodeView? { nodes.first { $0.id == id } }
+
+    /// All nodes count while nobody says who has a vote.
+    package var voters: [NodeView] {
+        let known = nodes.filter { $0.isVoter == true }
+        return known.isEmpty ? nodes : known
+    }
+
+    package var majority: Int { voters.count / 2 + 1 }
+
+    /// The entries of which no reachable node has a good copy.
+    package var lostEntries: EntryRanges {
+        let damage = nodes.filter(\.isReachable).map(\.damage)
+        return damage.reduce(damage.first ?? EntryRanges("")) { $0.intersection($1) }
+    }
+
+    /// The last entry that the leader knows to be on the node's disk. The node's own `lastIndex`
+    /// and `applied` go on in memory while its disk hangs.
+    package func durableIndex(of member: NodeView) -> UInt64 {
+        let end = node(leader)?.lastIndex ?? 0
+        return end - min(member.lag, end)
+    }
+
+    /// Nodes that the gateway reaches and that hear this one.
+    package func listeners(of id: UInt64) -> [UInt64] {
+        nodes.filter { $0.isReachable && $0.hears.contains(id) }.map(\.id)
+    }
+
+    /// Whether the link works in both directions.
+    package func isLinked(_ first: NodeView, _ second: NodeView) -> Bool? {
+        if first.doesNotHear.contains(second.id) || second.doesNotHear.contains(first.id) {
+            return false
+        }
+        if first.id == leader { return second.answersLeader }
+        if second.id == leader { return first.answersLeader }
+        return first.hears.contains(second.id) && second.hears.contains(first.id) ? true : nil
+    }
+
+    /// Pairs of nodes that the gateway reaches, whose link is in this state.
+    package func pairs(linked state: Bool?) -> [(NodeView, NodeView)] {
+        let reachable = nodes.filter(\.isReachable)
+        return reachable.flatMap { first in
+            reachable.filter { first.id < $0.id && isLinked(first, $0) == state }.map {
+                (first, $0)
+            }
+        }
+    }
+
+    /// False while something may pass by itself: a cut, a node that has just stopped and still
+    /// counts as heard, or one that has just started.
+    package var isSettled: Bool {
+        let isStarting = pairs(linked: nil).contains {
+            $0.0.uptimeMilliseconds != nil && $0.1.uptimeMilliseconds != nil
+        }
+        let hasCut = pairs(linked: false).contains { !$0.0.diskWentBack && !$0.1.diskWentBack }
+        let isStillHeard = nodes.contains {
+            !$0.isReachable && ($0.answersLeader == true || !listeners(of: $0.id).isEmpty)
+        }
+        return !(isStarting || hasCut || isStillHeard)
+    }
+
+    /// Nodes that lagged in `earlier` too and have stored nothing since, for no known reason.
+    package func motionless(since earlier: ClusterView) -> [UInt64] {
+        nodes.filter { node in
+            guard node.isReachable, node.lag > 0, !node.isTransferring,
+                node.answersLeader != false, node.isStalled != true, !node.diskWentBack,
+                let before = earlier.node(node.id)
+            else { return false }
+            return before.lag > 0 && earlier.durableIndex(of: before) == durableIndex(of: node)
+        }.map(\.id)
+    }
+
+    /// Records a stall that the caller saw itself, where the leader does not report stalls.
+    package mutating func markStalled(_ ids: [UInt64], milliseconds: UInt64) {
+        for index in nodes.indices where ids.contains(nodes[index].id) {
+            nodes[index].isStalled = true
+            nodes[index].noProgressMilliseconds = milliseconds
+        }
+    }
+}

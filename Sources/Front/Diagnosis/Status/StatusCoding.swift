@@ -1,0 +1,152 @@
+package import JSON
+package import Records
+
+// Each type of the status lists its JSON members once, in `code`. The writer and the reader both
+// follow that list, so they cannot disagree on a name.
+//
+// The reader never fails, because servers of other releases have other members. It ignores unknown
+// ones, and a property keeps its default if its member is missing or of another type.
+
+/// A JSON value in the cluster's status.
+package protocol StatusValue: Equatable, Sendable {
+    /// Returns nil if the node is of another type.
+    static func read(_ node: Int, in json: JSONAnswer) -> Self?
+    func appendJSON(to output: inout [UInt8])
+}
+
+/// A JSON object in the cluster's status.
+package protocol StatusObject: StatusValue {
+    init()
+    /// Passes each member to the coder, in the order of the response.
+    mutating func code(_ coder: inout some StatusCoder)
+}
+
+package protocol StatusCoder {
+    /// Codes a member, which is left out while it equals `omitted`. That must be its default.
+    mutating func member<Value: StatusValue>(
+        _ name: StaticString, _ value: inout Value, unless omitted: Value?)
+}
+
+extension StatusCoder {
+    /// Codes a member that is always written; nil becomes `null`.
+    mutating func member(_ name: StaticString, _ value: inout some StatusValue) {
+        member(name, &value, unless: .none)
+    }
+
+    /// Codes a member that is left out while it is nil.
+    mutating func optional<Value: StatusValue>(_ name: StaticString, _ value: inout Value?) {
+        member(name, &value, unless: .some(.none))
+    }
+}
+
+private struct StatusWriter: StatusCoder {
+    var output: [UInt8] = []
+    var object: JSONObjectWriter
+
+    mutating func member<Value: StatusValue>(
+        _ name: StaticString, _ value: inout Value, unless omitted: Value?
+    ) {
+        if let omitted, value == omitted { return }
+        object.name(name, to: &output)
+        value.appendJSON(to: &output)
+    }
+}
+
+private struct StatusReader: StatusCoder {
+    let json: JSONAnswer
+    let object: Int
+
+    func member<Value: StatusValue>(_ name: StaticString, _ value: inout Value, unless _: Value?) {
+        if let node = json.member(name, object), let found = Value.read(node, in: json) {
+            value = found
+        }
+    }
+}
+
+extension StatusObject {
+    package init(_ json: JSONAnswer) { self = Self.read(json.document.root, in: json) ?? Self() }
+
+    package static func read(_ node: Int, in json: JSONAnswer) -> Self? {
+        guard json.document.kind(node) == .object else { return nil }
+        var (value, reader) = (Self(), StatusReader(json: json, object: node))
+        value.code(&reader)
+        return value
+    }
+
+    package func appendJSON(to output: inout [UInt8]) {
+        var (value, writer) = (self, StatusWriter(object: JSONObjectWriter(to: &output)))
+        value.code(&writer)
+        output += writer.output
+        writer.object.close(to: &output)
+    }
+
+    package var json: [UInt8] {
+        var output: [UInt8] = []
+        appendJSON(to: &output)
+        return output
+    }
+}
+
+extension Bool: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> Bool? {
+        json.document.boolean(node)
+    }
+
+    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
+}
+
+extension UInt64: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> UInt64? { UInt64(json.raw(node)) }
+
+    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
+}
+
+extension Int64: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> Int64? { Int64(json.raw(node)) }
+
+    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
+}
+
+extension String: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> String? {
+        json.document.string(node, from: json.bytes.span)
+    }
+
+    package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
+}
+
+extension Timestamp: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> Timestamp? {
+        String.read(node, in: json).flatMap(RFC3339.timestamp)
+    }
+
+    package func appendJSON(to output: inout [UInt8]) { RFC3339.text(self).appendJSON(to: &output) }
+}
+
+extension Optional: StatusValue where Wrapped: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> Wrapped?? {
+        if let value = Wrapped.read(node, in: json) { return .some(.some(value)) }
+        return json.document.kind(node) == .null ? .some(.none) : .none
+    }
+
+    package func appendJSON(to output: inout [UInt8]) {
+        guard let self else { return JSONWriter.appendNull(to: &output) }
+        self.appendJSON(to: &output)
+    }
+}
+
+extension Array: StatusValue where Element: StatusValue {
+    package static func read(_ node: Int, in json: JSONAnswer) -> [Element]? {
+        guard json.document.kind(node) == .array else { return nil }
+        return json.elements(of: node).compactMap { Element.read($0, in: json) }
+    }
+
+    package func appendJSON(to output: inout [UInt8]) {
+        var array = JSONArrayWriter(to: &output)
+        for element in self {
+            array.element(to: &output)
+            element.appendJSON(to: &output)
+        }
+        array.close(to: &output)
+    }
+}
