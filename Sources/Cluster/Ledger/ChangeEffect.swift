@@ -83,6 +83,7 @@ package struct ChangeEffect {
             self = updating("") { [Setting("deployed", !$0.withdrawnRoutes.contains(name))] }
         case .target(let change):
             self = updating("") { $0.targets.row(named: change.name)?.settings }
+        case .setMailServer: self = updating("") { $0.mailServer?.settings }
         case .setProvider: self.init(providerOf: directory, to: changed)
         case .signIn(let signIn): self.init(of: signIn, in: directory)
         case .recordReads: self = updating("") { [Setting("record_reads", $0.recordsReads)] }

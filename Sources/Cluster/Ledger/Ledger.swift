@@ -342,8 +342,10 @@ package struct Ledger {
             row.position = header.nextSequence
             change = .directory(.createSubscription(row))
         }
-        if case .directory(let change) = change, change.needsFifthRules {
-            guard rules.version >= .v5 else { throw .malformed(header.index, offset: start) }
+        if case .directory(let change) = change, change.needsFifthRules || change.needsSixthRules {
+            guard rules.version >= (change.needsSixthRules ? .v6 : .v5) else {
+                throw .malformed(header.index, offset: start)
+            }
             // The ciphertext that it deletes or replaces has to leave the segments.
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }

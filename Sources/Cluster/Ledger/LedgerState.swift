@@ -88,6 +88,7 @@ extension Ledger {
         if format >= .fifthRules { retention.erasures.appendOwners(to: &bytes) }
         if format >= .fifthRules { directory.appendLastUses(to: &bytes) }
         if format >= .fifthRules { directory.appendSignInSection(to: &bytes) }
+        if format >= .sixthRules { directory.appendMailServerSection(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -140,6 +141,7 @@ extension Ledger {
         if format >= .fifthRules { try retention.erasures.readOwners(&cursor, bytes) }
         if format >= .fifthRules { try directory.readLastUses(&cursor, bytes) }
         if format >= .fifthRules { try directory.readSignInSection(&cursor, bytes) }
+        if format >= .sixthRules { try directory.readMailServerSection(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

@@ -18,4 +18,5 @@ enum StateSection: UInt8 {
     case lastUses = 80
     case targets = 90
     case signIn = 120
+    case mailServer = 140
 }

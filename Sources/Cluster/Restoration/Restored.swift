@@ -95,6 +95,8 @@ package struct Restored: Equatable, Sendable {
         package let storedTargets: [TargetRow]
         /// Its client secret is in the log, likewise.
         package let provider: IdentityProvider?
+        /// Its password is in the log, likewise.
+        package let mailServer: MailServer?
         /// Tokens that were valid and are void now.
         package let voidedTokens: Int
         /// Mail that was owed, and will not be sent.
@@ -109,7 +111,9 @@ package struct Restored: Equatable, Sendable {
         package let expiredEvents: UInt64
 
         /// Whether the log has secrets under the target key.
-        package var needsTargetKey: Bool { !storedTargets.isEmpty || provider != nil }
+        package var needsTargetKey: Bool {
+            !storedTargets.isEmpty || provider != nil || mailServer?.login != nil
+        }
 
         init(
             of ledger: Ledger, end: Sequence, keepsTokens: Bool, compacted: [Sequence],
@@ -123,6 +127,7 @@ package struct Restored: Equatable, Sendable {
             rewound = directory.subscriptions.filter { $0.position > end }
             storedTargets = directory.targets.rows
             provider = directory.provider
+            mailServer = directory.mailServer
             sinks = directory.sinks.filter {
                 directory.targets.row(named: $0.name)?.kind != $0.sink?.kind
             }.map(\.name).sorted()

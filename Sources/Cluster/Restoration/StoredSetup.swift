@@ -10,6 +10,7 @@ package struct StoredSetup {
     package let rules: LogRules
     package let targets: [TargetRow]
     package let provider: IdentityProvider?
+    package let mailServer: MailServer?
     /// The loss that a restore would have; nil if it would fail, or the segments were not read.
     package private(set) var loss: LogLoss?
 
@@ -35,5 +36,6 @@ package struct StoredSetup {
         rules = ledger.rules.version
         targets = ledger.directory.targets.rows
         provider = ledger.directory.provider
+        mailServer = ledger.directory.mailServer
     }
 }

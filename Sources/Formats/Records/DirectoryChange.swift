@@ -108,6 +108,15 @@ package enum DirectoryChange: Equatable, Sendable {
     /// From `LogRules.v5` on, as what follows.
     case setProvider(IdentityProvider?, replacing: UInt64? = nil)
     case signIn(SignIn)
+    /// nil removes it. From `LogRules.v6` on.
+    case setMailServer(MailServer?)
+
+    package var needsSixthRules: Bool {
+        switch self {
+        case .setMailServer: true
+        default: false
+        }
+    }
 
     /// Whether it is about targets or sign-in, which earlier rules do not know.
     package var needsFifthRules: Bool {
@@ -175,6 +184,7 @@ package enum DirectoryChange: Equatable, Sendable {
             let version: UInt64? = try cursor.flag(bytes) ? cursor.integer(bytes) : nil
             self = .setProvider(provider, replacing: version)
         case 122: self = .signIn(try SignIn(&cursor, bytes))
+        case 140: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
         default: return nil
         }
     }
@@ -205,6 +215,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .signIn(let signIn):
             bytes.append(122)
             signIn.append(to: &bytes)
+        case .setMailServer(let server):
+            bytes += [140, server == nil ? 0 : 1]
+            server?.append(to: &bytes)
         default: appendRest(to: &bytes)
         }
     }

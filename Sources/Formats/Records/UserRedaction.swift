@@ -47,6 +47,7 @@ extension DirectoryChange {
         case .setProvider(let provider, let version):
             .setProvider(provider?.redacted, replacing: version)
         case .signIn(let signIn): .signIn(signIn.redacted)
+        case .setMailServer(let server): .setMailServer(server?.redacted)
         default: self
         }
     }
@@ -61,6 +62,7 @@ extension DirectoryChange {
         case .target(let change): change.row?.secret.subject
         case .setProvider(let provider, _): provider?.secret.subject
         case .signIn(let signIn): signIn == signIn.redacted ? nil : signIn.session.user
+        case .setMailServer(let server): server?.login?.password.subject
         default: nil
         }
     }

@@ -17,6 +17,7 @@ extension Directory {
         try tokenTable.readExpiries(&cursor, bytes)
         try readLastUses(&cursor, bytes)
         try readSignInSection(&cursor, bytes)
+        try readMailServerSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -32,6 +33,7 @@ extension Directory {
         tokenTable.appendExpiries(to: &bytes)
         appendLastUses(to: &bytes)
         appendSignInSection(to: &bytes)
+        appendMailServerSection(to: &bytes)
         return bytes
     }
 

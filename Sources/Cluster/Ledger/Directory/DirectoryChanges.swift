@@ -76,6 +76,7 @@ extension Directory {
             return mail.apply(change, at: time)
         case .knowOwners: knowOwners()
         case .target(let change): targets.apply(change)
+        case .setMailServer(let server): set(mailServer: server, at: time)
         case .setProvider(let provider, _): set(provider: provider)
         case .signIn(let signIn): return apply(signIn, at: time)
         case .recordReads(let isOn): recordsReads = isOn

@@ -124,6 +124,7 @@ extension Directory {
             if session.user != author.user, let user = user(session.user) {
                 try grantRoles(of: user, author)
             }
+        case .setMailServer(let server): try validate(mailServer: server, author)
         case .setProvider(let provider, let version):
             try judge(provider: provider, replacing: version, author)
         case .createSession, .signIn, .useSessions: break
@@ -312,7 +313,7 @@ extension DirectoryChange {
         case .mail(.read): ("notifications", "read")
         case .mail, .knowOwners: ("alerts", "update")
         case .target(let change): change.permission
-        case .recordReads, .setProvider: ("cluster", "settings")
+        case .recordReads, .setProvider, .setMailServer: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission

@@ -20,7 +20,9 @@ extension Directory {
     }
 
     /// Of the key that new secrets need; nil while none is stored.
-    package var secretKeyID: UInt64? { targets.keyID ?? provider?.secret.keyID }
+    package var secretKeyID: UInt64? {
+        targets.keyID ?? provider?.secret.keyID ?? mailServer?.login?.password.keyID
+    }
 
     /// Whether the user has to sign in at the provider.
     package func refusesPassword(of user: UserRow) -> Bool {

@@ -31,7 +31,7 @@ package struct TargetBook: Equatable, Sendable {
 
     mutating func apply(_ change: TargetChange) {
         rows.removeAll { $0.name == change.name }
-        deliveries.removeAll { $0.outcome.name == change.name }
+        forgetDelivery(to: change.name)
         if let row = change.row {
             rows.insert(row, at: rows.partitionPoint { $0.name < row.name })
             keyID = row.secret.keyID
@@ -40,9 +40,13 @@ package struct TargetBook: Equatable, Sendable {
     }
 
     mutating func note(_ outcome: TargetOutcome, at time: Timestamp) {
-        deliveries.removeAll { $0.outcome.name == outcome.name }
+        forgetDelivery(to: outcome.name)
         if deliveries.count >= Self.deliveryLimit { deliveries.removeFirst() }
         deliveries.append(Delivery(outcome: outcome, time: time))
+    }
+
+    mutating func forgetDelivery(to name: String) {
+        deliveries.removeAll { $0.outcome.name == name }
     }
 
     // MARK: The state table and the way to gateways
@@ -73,9 +77,11 @@ package struct TargetBook: Equatable, Sendable {
 }
 
 extension Directory {
-    /// Whose data compactions keep, in ascending order: users, and the secrets of targets and the provider.
+    /// Whose data compactions keep, in ascending order: users, and the stored secrets.
     package var subjects: [UserID] {
-        let secrets = targets.rows.map(\.secret) + [provider?.secret].compactMap(\.self)
+        let secrets =
+            targets.rows.map(\.secret)
+            + [provider?.secret, mailServer?.login?.password].compactMap(\.self)
         return (users.map(\.id) + secrets.compactMap(\.subject)).sorted()
     }
 
@@ -83,6 +89,7 @@ extension Directory {
         switch change {
         case .target(let change): targets.row(named: change.name) != nil
         case .setProvider(let new, _): provider != nil && provider?.secret != new?.secret
+        case .setMailServer(let new): mailServer?.login != nil && mailServer?.login != new?.login
         default: false
         }
     }

@@ -161,6 +161,7 @@ extension ReplicatedLog {
         case .monitor(.addQuietTime), .monitor(.removeQuietTime), .monitor(.unmute):
             return ledger.rules.version < .v5 ? .refused : nil
         case _ where change.needsFifthRules && ledger.rules.version < .v5: return .refused
+        case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
         case .changeSink where ledger.rules.version < .v4: return .refused
         case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
         case .createSession(_, .some) where ledger.rules.version < .v4: return .refused

@@ -59,8 +59,9 @@ package struct MailScheduler: Sendable {
     package var rules: LogRules = .v1
     /// Mail that waits for the end of a mute; the driver keeps it current.
     package var muted: Set<UInt64> = []
-    /// Whether it has what delivering needs: a key, and time.
-    private var delivers: Bool
+    /// Whether this gateway has a mail server that it can use; the driver keeps it current.
+    package var delivers: Bool
+    private var isClosed: Bool = false
     /// Attempts that are under way.
     private var inFlight: [Attempt] = []
     /// What came of attempts and is not in the directory yet.
@@ -138,7 +139,7 @@ package struct MailScheduler: Sendable {
     package mutating func receive(_ grant: LeaseGrant) { lease.receive(grant) }
 
     /// This gateway is about to end: no further attempt begins.
-    package mutating func close() { delivers = false }
+    package mutating func close() { isClosed = true }
 
     /// Whether an attempt is under way.
     package var isTrying: Bool { !inFlight.isEmpty }
@@ -168,14 +169,14 @@ package struct MailScheduler: Sendable {
             }
             wake(lastReport, now)
         }
-        if delivers { deliver(book, now: now, wall: wall) }
+        if !isClosed, delivers || isTrying { deliver(book, now: now, wall: wall) }
     }
 
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
         let moment = Moment(now: now, wall: wall)
         let busy: Set<UInt64> = Set(inFlight.map(\.mail.id) + outcomes.compactMap(\.mail))
         dueMail.update(book, busy: busy.union(muted), at: moment)
-        let due: [OwedMail] = dueMail.first
+        let due: [OwedMail] = delivers ? dueMail.first : []
         if let next = dueMail.nextTime { wake(at: next) }
         guard !due.isEmpty || !inFlight.isEmpty else { return }
         if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
