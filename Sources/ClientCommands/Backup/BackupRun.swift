@@ -158,7 +158,7 @@ extension BackupRun.Result {
         }
         if needsTargetKey {
             text +=
-                "not in the backup: the key of stored targets and of sign-in. Keep a gateway's "
+                "not in the backup: the key of stored targets, mail and sign-in. Keep a gateway's "
                 + "genesis.target-key (after a restore: DIR.target-key) for `restore --target-key`\n"
         }
         return text

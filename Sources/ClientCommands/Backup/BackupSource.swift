@@ -52,7 +52,11 @@ struct BackupSource {
         }
         let root = answer.document.root
         let hasTargets = answer.member("stored_targets", root) != nil
-        return (index, hasTargets || answer.isTrue("has_client_secret", root))
+        return (
+            index,
+            hasTargets || answer.isTrue("has_client_secret", root)
+                || answer.isTrue("has_mail_password", root)
+        )
     }
 
     /// The newest signed checkpoint and the log's key. nil where none is signed, or where the cluster

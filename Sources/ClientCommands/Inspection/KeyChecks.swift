@@ -54,13 +54,16 @@ package struct KeyChecks {
         if let provider = setup.provider, provider.clientSecret(key: key) == nil {
             commands.append("daybook sso set --new-secret")
         }
+        if setup.mailServer?.isUnreadable(with: key) == true {
+            commands.append("daybook mail set --new-password")
+        }
         guard !commands.isEmpty else { return [] }
         let fault = SmallFile.exists(path) ? "not the key of" : "missing, and is needed for"
         return [
             StoreProblem(
                 .note, "\(path) is \(fault) \(Counted.text(commands.count, "stored secret")).",
                 meaning:
-                    "Unless the server gets the key by --target-key, these targets or sign-ins do "
+                    "Unless the server gets the key by --target-key, these secrets do "
                     + "not work. Put your copy of the key back. Without one, enter each secret "
                     + "again while Daybook runs.",
                 command: commands.joined(separator: " && "))

@@ -67,8 +67,9 @@ package enum MonitorCommand {
     private static let controlling: [Command] = [
         Command(
             words: ["monitor", "test"], operands: "NAME", operandCount: 1,
-            summary: "queue a test message for each of a monitor's targets",
-            flags: Flag.connection + [.json],
+            summary: "send a test message to each of a monitor's targets",
+            details: "Waits up to 20 seconds, and exits with 1 unless all are delivered.",
+            flags: Flag.connection + [.toggle("no-wait", "only queue the messages"), .json],
             examples: ["daybook monitor test nightly", "daybook monitor test nightly --json"],
             run: test),
         Command(
@@ -133,15 +134,29 @@ package enum MonitorCommand {
     }
 
     private static func test(_ arguments: Arguments) throws -> ExitCode {
-        try HTTPClient.show(try action("test", arguments), arguments) {
-            body throws(CommandFailure) in
-            let response = try JSONAnswer(body)
-            let targets: [String] = response.texts("queued", response.document.root)
-            return "queued \(Counted.text(targets.count, "test message")) for "
-                + Printable.text(targets.joined(separator: ", "))
-                + "\nCheck there for the message. `daybook notification list` shows failed "
-                + "deliveries.\n"
+        let request = try action(arguments.isSet("no-wait") ? "test" : "test?wait=true", arguments)
+        let answer = try JSONAnswer(try HTTPClient(arguments).answer(to: request))
+        let root = answer.document.root
+        let (targets, results) = (answer.texts("queued", root), answer.elements("results", root))
+        var lines = [
+            "queued \(Counted.text(targets.count, "test message")) for "
+                + targets.joined(separator: ", ")
+        ]
+        lines += results.map {
+            "\(answer.text("target", $0)): \(answer.text("state", $0)): \(answer.text("text", $0))"
         }
+        if results.isEmpty {
+            lines.append(
+                "Check there for the message. `daybook notification list` shows failed deliveries.")
+        }
+        StandardStream.output.write(
+            arguments.isSet("json")
+                ? answer.raw(root) + "\n" : lines.map { Printable.text($0) + "\n" }.joined())
+        let missing = results.count { answer.text("state", $0) != "delivered" }
+        guard missing > 0 else { return .done }
+        throw CommandFailure(
+            .refused,
+            "\(Counted.text(missing, "test message has", "test messages have")) not been delivered")
     }
 
     private static func delete(_ arguments: Arguments) throws -> ExitCode {

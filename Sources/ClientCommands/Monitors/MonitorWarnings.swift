@@ -54,7 +54,8 @@ struct MonitorWarnings {
             guard let name = ChatTarget(target)?.name else {
                 if !known.isTrue("mail", root) {
                     Warnings.print(
-                        "warning: this gateway has no mail server, so it cannot write to \(target)")
+                        "warning: this gateway has no mail server, so it cannot write to \(target): see `daybook mail show`"
+                    )
                 }
                 continue
             }

@@ -206,9 +206,10 @@ extension GatewayServer {
         case .targets(let mayCreate):
             features.targets.refresh(self, now: now)
             let response = TargetList.response(
-                mayCreate: mayCreate, sendsMail: configuration.mail != nil,
-                requestID: connection.requestID, core.state)
+                mayCreate: mayCreate, requestID: connection.requestID, core.state)
             respond(response, on: connection, now: now)
+        case .mail(let plan): features.trials.carryOut(plan, for: connection, self, now: now)
+        case .awaitTrial(let trial): features.trials.follow(trial, for: connection, self, now: now)
         case .tryTarget(let target):
             begin(.thread, connection)
             features.targets.test(target, for: connection.exchangeID, self)

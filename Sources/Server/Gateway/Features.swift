@@ -9,6 +9,7 @@ final class Features {
     let monitors: MonitorWorker
     let notices: NoticeReads = .init()
     let mail: MailWorkers
+    let trials: DeliveryTrials = .init()
     let targets: TargetWorker
     let chat: ChatWorkers
     let sinks: SinkWorkers
@@ -29,7 +30,7 @@ final class Features {
         let gateway = Identifier(random.span, at: 0)
         monitors = MonitorWorker(gateway: gateway)
         mail = try MailWorkers(configuration.mail, gateway: gateway, cluster: name) { result in
-            inbox.put { loop, _ in loop.features.mail.note(result, loop.log) }
+            inbox.put { loop, _ in loop.features.mail.note(result, loop) }
         }
         targets = TargetWorker(configuration, place: place)
         chat = ChatWorkers(gateway: gateway)
@@ -52,7 +53,7 @@ final class Features {
         heartbeat = HeartbeatWorker(place == 0 ? configuration.heartbeat : nil, gateway: gateway)
         all = [
             targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings,
-            refusals,
+            refusals, trials,
         ]
     }
 }

@@ -118,6 +118,7 @@ package final class GatewayServer {
             zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
         core.state.clusterName = name
+        core.state.mailSite.flagsServer = configuration.mail?.name
         core.console = ConsoleFiles.console(for: configuration)
         cluster = ClusterClient(
             nodes: configuration.members.map(\.id),

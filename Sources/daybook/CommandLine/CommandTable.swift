@@ -19,7 +19,7 @@ enum CommandTable {
             CanCommand.commands, ProviderCommand.commands),
         group(
             "Alerts and sinks", TargetCommand.commands, TargetKeyCommand.commands,
-            AlertCommand.commands, NotificationCommand.commands,
+            MailCommand.commands, AlertCommand.commands, NotificationCommand.commands,
             SinkCommand.commands, SinkRepairCommand.commands, SubscriptionCommand.commands),
         group(
             "Retention", RetentionCommand.commands, CompactCommand.commands, HoldCommand.commands,

@@ -119,6 +119,8 @@ struct RestoreChecklist {
             .filter { $0.text(key: targetKey) == nil }.map(\.name)
         let unreadableIssuers = [restored.losses.provider].compactMap(\.self)
             .filter { $0.clientSecret(key: targetKey) == nil }.map(\.issuer)
+        let unreadableMail = [restored.losses.mailServer].compactMap(\.self)
+            .filter { $0.isUnreadable(with: targetKey) }.map(\.address)
         let directory = "put them into the --sink-secrets directory of each gateway."
         let lists: [(title: String, names: [String], advice: String)] = [
             ("Secrets of sinks", restored.losses.sinks, directory),
@@ -135,6 +137,11 @@ struct RestoreChecklist {
                 "The key of the client secret", unreadableIssuers,
                 "nobody can sign in until you copy the old genesis.target-key \(keyPlace). If it is "
                     + "lost, start the cluster and run `daybook sso set --new-secret`."
+            ),
+            (
+                "The key of the mail password", unreadableMail,
+                "copy the old genesis.target-key \(keyPlace). If it is lost, start the cluster and "
+                    + "run `daybook mail set --new-password`."
             ),
         ]
         for (title, names, advice) in lists where !names.isEmpty {

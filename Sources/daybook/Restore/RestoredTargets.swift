@@ -9,7 +9,7 @@ import Server
 struct RestoredTargets {
     static let flag: Flag = .value(
         "target-key", "FILE",
-        "the old gateways' genesis.target-key, for stored targets and sign-in")
+        "the old gateways' genesis.target-key, for stored targets, mail and sign-in")
 
     private let given: SecretKey?
     private let former: SecretKey?
@@ -36,6 +36,7 @@ struct RestoredTargets {
         else { return }
         guard
             !losses.needsTargetKey || losses.provider?.clientSecret(key: key) != nil
+                || losses.mailServer?.password(key: key) != nil
                 || losses.storedTargets.contains(where: { $0.text(key: key) != nil })
         else {
             guard given != nil else { return }

@@ -18,7 +18,7 @@ enum MailFlags {
             "CA certificate for Mandrill (default: the system's CAs)"),
         .value(
             "smtp-server", "URL",
-            "send mail through this server: smtps://HOST, or smtp://HOST with STARTTLS"),
+            "overrides `daybook mail set`: smtps://HOST, or smtp://HOST with STARTTLS"),
         .credential("smtp-login-file", "SMTP user and password, one per line"),
         .value(
             "smtp-ca", "FILE",

@@ -103,7 +103,8 @@ struct AccessGateway {
                 let told = judge(command)
                 guard told == Self.success, let next = command.then else { return told }
                 admission = next
-            case .settings, .subscription, .trySink, .tryTarget, .askProvider: return Self.success
+            case .settings, .subscription, .trySink, .tryTarget, .askProvider, .mail, .awaitTrial:
+                return Self.success
             case .append(let event): return append(event)
             case .bulk(let credential, _): return append(request.body, credential)
             case .dryRun: return Self.success

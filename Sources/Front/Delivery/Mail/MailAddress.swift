@@ -13,6 +13,11 @@ package enum MailAddress {
     /// Whether mail to or from the address is attempted at all.
     package static func isValid(_ address: String) -> Bool { encoded(address) != nil }
 
+    /// Whether it is a valid `ADDRESS` or `NAME <ADDRESS>`.
+    package static func isSender(_ text: String) -> Bool {
+        (try? MailRules("from = \(text)")).map { isValid($0.sender) } ?? false
+    }
+
     /// The addresses with which these rules can never send mail. An unused sender does not count.
     package static func invalid(in rules: MailRules) -> [String] {
         let recipients: [String] = rules.alerts.flatMap(\.recipients).filter {

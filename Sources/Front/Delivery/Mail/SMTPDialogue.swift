@@ -78,10 +78,23 @@ package struct SMTPDialogue: Sendable {
 
     private func interruption(_ reason: String) -> MailFailure {
         switch step {
-        case .greeting, .hello: MailFailure(.passing, reason)
+        case .greeting: MailFailure(.passing, explained(beforeGreeting: reason))
+        case .hello: MailFailure(.passing, reason)
         case .message: MailFailure(.unanswered, "no reply to the mail: \(reason)")
         default: MailFailure(.passing, "\(step.rawValue) failed: \(reason)")
         }
+    }
+
+    /// The usual mistake is the other kind of encryption than the port has. A port for TLS is silent
+    /// until the client begins the handshake.
+    private func explained(beforeGreeting reason: String) -> String {
+        if encryption == .implicit, reason.contains("does not speak TLS") {
+            return "the mail server does not begin with TLS on this port: choose STARTTLS (smtp://)"
+        }
+        if encryption != .implicit, reason.hasSuffix(" in time") {
+            return "\(reason): check the port and firewall. Port 465 needs TLS (smtps://)"
+        }
+        return reason
     }
 
     private mutating func noteOffer(_ reply: SMTPReply) {
@@ -150,7 +163,8 @@ package struct SMTPDialogue: Sendable {
 
     private func refusal(_ reply: SMTPReply) -> MailFailure {
         let status: String = reply.status.map { " \($0)" } ?? ""
-        let reason: String = "SMTP \(reply.code)\(status) to \(step.rawValue)"
+        let reason =
+            "the mail server \(meaning(of: reply)) (SMTP \(reply.code)\(status) to \(step.rawValue))"
         if step == .recipient || step == .message, reply.reportsUnknownRecipient {
             return MailFailure(.lasting, reason)
         }
@@ -159,6 +173,29 @@ package struct SMTPDialogue: Sendable {
             && !offeredMechanisms.isEmpty
         let hint: String = mayNeedLogin ? "; the server offers a login, and none is set" : ""
         return MailFailure(.passing, reason + hint)
+    }
+
+    /// A refusal in plain words. RFC 4954 section 6 has the codes of a login.
+    private func meaning(of reply: SMTPReply) -> String {
+        guard reply.code >= 400 else { return "gave an unexpected reply" }
+        if step == .startTLS { return "refused to start TLS" }
+        guard reply.code >= 500 else { return "asks to try again later" }
+        switch step {
+        case .greeting, .hello, .startTLS: return "refused the connection"
+        case .login where reply.code == 535:
+            return
+                "refused the user name or \(mechanisms.contains("XOAUTH2") ? "token" : "password")"
+        case .login where reply.code == 534:
+            return "wants another kind of login, such as an app password"
+        case .login: return "refused the login"
+        case _ where reply.code == 530:
+            return isEncrypted ? "requires a login" : "requires TLS or a login"
+        case .sender: return "refused the sender's address"
+        case _ where reply.reportsUnknownRecipient: return "does not know the recipient"
+        // Many servers check the sender only now.
+        case .recipient: return "refused mail from this sender to this recipient"
+        case .data, .message: return "refused the message"
+        }
     }
 }
 

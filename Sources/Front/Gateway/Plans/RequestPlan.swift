@@ -41,6 +41,9 @@ package enum RequestPlan: Sendable {
     case targets(mayCreate: Bool)
     /// Send a test message to the target, and respond with the outcome.
     case tryTarget(ChatTarget)
+    case mail(MailPlan)
+    /// Respond once a monitor's test messages have been tried.
+    case awaitTrial(MonitorTrial)
     /// Look for the target key now, and plan the request again if it is there. `isNew`: it may be made.
     case findTargetKey(isNew: Bool, otherwise: Response)
     case live

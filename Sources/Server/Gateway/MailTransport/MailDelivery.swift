@@ -1,5 +1,8 @@
+import Crypto
 package import Delivery
+import HTTPWire
 package import Linux
+import Records
 
 /// How a gateway hands mail over.
 package struct MailDelivery: Sendable {
@@ -15,11 +18,83 @@ package struct MailDelivery: Sendable {
     package let endpoint: ServiceAddress
     let way: Way
     let outbound: OutboundSettings
+    /// The sender of the stored settings; empty with flags.
+    private(set) var sender: String = ""
+    /// Replaces the usual limits, for somebody who waits for the result.
+    var timeouts: CurlTimeouts?
 
     package init(endpoint: ServiceAddress, _ way: Way, outbound: OutboundSettings) {
         self.endpoint = endpoint
         self.way = way
         self.outbound = outbound
+    }
+
+    /// Reaches a stored server as targets are reached, because an administrator chose its address and
+    /// not this gateway's operator. Throws if no attempt could succeed.
+    init(_ server: MailServer, key: SecretKey?, _ sinks: SinkDelivery) throws(MailFailure) {
+        guard let endpoint = try? ServiceAddress(server.address, [.smtp, .smtps]) else {
+            throw MailFailure(
+                .passing, "the mail server's address is invalid: run `daybook mail set`")
+        }
+        if let address = ClientAddress(endpoint.host.utf8),
+            let reason = sinks.reach.refusal(
+                of: address, host: endpoint.host, isSecure: !server.allowsPlain)
+        {
+            throw MailFailure(.passing, reason)
+        }
+        var login: MailLogin?
+        if let user = server.login?.user {
+            guard let password = server.password(key: key) else {
+                throw MailFailure(
+                    .passing,
+                    "this gateway cannot decrypt the mail password: it needs the file genesis.target-key, or the password again"
+                )
+            }
+            login = .password(CurlCredentials(user: user, password: password))
+        }
+        let startTLS: SMTPEncryption = server.allowsPlain ? .opportunistic : .required
+        self.init(
+            endpoint: endpoint, .smtp(endpoint.isSecure ? .implicit : startTLS, login),
+            outbound: sinks.outbound)
+        sender = server.sender
+    }
+
+    /// The service as administrators see it.
+    var name: String { "\(endpoint.scheme)://\(endpoint.named)" }
+
+    /// Sends one mail, and blocks until it is accepted (nil) or not. `name`: as in `MailLetter`. An
+    /// empty `from` prefers the stored sender to that of the rules; nil, for the rules' own mail, theirs.
+    func send(
+        text: MailText, to recipient: String, from: String?, rules: MailRules, name: String
+    ) -> MailFailure? {
+        do throws(MailFailure) {
+            let isStored = from?.isEmpty ?? rules.sender.isEmpty
+            let letter = try MailLetter(
+                name: name, recipient: recipient, text: text, rules: rules,
+                from: isStored ? sender : from ?? "")
+            switch way {
+            case .mandrill(let key): return post(letter, mandrillKey: key)
+            case .smtp(let encryption, let login):
+                return SMTPExchange.post(letter, by: self, encryption, login)
+            }
+        } catch {
+            return error
+        }
+    }
+
+    private func post(_ letter: MailLetter, mandrillKey key: [UInt8]) -> MailFailure? {
+        let outcome = MailExchange.post(
+            Mandrill.body(key: key, letter), by: self,
+            nanoseconds: timeouts?.responseNanoseconds ?? MailScheduler.attemptNanoseconds,
+            answerBytes: Mandrill.answerBytes)
+        switch outcome {
+        case .failed(let failure): return failure
+        case .answered(let status, let body, let isComplete):
+            let failure = Mandrill.refusal(
+                status: status, body: body, key: key, recipient: letter.recipient)
+            guard !isComplete, failure?.kind == .unanswered else { return failure }
+            return MailFailure(.unanswered, "HTTP \(status) with a truncated body")
+        }
     }
 }
 

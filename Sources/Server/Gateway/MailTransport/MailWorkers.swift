@@ -1,4 +1,5 @@
 import ClusterClient
+import Crypto
 import Delivery
 import Gateway
 import Ledger
@@ -8,9 +9,18 @@ import Records
 
 /// A gateway's mail: what it decides, and who carries that out.
 final class MailWorkers: BackgroundWork {
+    /// An unchanged result of the mail server goes into the log at most this often.
+    private static let resultMicroseconds: Int = 60_000_000
+
     var desk: MailScheduler
     var metrics = MailMetrics()
-    private let threads: MailThreads?
+    /// The flags' settings, or else the stored ones as last known. It needs no majority.
+    private(set) var delivery: MailDelivery?
+    /// The stored settings and the key from which `delivery` was made.
+    private var source: (server: MailServer?, key: SecretKey?) = (nil, nil)
+    /// Started once there is a mail server.
+    private var threads: MailThreads?
+    private let report: @Sendable (MailThreads.Result) -> Void
     private var idle = Array(0..<MailScheduler.attemptLimit)
     /// What the cluster is called in mail.
     private let cluster: Identifier
@@ -20,11 +30,9 @@ final class MailWorkers: BackgroundWork {
         report: @escaping @Sendable (MailThreads.Result) -> Void
     ) throws(SystemError) {
         self.cluster = cluster
-        if let delivery {
-            threads = try MailThreads(delivery, report: report)
-        } else {
-            threads = nil
-        }
+        self.delivery = delivery
+        self.report = report
+        threads = delivery == nil ? nil : try MailThreads(report: report)
         desk = MailScheduler(gateway: gateway, delivers: delivery != nil)
     }
 
@@ -39,11 +47,34 @@ final class MailWorkers: BackgroundWork {
         threads?.stop()
     }
 
+    /// Follows the stored settings, unless flags name a service. Attempts under way keep theirs.
+    func refresh(_ loop: GatewayServer) {
+        guard loop.configuration.mail == nil, loop.core.state.knowsDirectory else { return }
+        let (server, key) = (loop.core.state.directory?.mailServer, loop.core.state.targetSite.key)
+        guard server != source.server || key != source.key else { return }
+        source = (server, key)
+        delivery = nil
+        var problem: String?
+        do {
+            if let server {
+                if threads == nil { threads = try MailThreads(report: report) }
+                delivery = try MailDelivery(server, key: key, loop.configuration.sinks)
+            }
+        } catch {
+            problem = (error as? MailFailure)?.reason ?? "this gateway needs a restart: \(error)"
+        }
+        if let problem { loop.log.write(.warning, "cannot send mail", [("why", problem)]) }
+        loop.core.state.mailSite.problem = problem
+        desk.delivers = delivery != nil
+    }
+
     /// Hands an attempt to a thread.
     func perform(
         _ attempt: MailScheduler.Attempt, _ context: NoticeContext, _ state: GatewayState
     ) {
-        guard let threads, let directory = state.directory else { return desk.withdraw(attempt) }
+        guard let threads, let delivery, let directory = state.directory else {
+            return desk.withdraw(attempt)
+        }
         guard let thread = idle.popLast() else {
             preconditionFailure("more than \(MailScheduler.attemptLimit) attempts at once")
         }
@@ -51,7 +82,7 @@ final class MailWorkers: BackgroundWork {
         var user: UserRow?
         if case .welcome(let id) = order.subject { user = directory.user(id) }
         threads.send(
-            attempt, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
+            attempt, by: delivery, name: Mandrill.name(of: attempt.mail.id, cluster: cluster),
             MailText(order, user: user, console: state.settings.consoleURL, context: context),
             directory.mail.rules, thread: thread)
     }
@@ -59,6 +90,7 @@ final class MailWorkers: BackgroundWork {
     /// Does what is due about mail, and gives the answers that waited for it.
     func advance(_ loop: GatewayServer, now: Instant) {
         guard let directory = loop.core.state.directory else { return }
+        refresh(loop)
         let book = directory.mail
         desk.muted = loop.features.notices.held(directory.monitors, loop)
         desk.rules = loop.core.state.logRules
@@ -91,17 +123,37 @@ final class MailWorkers: BackgroundWork {
     }
 
     /// An attempt is over.
-    func note(_ result: MailThreads.Result, _ log: ServerLog) {
+    func note(_ result: MailThreads.Result, _ loop: GatewayServer) {
         idle.append(result.thread)
+        record(result, loop)
         if result.failure == nil { metrics.delivered += 1 } else { metrics.failed += 1 }
         desk.finished(result.attempt, failure: result.failure)
         guard let failure = result.failure else { return }
-        log.write(
+        loop.log.write(
             .warning, "mail was not taken",
             [
                 ("mail", "\(result.attempt.mail.id)"),
                 ("attempt", "\(Int(result.attempt.mail.attempts) + 1)"), ("why", failure.reason),
             ])
+    }
+
+    /// Keeps the last result for a monitor's recipient, and for the server. An address that is
+    /// refused for good says nothing about the server.
+    private func record(_ result: MailThreads.Result, _ loop: GatewayServer) {
+        let (mail, error) = (result.attempt.mail, result.failure?.reason)
+        if mail.notice != nil {
+            let name = TargetOutcome.name(ofMailTo: mail.order.recipient)
+            loop.features.targets.report(TargetOutcome(name: name, error: error), loop)
+        }
+        guard result.failure?.kind != .lasting else { return }
+        let outcome = TargetOutcome(name: TargetOutcome.mailServerName, error: error)
+        if let last = loop.core.state.directory?.targets.lastDelivery(to: outcome.name),
+            last.outcome == outcome,
+            GatewayServer.wall < last.time.advanced(byMicroseconds: Self.resultMicroseconds)
+        {
+            return
+        }
+        loop.features.targets.report(outcome, loop)
     }
 
     /// Whether the receipt waits, for the event owes mail.

@@ -21,9 +21,11 @@ enum SMTPExchange {
         var dialogue = SMTPDialogue(
             encryption: encryption, mechanisms: mail.login?.mechanisms ?? [],
             needsUTF8: letter.needsUTF8)
-        let timeouts = CurlTimeouts(
-            sendNanoseconds: sendingNanoseconds,
-            responseNanoseconds: MailScheduler.attemptNanoseconds)
+        let timeouts =
+            delivery.timeouts
+            ?? CurlTimeouts(
+                sendNanoseconds: sendingNanoseconds,
+                responseNanoseconds: MailScheduler.attemptNanoseconds)
         var transferError: String?
         do throws(CurlError) {
             try OutboundClient(delivery.outbound).send(

@@ -9,7 +9,7 @@ extension GatewayServer {
     /// gateway that is set up for nothing never loads libcurl.
     var libraryProblem: String? {
         var schemes: [ServiceAddress.Scheme] = configuration.witnesses.map(\.address.scheme)
-        if let mail = configuration.mail { schemes.append(mail.endpoint.scheme) }
+        if let mail = features.mail.delivery { schemes.append(mail.endpoint.scheme) }
         let hasStoredSecrets = core.state.directory?.secretKeyID != nil
         if configuration.sinks.secrets != nil && !hasOnlySyslogSinks || hasStoredSecrets
             || configuration.heartbeat != nil

@@ -58,7 +58,7 @@ package struct OutboundSettings: Sendable {
         if let proxy {
             addresses = try proxyAddresses(proxy, for: address, timeoutNanoseconds)
         } else {
-            addresses = try allowedAddresses(of: address, timeoutNanoseconds)
+            addresses = try allowedAddresses(of: address, isSecure: requiresTLS, timeoutNanoseconds)
         }
         let port: UInt16 = address.authority.split(separator: ":").last.flatMap { UInt16($0) } ?? 0
         var route = CurlRoute(
@@ -72,11 +72,15 @@ package struct OutboundSettings: Sendable {
     }
 
     private func allowedAddresses(
-        of address: ServiceAddress, _ timeout: UInt64
+        of address: ServiceAddress, isSecure: Bool, _ timeout: UInt64
     ) throws(CurlError) -> [SocketAddress] {
         let found: [SocketAddress] = try lookUp(address, timeout)
-        let allowed: [SocketAddress] = found.filter { refusal(of: $0, address) == nil }
-        if allowed.isEmpty, let reason = found.first.flatMap({ refusal(of: $0, address) }) {
+        let allowed: [SocketAddress] = found.filter {
+            refusal(of: $0, address, isSecure: isSecure) == nil
+        }
+        if allowed.isEmpty,
+            let reason = found.first.flatMap({ refusal(of: $0, address, isSecure: isSecure) })
+        {
             throw CurlError(reason)
         }
         return allowed
@@ -90,7 +94,7 @@ package struct OutboundSettings: Sendable {
         let wait: UInt64 = reach == nil ? 0 : min(timeout / 2, Self.proxiedLookUpNanoseconds)
         let known: [SocketAddress] = reach == nil ? [] : (try? lookUp(address, wait)) ?? []
         for found in known {
-            if let reason = refusal(of: found, address) { throw CurlError(reason) }
+            if let reason = refusal(of: found, address, isSecure: true) { throw CurlError(reason) }
         }
         do throws(CurlError) {
             return try lookUp(proxy.address, timeout - wait)
@@ -109,10 +113,12 @@ package struct OutboundSettings: Sendable {
         }
     }
 
-    private func refusal(of found: SocketAddress, _ address: ServiceAddress) -> String? {
+    private func refusal(of found: SocketAddress, _ address: ServiceAddress, isSecure: Bool)
+        -> String?
+    {
         let (high, low): (UInt64, UInt64) = found.number
         return reach?.refusal(
-            of: ClientAddress(high: high, low: low), host: address.host, isSecure: address.isSecure)
+            of: ClientAddress(high: high, low: low), host: address.host, isSecure: isSecure)
     }
 
     /// `error` with the flag that mends it.

@@ -72,7 +72,7 @@ extension Notification {
             return "the limit of \(MailLimits.olderWatches) watches is reached, or \(reason)"
         }
         if isOfMonitor, reason == "no gateway has tried it yet" {
-            return "\(reason): one needs --smtp-server or --mandrill-key-file"
+            return "\(reason): run `daybook mail set`, or `daybook doctor` if mail is set up"
         }
         if isOfMonitor, reason == "the rules have no valid address in `from`" {
             return "the monitor had no `from`, and the alert rules have no valid one"

@@ -11,6 +11,7 @@ package enum ClusterResponse {
     static let sealSchema: Schema = .object([
         .required("sealed_through", .integer()), .required("next_sequence", .integer()),
         .optional("stored_targets", .integer()), .optional("has_client_secret", .flag),
+        .optional("has_mail_password", .flag),
     ])
     static let upgradeSchema: Schema = .object([
         .required("rules", .integer()), .required("since", .integer()), .required("already", .flag),
@@ -33,6 +34,9 @@ package enum ClusterResponse {
                 object.member("next_sequence", next.value, to: &body)
                 if let rows = state.directory?.targets.rows, !rows.isEmpty {
                     object.member("stored_targets", UInt64(rows.count), to: &body)
+                }
+                if state.directory?.mailServer?.login != nil {
+                    object.member("has_mail_password", true, to: &body)
                 }
                 if state.directory?.provider != nil {
                     object.member("has_client_secret", true, to: &body)

@@ -24,6 +24,7 @@ struct MonitorJSON {
         .required("id", .integer()), .required("reach", .reach), .required("created_at", .time),
         .required("changed_at", .time), .optional("muted_until", .time),
         .required("open_incidents", .integer()), .optional("time_zone_in_effect", .text()),
+        .optional("mail_deliveries", LastDeliveryJSON.mailSchema),
         .optional("next_due", .array(.time)), .optional("error", .text()),
         .optional("watches", coverageSchema), .optional("hint", .text()),
         .optional("quiet_times", .array(QuietTimeJSON.schema)), .optional("warning", .text()),
@@ -92,6 +93,8 @@ struct MonitorJSON {
             }
             array.close(to: &output)
         }
+        LastDeliveryJSON.addMail(
+            to: row.definition.delivery.targets, state, in: &object, to: &output)
         if let warning { object.member("warning", warning, to: &output) }
         object.member("open_incidents", openCounts[row.id] ?? 0, to: &output)
         appendDueTimes(of: row.definition.rule, in: &object, to: &output)

@@ -272,9 +272,10 @@ enum MonitorRequest {
         if !delivery.sender.isEmpty, !isMailAddress(address(ofSender: delivery.sender)) {
             members.reader.fault(.from, .unrecognized, "a mail address, or NAME <ADDRESS>")
         } else if mailsSomebody, delivery.sender.isEmpty, !members.hasFault(.from),
-            !MailAddress.isValid(state.directory?.mail.rules.sender ?? "")
+            !MailAddress.isSender(state.mailSender)
         {
-            let detail: String = "mail needs a sender, and the alert rules name none"
+            let detail: String =
+                "mail needs a sender, and neither the mail settings nor the alert rules name one"
             members.reader.fault(.from, .missing, detail)
         }
         delivery.reminderSeconds =

@@ -5,7 +5,6 @@ import Records
 
 /// Responses to requests about one monitor.
 enum MonitorResponse {
-    static let queuedSchema: Schema = .object([.required("queued", .array(.text()))])
 
     static func current(
         _ row: MonitorRow, at time: Timestamp, warning: String? = nil, _ state: GatewayState

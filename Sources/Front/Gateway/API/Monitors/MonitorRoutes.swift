@@ -75,17 +75,28 @@ enum MonitorRoutes {
     static let test: Route = .init(
         [.post], "/v1/monitors/{name}/test",
         summary: "Queue a test message for each of a monitor's targets",
-        permission: ("monitors", "update"), query: [name],
-        response: .json(MonitorResponse.queuedSchema),
+        permission: ("monitors", "update"),
+        query: [
+            name,
+            .query("wait", .flag, "wait up to 20 s for the first attempts, and add `results`"),
+        ],
+        response: .json(MonitorTrial.schema),
         handler: withMonitor { row, request, bytes, state throws(Refusal) in
             let targets: [String] = row.definition.delivery.targets
             guard !targets.isEmpty else {
                 return request.problem(409, "no-targets", "This monitor has no targets to notify.")
             }
+            var faults: [ParameterFault] = []
+            // Earlier rules keep no results of deliveries.
+            let waits = request.query.flag("wait", &faults) && state.logRules >= .v5
+            guard faults.isEmpty else { throw Refusal.judging(faults) }
             return .command(
                 request.command(
                     .directory(.monitor(.test(name: row.name))), auditedAs: "monitors/test",
-                    subject: row.name, bytes, then: .respond(MonitorResponse.queued(targets))))
+                    subject: row.name, bytes,
+                    then: waits
+                        ? .awaitTrial(MonitorTrial(row, state))
+                        : .respond(MonitorResponse.queued(targets))))
         })
 
     static let preview: Route = .init(

@@ -15,14 +15,12 @@ package enum TargetList {
         .required("name", .text()), .required("kind", .nullable(.text())),
         .required("source", .words(["stored", "file"])), .required("readable", .flag),
         .required("used_by", .array(.text())),
-        .optional(
-            "last_delivery",
-            .object([.required("at", .time), .required("ok", .flag), .required("text", .text())])),
+        .optional("last_delivery", LastDeliveryJSON.schema),
     ])
 
     /// Only who `mayCreate` targets learns what uses them, because others may not see every monitor.
     package static func response(
-        mayCreate: Bool, sendsMail: Bool, requestID: String, _ state: GatewayState
+        mayCreate: Bool, requestID: String, _ state: GatewayState
     ) -> Response {
         let site = state.targetSite
         guard let files = site.files?.filter(ChatTarget.isName)
@@ -38,10 +36,8 @@ package enum TargetList {
         var object = JSONObjectWriter(to: &body)
         // An alert to the heartbeat's URL would pass for a heartbeat.
         object.member("targets", names.filter { $0 != site.heartbeat }, to: &body)
-        object.member("mail", sendsMail, to: &body)
-        if let sender = state.directory?.mail.rules.sender, !sender.isEmpty {
-            object.member("from", sender, to: &body)
-        }
+        object.member("mail", state.sendsMail, to: &body)
+        if !state.mailSender.isEmpty { object.member("from", state.mailSender, to: &body) }
         object.name("details", to: &body)
         var array = JSONArrayWriter(to: &body)
         for name in names {
@@ -79,12 +75,7 @@ package enum TargetList {
         object.member("readable", !state.targetSite.unreadable.contains(name), to: &body)
         object.member("used_by", uses, to: &body)
         if let last = lastDelivery(to: name, state) {
-            object.name("last_delivery", to: &body)
-            var delivery = JSONObjectWriter(to: &body)
-            delivery.member("at", RFC3339.text(last.time), to: &body)
-            delivery.member("ok", last.error == nil, to: &body)
-            delivery.member("text", last.error ?? "delivered", to: &body)
-            delivery.close(to: &body)
+            LastDeliveryJSON.add(at: last.time, error: last.error, in: &object, to: &body)
         }
         object.close(to: &body)
     }

@@ -17,8 +17,9 @@ package enum TargetResponse {
 
     /// The command that changes the cluster over to this gateway's key.
     private static func changeOfKey(_ state: GatewayState) -> String {
-        state.directory?.targets.keyID == nil
-            ? "`daybook sso set --new-secret`" : "`daybook target update NAME --new-key`"
+        if state.directory?.targets.keyID != nil { return "`daybook target update NAME --new-key`" }
+        return state.directory?.provider == nil
+            ? "`daybook mail set --new-password`" : "`daybook sso set --new-secret`"
     }
 
     static func stored(_ row: TargetRow) -> Response {
