@@ -42,7 +42,9 @@ import Testing
         let refusal: [String] = ["550-\(status) <a@b.c>", "550 \(status) is unknown"]
         #expect(
             outcome(Self.opening + ["250 ok"] + refusal)
-                == MailFailure(.lasting, "SMTP 550 \(status) to RCPT TO"))
+                == MailFailure(
+                    .lasting,
+                    "the mail server does not know the recipient (SMTP 550 \(status) to RCPT TO)"))
         #expect(outcome(Self.opening + refusal)?.kind == .passing)
     }
 
@@ -53,19 +55,36 @@ import Testing
         ("552", "552"),
     ])
     func `other refusals are retried`(line: String, shown: String) {
-        #expect(
-            outcome(Self.opening + ["250 ok", line])
-                == MailFailure(.passing, "SMTP \(shown) to RCPT TO"))
-        #expect(
-            outcome(Self.opening + Self.ending.dropLast() + [line])
-                == MailFailure(.passing, "SMTP \(shown) to the mail"))
+        for (before, step) in [
+            (["250 ok"], "RCPT TO"), (Array(Self.ending.dropLast()), "the mail"),
+        ] {
+            let failure = outcome(Self.opening + before + [line])
+            #expect(failure?.kind == .passing)
+            #expect(failure?.reason.hasSuffix("(SMTP \(shown) to \(step))") == true)
+        }
+    }
+
+    @Test(arguments: [("535 no", true), ("454 later", false), ("534 no", false), ("504 no", false)])
+    func `only wrong credentials are blamed on the password`(line: String, isBlamed: Bool) {
+        let failure = outcome(["220 mail", "250 AUTH LOGIN", line], login: Self.password)
+        #expect(failure?.reason.contains("user name or password") == isBlamed)
+    }
+
+    @Test func `a silent port suggests TLS, unless that is in use`() {
+        for encryption in [SMTPEncryption.required, .implicit] {
+            let dialogue = SMTPDialogue(encryption: encryption, mechanisms: [], needsUTF8: false)
+            let reason = dialogue.outcome(transferError: "no connection in time")?.reason
+            #expect(reason?.contains("smtps://") == (encryption == .required))
+        }
     }
 
     @Test func `a configured login is never left out`() {
         let offer: [String] = ["220 mail", "250-mail", "250 AUTH CRAM-MD5 LOGIN"]
         let accepted: [String] = offer + ["334 UGFzc3dvcmQ6", "235 ok"] + Self.ending
         #expect(outcome(accepted, login: Self.password) == nil)
-        #expect(outcome(offer + Self.ending, login: Self.password)?.reason == "SMTP 250 to AUTH")
+        #expect(
+            outcome(offer + Self.ending, login: Self.password)?.reason
+                == "the mail server gave an unexpected reply (SMTP 250 to AUTH)")
         #expect(
             outcome(Self.opening + Self.ending, login: Self.password)?.reason
                 == "the server offers no login by PLAIN or LOGIN")
@@ -85,7 +104,8 @@ import Testing
 
     @Test func `plain text follows a refused STARTTLS only if allowed and without a login`() {
         let refused: [String] = ["220 mail", "250-AUTH PLAIN", "250 STARTTLS", "454 4.7.0 no"]
-        let failure = MailFailure(.passing, "SMTP 454 4.7.0 to STARTTLS")
+        let failure = MailFailure(
+            .passing, "the mail server refused to start TLS (SMTP 454 4.7.0 to STARTTLS)")
         #expect(outcome(refused + Self.ending, .opportunistic) == nil)
         #expect(outcome(refused + Self.ending, .required) == failure)
         #expect(outcome(refused + ["235 ok"], .opportunistic, login: Self.password) == failure)

@@ -144,6 +144,9 @@ static const unsigned char lists_js[] = {
 static const unsigned char login_js[] = {
 #embed "files/login.js"
 };
+static const unsigned char mail_js[] = {
+#embed "files/mail.js"
+};
 static const unsigned char main_js[] = {
 #embed "files/main.js"
 };
@@ -360,6 +363,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(json_js, "json.js"),
     FILE_OF(lists_js, "lists.js"),
     FILE_OF(login_js, "login.js"),
+    FILE_OF(mail_js, "mail.js"),
     FILE_OF(main_js, "main.js"),
     FILE_OF(members_js, "members.js"),
     FILE_OF(monitor_fields_js, "monitor-fields.js"),

@@ -41,6 +41,7 @@ struct AccessGateway {
     func asked(_ access: AccessCase, _ credential: AccessCredential, method: String) -> String {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
+        if access.route.contains("/v1/mail") { copy.gateway.core.state.logRules = .v6 }
         if access.route.contains("sso") { copy.storeProvider() }
         if access.route.hasSuffix("/remove-quiet-time") { copy.addQuietTime() }
         return copy.outcome(access, credential, method: method)

@@ -166,6 +166,13 @@ class TestEveryChange:
             assert [word for word in (CLIENT_SECRET, *provider.issued) if word in text] == []
         cluster.restart("a")
 
+    def test_the_mail_server(self, walk, cluster):
+        server = f"smtp://127.0.0.1:{cluster.port}"
+        settings = {"server": server, "from": "a@example.com", "user": "pat", "password": "mail-secret"}
+        walk("PUT /v1/mail", settings, "", server=(None, server), password=SECRET)
+        walk("DELETE /v1/mail", None, "", server=(server, None))
+        assert "mail-secret" not in json.dumps(trail(cluster))
+
     def test_monitors_and_dismissals(self, walk, cluster):
         monitor = {
             "name": "imports",

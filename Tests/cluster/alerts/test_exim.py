@@ -29,14 +29,14 @@ def test_after_a_wrong_password_each_mail_arrives_once_or_is_reported_as_given_u
             alert(server, f"event-{number}", script_name="Übung")
         until(lambda: len(failures(server)) == 3 * EVENTS, 60, "a failed attempt for each mail")
         assert {(row["state"], row["reason"]) for row in failures(server)} == {
-            ("retrying", "SMTP 535 to AUTH")
+            ("retrying", "the mail server refused the user name or password (SMTP 535 to AUTH)")
         }
         assert exim.arrivals() == []
         (exim.directory / "account").write_text("daybook secret")
         until(lambda: owed(server) == 0, 300, "all mail is settled")
         rows = failures(server)
     assert [(row["recipient"], row["state"], row["reason"]) for row in rows] == [
-        ("gone@example.com", "given-up", "SMTP 550 5.1.1 to RCPT TO")
+        ("gone@example.com", "given-up", "the mail server does not know the recipient (SMTP 550 5.1.1 to RCPT TO)")
     ] * EVENTS
     received = []
     for arrival in exim.arrivals():
@@ -53,7 +53,7 @@ def test_after_a_wrong_password_each_mail_arrives_once_or_is_reported_as_given_u
 
 def test_a_forgotten_login_keeps_the_mail_and_is_named(start_cluster, exim, tls):
     with alerting(start_cluster, *starttls(exim), "--smtp-ca", tls.authority) as server:
-        assert refusal(server) == "SMTP 550 to RCPT TO; the server offers a login, and none is set"
+        assert refusal(server) == ("the mail server refused mail from this sender to this recipient (SMTP 550 to RCPT TO); " "the server offers a login, and none is set")
 
 
 def test_plain_by_tls_from_the_start_goes_only_to_a_trusted_server(start_cluster, exim, tls, login):

@@ -42,7 +42,7 @@ def test_plain_is_chosen_and_a_silent_quit_does_not_hold_the_mail_back(start_clu
     [
         pytest.param((), {}, NO_LOGIN, id="no-auth"),
         pytest.param(("AUTH CRAM-MD5",), {}, f"{NO_LOGIN}, only by CRAM-MD5", id="other-mechanisms"),
-        pytest.param((), {"EHLO": "502 5.5.1 say HELO"}, "SMTP 502 5.5.1 to EHLO", id="no-ehlo"),
+        pytest.param((), {"EHLO": "502 5.5.1 say HELO"}, "the mail server refused the connection (SMTP 502 5.5.1 to EHLO)", id="no-ehlo"),
     ],
 )
 def test_no_mail_goes_without_the_configured_login(start_cluster, tls, login, offer, replies, reason):
@@ -77,7 +77,7 @@ def test_mail_without_a_login_goes_on_in_the_clear_after_a_refused_starttls(star
 def test_no_login_is_sent_despite_insecure_plain_mail(start_cluster, scratch, tls, login, case):
     authority = ("--smtp-ca", tls.authority)
     offer, replies, flags, reason = {
-        "refused-starttls": (("STARTTLS",), REFUSED_STARTTLS, (), "SMTP 454 4.7.0 to STARTTLS"),
+        "refused-starttls": (("STARTTLS",), REFUSED_STARTTLS, (), "the mail server refused to start TLS (SMTP 454 4.7.0 to STARTTLS)"),
         "smtp-ca-without-starttls": ((), {}, authority, "the server does not offer STARTTLS"),
         "another-authority": (("STARTTLS",), {}, authority, "TLS: certificate verify failed"),
     }[case]
@@ -92,9 +92,9 @@ def test_no_login_is_sent_despite_insecure_plain_mail(start_cluster, scratch, tl
 
 def test_each_recipient_has_its_own_outcome_and_only_an_unknown_one_is_given_up(start_cluster, tls):
     cases = {
-        "gone@example.com": ("550 5.1.1 <gone@example.com>", "given-up", "SMTP 550 5.1.1 to RCPT TO"),
-        "busy@example.com": ("451 4.3.0 later", "retrying", "SMTP 451 4.3.0 to RCPT TO"),
-        "far@example.com": ("550-5.7.1 no\r\n550 5.7.1 relay", "retrying", "SMTP 550 5.7.1 to RCPT TO"),
+        "gone@example.com": ("550 5.1.1 <gone@example.com>", "given-up", "the mail server does not know the recipient (SMTP 550 5.1.1 to RCPT TO)"),
+        "busy@example.com": ("451 4.3.0 later", "retrying", "the mail server asks to try again later (SMTP 451 4.3.0 to RCPT TO)"),
+        "far@example.com": ("550-5.7.1 no\r\n550 5.7.1 relay", "retrying", "the mail server refused mail from this sender to this recipient (SMTP 550 5.7.1 to RCPT TO)"),
         "a@müller.test": (
             "250 ok",
             "retrying",
@@ -120,7 +120,7 @@ def test_each_recipient_has_its_own_outcome_and_only_an_unknown_one_is_given_up(
 
 @pytest.mark.parametrize(
     ("reply", "reason"),
-    [("554 5.7.1 spam", "SMTP 554 5.7.1 to the mail"), (HANG_UP, "no reply to the mail: ")],
+    [("554 5.7.1 spam", "the mail server refused the message (SMTP 554 5.7.1 to the mail)"), (HANG_UP, "no reply to the mail: ")],
     ids=["refusal", "hang-up"],
 )
 def test_a_mail_is_kept_after_a_failure_at_its_end(start_cluster, tls, reply, reason):

@@ -140,6 +140,7 @@ class TestNotices:
             "settings record_reads=false",
             "sso set --label A",
             "sso delete",
+            "mail delete",
         ]
         for name in ("drill-2", "drill-3", "drill-4"):
             user.post(name)

@@ -34,7 +34,7 @@ class TestMonitorOfAScript:
             visit.look(page, "monitor-of-script")
             press(page, "Create")
             expect(page.locator("#alerts")).to_contain_text("ops@example.com")
-            expect(page.locator("#alerts")).to_contain_text("--smtp-server")
+            expect(page.locator("#alerts")).to_contain_text("cannot send mail yet")
         assert server.call("GET", "/v1/monitors/backup")["cron"] == "30 2 * * 1-5"
         post(server, "backup", "db1", is_failed=True)
         post(server, "backup", "web1")

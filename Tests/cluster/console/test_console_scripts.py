@@ -361,6 +361,7 @@ class TestMonitors:
     def test_a_monitor_is_tested_and_its_incident_opens_and_closes(self, site, page, row, hook):
         row.get_by_role("button", name="Test").click()
         until(lambda: hook.taken, 60, "the test message arrives")
+        expect(page.locator("#test-result")).to_contain_text("The receiver accepted the test message.")
         record(site, "broken", LOCKED, "open")
         page.reload()
         expect(page.locator("#open-incidents tr")).to_contain_text([SLOWED.name])
@@ -418,7 +419,7 @@ class TestMonitors:
         page.get_by_role("button", name="Monitor all scripts").click()
         expect(page.locator("#preview-count")).to_be_visible()
         page.get_by_label("Mail to").fill("ops@example.com")
-        expect(page.get_by_role("dialog")).to_contain_text("--smtp-server")
+        expect(page.get_by_role("dialog")).to_contain_text("cannot send mail yet")
         site.review(page, "monitor-all")
         page.get_by_label("Mail to").fill("")
         page.get_by_role("button", name="Create").click()

@@ -246,7 +246,7 @@ class TestMessages:
         assert "Last run: none is known\n  Schedule: every 1 s\n" in message["text"]
 
     def test_without_a_mail_server_a_notification_says_what_is_needed(self, bare):
-        assert "--smtp-server" in notification(bare, recipient="l@example.com")["reason"]
+        assert "daybook mail set" in notification(bare, recipient="l@example.com")["reason"]
         assert bare.status()["mail"]["needs_mail_server"]
         assert bare.call("GET", "/v1/targets").items() >= {"targets": [], "mail": False}.items()
 

@@ -148,7 +148,7 @@ class TestMonitors:
         assert timedelta(hours=1) < left <= timedelta(hours=2), f"muted for {left}"
         contains(run(server, "monitor", "list"), "nightly: muted until", "slack:ops")
         contains(run(server, "monitor", "unmute", "nightly"), "not muted")
-        contains(run(server, "monitor", "test", "nightly"), "queued 2 test messages")
+        contains(run(server, "monitor", "test", "nightly", "--no-wait"), "queued 2 test messages")
 
     def test_bad_input_is_refused_with_its_cause_and_changes_nothing(self, server):
         before = state(server)[0]

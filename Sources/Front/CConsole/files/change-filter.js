@@ -18,7 +18,7 @@ const KINDS = {
   logins: ["Logins, also failed ones", "sessions/*", "tokens/refuse"],
   erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "compactions/*", "retention/*"],
   holds: ["Holds", "holds/*", "case_holds/*"],
-  monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "notifications/*"],
+  monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "mail/*", "notifications/*"],
   sinks: ["Forwarding and subscriptions", "sinks/*", "subscriptions/*"],
   exports: ["Exports and recorded backups", "events/export", "cluster/backup"],
   cluster: ["Server and cluster", "cluster/*", "members/*", "nodes/*"],

@@ -3,7 +3,8 @@
 import { Refusal, ask } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, say } from "./dom.js";
-import { changeError, pause } from "./forms.js";
+import { changeError, errorText, openDialog, withCode } from "./forms.js";
+import { maySetMail, reasonText, setUpMail } from "./mail.js";
 import { furtherFields, isChatTarget, mailFields, queryField, readFields, scheduleFields, showNeededFields, targetFields } from "./monitor-fields.js";
 import { deliveryWarnings, failureWarnings, previewParts, ruleText } from "./monitor-text.js";
 import { newestOnly, replaceKeepingFocus } from "./refresh.js";
@@ -20,8 +21,8 @@ import { addTarget, freeName } from "./targets.js";
 /** Every script, by what is usual for it. */
 export const ALL_SCRIPTS = { title: "Monitor all scripts", name: "all-scripts", per: "script", observed_schedule: true, failures: 1, hung: true, slower: true };
 const TYPING_MILLISECONDS = 400;
-/** The wait after a test is queued, so that the page can show how it went. */
-const DELIVERY_MILLISECONDS = 2000;
+/** @type {Record<string, string>} */
+const TEST_STATES = { delivered: "sent", failed: "failed", waiting: "not sent yet" };
 
 /**
  * A monitor for one script. Hosts with a schedule are jobs of their own, so a run by hand elsewhere is not expected again.
@@ -72,11 +73,19 @@ export function editMonitor(monitor) {
   });
 }
 
-/** @param {Row} monitor */
+/**
+ * Sends test messages, and shows their results until the user closes them.
+ * @param {Row} monitor
+ */
 export async function testMonitor(monitor) {
-  await ask(`${monitorPath(monitor)}/test`, { body: {} });
-  say(`Daybook is sending a test message.${monitor.targets.every(isChatTarget) ? "" : " Look for it in the mailbox."}`);
-  await pause(DELIVERY_MILLISECONDS, new AbortController().signal);
+  const result = make("div", { id: "test-result", role: "status" }, make("p", { class: "soft" }, "Sending …"));
+  const { dialog, closed } = openDialog(`Test of ${monitor.name}`, [result, make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Close"))]);
+  const line = (/** @type {Row} */ { target, state, text }) => make("p", null,
+    make("b", { class: state === "delivered" ? null : "bad" }, `${target}: ${TEST_STATES[state]}. `), withCode(reasonText(text)));
+  ask(`${monitorPath(monitor)}/test?wait=true`, { body: {} }).then(
+    ({ results }) => result.replaceChildren(...results?.map(line) ?? ["The test messages are queued. Check that they arrive."]),
+    (error) => result.replaceChildren(make("p", { class: "bad" }, errorText(error))));
+  await closed;
 }
 
 /** @param {Row} members 0 failures means never, and stays */
@@ -117,6 +126,7 @@ async function openForm(title, monitor, isNew, save) {
     replaceKeepingFocus(chats, targetFields([...readFields(form).delivery.targets, `${added.kind}:${added.name}`], available, add));
     update();
   };
+  const mailButton = make("button", { type: "button", onclick: async () => { available = await addMail(form) ?? available; update(); } }, "Set up mail");
   const only = isNew && available?.targets.length === 1 && available.details?.[0];
   const chats = make("div", null, targetFields(monitor.targets ?? (only?.kind ? [`${only.kind}:${only.name}`] : []), available, add));
   const asksForRuns = isNew && !monitor.title;
@@ -140,6 +150,7 @@ async function openForm(title, monitor, isNew, save) {
     form.querySelector("[name=time_zone]")?.setAttribute("placeholder", zone ?? "the application's");
     sentence.textContent = `${ruleText({ ...rule, time_zone_in_effect: zone })} ${renamingText(String(new FormData(form).get("name") ?? ""), name)}`.trim();
     warnings.replaceChildren(...deliveryWarnings(delivery.targets, available), ...failureWarnings(delivery.targets, available));
+    if (maySetMail(available) && !available?.mail && !delivery.targets.every(isChatTarget)) warnings.append(mailButton);
     failure.textContent = "";
     updatePreview(rule);
   };
@@ -165,6 +176,17 @@ async function openForm(title, monitor, isNew, save) {
   document.body.append(dialog);
   dialog.showModal();
   return new Promise((resolve) => { dialog.onclose = () => { closed.abort(); dialog.remove(); resolve(dialog.returnValue === "saved"); }; });
+}
+
+/**
+ * Sets up mail without leaving the form, which then needs no sender of its own.
+ * @param {HTMLFormElement} form @returns {Promise<Row | null>} the new response of /v1/targets
+ */
+async function addMail(form) {
+  await setUpMail(await ask("/v1/mail"));
+  const available = await readTargets();
+  if (available?.from) Object.assign(form.elements.namedItem("from") ?? {}, { placeholder: available.from, required: false });
+  return available;
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { make, plural } from "./dom.js";
 import { withCode } from "./forms.js";
+import { lastMailText } from "./mail.js";
 import { isChatTarget } from "./monitor-fields.js";
 import { cronText, readDailyTime } from "./monitor-schedule.js";
 import { problemCount } from "./problem-count.js";
@@ -12,7 +13,7 @@ import { currentZone, intervalText, lengthText, shownClock, whole } from "./time
 /** @typedef {import("./api.js").Row} Row */
 
 export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see Status in Settings.";
-const NO_MAIL = "This server cannot send mail yet. To set it up, save your mail account's user name and password as two lines in a file login.txt. Then restart Daybook with these options, using your own mail server: `--smtp-server smtps://mail.example.com --smtp-login-file login.txt`";
+const NO_MAIL = "This server cannot send mail yet. Somebody with full access can set that up under Mail on the Alerts page.";
 
 /**
  * A monitor's cron expression or interval; "" without either.
@@ -72,13 +73,15 @@ export function waitText({ watches }) {
  * Whom a monitor tells, each with the last delivery.
  * @param {Row} monitor @param {Row | null} available the response of /v1/targets @param {Row[]} [notifications] the newest first
  */
-export function recipients({ targets }, available, notifications = []) {
+export function recipients({ targets, mail_deliveries: mails }, available, notifications = []) {
   const lines = targets.map((/** @type {string} */ target) => {
     const [kind, name] = target.split(":");
     if (isChatTarget(target)) {
       const detail = available?.details?.find((/** @type {Row} */ row) => row.name === name);
       return make("div", null, targetName(kind, name), detail && make("small", null, detail.readable && detail.last_delivery && "Last alert or test: ", deliveryText(detail)));
     }
+    const last = mails?.find((/** @type {Row} */ row) => row.address === target)?.last_delivery;
+    if (last) return make("div", null, target, make("small", null, "Last alert or test: ", lastMailText(last)));
     const failure = notifications.find((row) => row.recipient === target && !row.read_at);
     return make("div", null, target, failure && make("small", { class: "bad" }, "Mail failed ", timeElement(failure.created_at), `: ${failure.reason}`));
   });

@@ -5,6 +5,7 @@ import { find, make, plural, say } from "./dom.js";
 import { formDialog, select } from "./forms.js";
 import { addReasons, incidentTable } from "./incidents.js";
 import { agreed } from "./lists.js";
+import { mailSection, readMail } from "./mail.js";
 import { ALL_SCRIPTS, createMonitor, editMonitor, monitorOfScript, monitorPath, readTargets, testMonitor } from "./monitor-form.js";
 import { NOT_EVALUATED, coverageText, recipients, ruleText, waitText } from "./monitor-text.js";
 import { muteMonitor, quietText, removeQuietTime, unmute } from "./mute.js";
@@ -38,7 +39,7 @@ export async function showMonitors(_, signal) {
   }, text);
   const more = (/** @type {keyof Lengths} */ list, /** @type {number} */ step) => make("p", { class: "actions" },
     make("button", { "data-key": `more ${list}`, onclick: () => { lengths[list] += step; return reload(); } }, "Show more"));
-  const draw = (/** @type {Row} */ { monitors, evaluated, available, open, closed }) => {
+  const draw = (/** @type {Row} */ { monitors, evaluated, available, mail, open, closed }) => {
     const runs = [...open.incidents, ...closed.incidents].map((incident) => incident.run).filter(Boolean);
     const page = { namesApplications: hasSeveralApplications(runs), reload, signal };
     const hasAll = monitors.some((/** @type {Row} */ monitor) => monitor.name === ALL_SCRIPTS.name);
@@ -50,7 +51,7 @@ export async function showMonitors(_, signal) {
       (monitors.length > 0 || open.total > 0) && [title("Open alerts"), open.incidents.length ? incidentTable("open-incidents", "Open alerts", open.incidents, page) : noAlerts(),
         open.hasMore && more("open", INCIDENTS_AT_ONCE), title("Monitors")],
       monitors.length ? monitorTable(monitors.slice(0, lengths.monitors), available, button) : introduction(), monitors.length > lengths.monitors && more("monitors", MONITORS_AT_ONCE),
-      targetSection(available, reload),
+      targetSection(available, reload), mailSection(mail, available, reload),
       closed.incidents.length > 0 && [title("Closed alerts"), incidentTable("closed-incidents", "Closed alerts", closed.incidents, page), closed.hasMore && more("closed", INCIDENTS_AT_ONCE)]);
   };
   const first = await read().catch((error) => explainOlderRelease(error, "Alerts"));
@@ -63,12 +64,12 @@ export async function showMonitors(_, signal) {
 async function readPage(lengths, signal) {
   const [list, available, open, closed] = await Promise.all([
     ask("/v1/monitors", { signal }), readTargets(signal), readIncidents("open", lengths.open, signal), readIncidents("closed", lengths.closed, signal)]);
-  await addReasons(open.incidents, signal);
+  const [mail] = await Promise.all([readMail(available, signal), addReasons(open.incidents, signal)]);
   // The response updates `problemCount`.
   if (!open.total && list.monitors.length && may("audit_events_fmp/index")) await ask("/v1/scripts?limit=1", { signal }).catch(() => {});
   // An alert may have opened or closed between the requests.
   for (const monitor of open.hasMore ? [] : list.monitors) monitor.open_incidents = open.incidents.filter((incident) => incident.monitor === monitor.name).length;
-  return { ...list, available, open, closed };
+  return { ...list, available, mail, open, closed };
 }
 
 /** @param {string} state @param {number} wanted @param {AbortSignal} signal */
