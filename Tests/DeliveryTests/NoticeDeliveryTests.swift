@@ -89,37 +89,77 @@ import Testing
         return book
     }
 
-    @Test func `a mail waits for earlier mail about its problem, and for no other`() {
+    @Test func `a mail waits for earlier mail to its recipient, and for no other`() {
         var book: MailBook = Self.book(to: "a@b.c")
         book.owe(Samples.order([Self.closed], to: "d@e.f"), at: Samples.start)
         var due = DueMail()
         due.update(book, busy: [], at: Samples.moment(seconds: 1))
-        #expect(due.first.map(\.id) == [3, 4])
+        #expect(due.first.map(\.id) == [4])
         _ = book.apply(.reports([.delivered(1)]), at: Samples.start)
         due.update(book, busy: [], at: Samples.moment(seconds: 6))
-        #expect(due.first.map(\.id) == [2, 3, 4])
+        #expect(due.first.map(\.id) == [2, 4])
     }
 
-    @Test func `a chat target gets a recovery after its failure`() {
-        var book: MailBook = Self.book(to: "slack:ops")
+    /// The numbers of the messages in each request to `slack:ops`.
+    private static func requests(
+        _ original: MailBook, seconds: Int, respond: ([UInt64]) -> SinkOutcome
+    ) -> [[UInt64]] {
+        var book = original
         var scheduler = ChatScheduler(gateway: Identifier(high: 1, low: 1))
         scheduler.names = ["ops"]
         var record: LeaseRecord = book.leaseRecord(ofTarget: "ops")
         (record.holder, record.until) = (Identifier(high: 1, low: 1), .untilReleased)
         book.store(record, ofTarget: "ops")
         var batches: [[UInt64]] = []
-        for second in 0..<10 {
+        for second in 0..<seconds {
             let moment: Moment = Samples.moment(seconds: second)
             scheduler.advance(book, version: UInt64(second), at: moment)
             for request in scheduler.leaseRequests { scheduler.receive(LeaseGrant(for: request)) }
             for attempt in scheduler.attempts {
                 batches.append(attempt.alerts.map(\.id))
-                scheduler.finished(attempt, .taken, at: moment)
+                let outcome = respond(attempt.alerts.map(\.id))
+                scheduler.finished(attempt, outcome, at: moment)
+                scheduler.deliveries.note(
+                    TargetOutcome(name: "ops", error: outcome.reason), at: moment.wall)
             }
             _ = book.apply(.reports(scheduler.reports), at: moment.wall)
             (scheduler.attempts, scheduler.reports, scheduler.leaseRequests) = ([], [], [])
         }
-        #expect(batches == [[3], [1, 2]])
+        return batches
+    }
+
+    @Test func `a chat target gets its messages in order`() {
+        #expect(
+            Self.requests(Self.book(to: "slack:ops"), seconds: 10) { _ in .taken } == [[1, 2, 3]])
+    }
+
+    @Test func `a busy target gets few requests however many messages wait`() {
+        var book = Self.book(to: "slack:ops")
+        for _ in 0..<50 {
+            book.owe(
+                Samples.order([Samples.item(news: .noRoom)], to: "slack:ops"), at: Samples.start)
+        }
+        #expect(Self.requests(book, seconds: 300) { _ in .later("HTTP 429") }.count == 7)
+    }
+
+    @Test func `a refused message is found in its batch, and blocks no other`() {
+        var book = Self.book(to: "slack:ops")
+        book.keepsNotices = true
+        let requests = Self.requests(book, seconds: 300) {
+            $0.contains(2) ? .refused("HTTP 400") : .taken
+        }
+        #expect(requests == [[1, 2, 3], [1], [2], [3]])
+    }
+
+    @Test func `ntfy gets a batched failure and its recovery as one quiet entry`() throws {
+        let request = ChatEncoder.request(
+            [Samples.mail(1, [Self.opened]), Samples.mail(2, [Self.closed])], kind: .ntfy,
+            try SinkSecret("https://ntfy.example.com/t?p=5", of: .ntfy),
+            cluster: Identifier(high: 1, low: 1),
+            console: nil, context: NoticeContext(), at: Samples.start)
+        #expect(
+            request.headers.contains("Priority: default")
+                && request.body.starts(with: "Ended: ".utf8))
     }
 
     @Test func `a summary has a request of its own`() {

@@ -221,7 +221,8 @@ import Testing
                 MailOrder(recipient: "a@b.c", subject: .welcome(UserID(9))),
                 MailOrder(recipient: "a@b.c", subject: .alert(event)),
             ]),
-            .eraseExactly(uniqueID: "id-1"), .reports([.countRuns]),
+            .eraseExactly(uniqueID: "id-1"),
+            .reports([.countRuns, .keepNotices, .targetTested("ops")]),
             .notWatched(rule: "r", sequence: Sequence(3), reason: "why"),
             .erase(uniqueID: "id-1"), .heldBack(rule: "r", until: Timestamp(microseconds: 10)),
         ]

@@ -99,13 +99,15 @@ package enum MonitorCommand {
             throw UsageError("nothing to change: give a setting, or --clear")
         }
         let request: HTTPRequest = IdempotentRequest.post(try path(arguments) + "/update", body)
-        var updated: JSONAnswer?
+        let warnings = try MonitorWarnings(arguments)
+        let replaced = warnings.replacedTargets(ofMonitorAt: try path(arguments))
+        var isUpdated = false
         let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             let monitor = try JSONAnswer(response)
-            updated = monitor
+            isUpdated = true
             return "updated " + MonitorText(monitor).lines
         }
-        if let updated { try MonitorWarnings(arguments).print(ofUpdated: updated) }
+        if isUpdated { warnings.print(ofUpdateReplacing: replaced) }
         return code
     }
 

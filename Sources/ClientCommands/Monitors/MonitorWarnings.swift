@@ -37,13 +37,20 @@ struct MonitorWarnings {
         }
     }
 
-    func print(ofUpdated monitor: JSONAnswer) {
+    /// The present targets of the monitor at `path` that `--notify` leaves out.
+    func replacedTargets(ofMonitorAt path: String) -> [String] {
+        let new = arguments.all("notify")
+        guard !new.isEmpty, let monitor = ask(HTTPRequest(target: path)) else { return [] }
+        return monitor.texts("targets", monitor.document.root).filter { !new.contains($0) }
+    }
+
+    func print(ofUpdateReplacing targets: [String]) {
         printTargets()
-        let open = monitor.text("open_incidents", monitor.document.root)
-        guard !arguments.all("notify").isEmpty, open != "0" else { return }
+        guard !targets.isEmpty else { return }
+        let names = Printable.text(targets.joined(separator: ", "))
         Warnings.print(
-            "warning: \(Counted.text(open, "incident is", "incidents are")) open, and new targets do "
-                + "not get earlier messages: see `daybook incidents`")
+            "warning: the monitor no longer notifies \(names): give --notify once for each target to keep"
+        )
     }
 
     private func printTargets() {

@@ -28,9 +28,10 @@ extension Ledger {
         alerts.restart()
         let last = Sequence(max(seal.nextSequence.value, 1) - 1)
         let unsent: [OwedMail] = directory.mail.owed
-        directory.monitors.rewind(
-            to: last, at: max(seal.timestamp, genesis.administrator.createdAt), unsent: unsent)
+        let time = max(seal.timestamp, genesis.administrator.createdAt)
+        directory.monitors.rewind(to: last, at: time, unsent: unsent)
         directory.restartMail()
+        directory.resendEnds(among: unsent, before: last, at: time)
         directory.rewindReaders(to: last)
         applied = seal.index
         nextSequence = seal.nextSequence

@@ -75,6 +75,7 @@ extension Ledger {
         if format >= .fourthRules { directory.appendSinkHistories(to: &bytes) }
         if format >= .fourthRules { appendAlertSection(to: &bytes) }
         if format >= .fifthRules { directory.targets.appendSection(to: &bytes) }
+        if format >= .sixthRules { directory.mail.appendNoticeSection(to: &bytes) }
         if format >= .fourthRules { anchors.appendSection(to: &bytes) }
         if format >= .fifthRules, let signingKeyID {
             bytes.append(StateSection.signingKey.rawValue)
@@ -124,6 +125,7 @@ extension Ledger {
         if format >= .fourthRules { try directory.readSinkHistories(&cursor, bytes) }
         if format >= .fourthRules { try readAlertSection(&cursor, bytes) }
         if format >= .fifthRules { try directory.targets.readSection(&cursor, bytes) }
+        if format >= .sixthRules { try directory.mail.readNoticeSection(&cursor, bytes) }
         if format >= .fourthRules { try anchors.readSection(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0,
             bytes[cursor.offset] == StateSection.signingKey.rawValue

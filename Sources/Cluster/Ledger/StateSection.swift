@@ -17,6 +17,7 @@ enum StateSection: UInt8 {
     case dismissalApplications = 71
     case lastUses = 80
     case targets = 90
+    case notices = 130
     case signIn = 120
     case mailServer = 140
 }

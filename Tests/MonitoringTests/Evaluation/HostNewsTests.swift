@@ -2,6 +2,17 @@ import Records
 import Testing
 
 struct HostNewsTests {
+    @Test func `the news of one monitor do not delay another's`() {
+        var bench = MonitorBench()
+        for name in ["a", "b"] { bench.create(name) { $0.query = "script:\(name)" } }
+        bench.wait()
+        for name in ["a", "b"] {
+            bench.post(name, script: name, notes: MonitorBench.failure)
+            bench.wait(2)
+        }
+        #expect(bench.all.count == 2)
+    }
+
     @Test func `the incidents of one host do not push another host's out of a message`() {
         var bench = MonitorBench()
         bench.create { $0.grouping = .script }

@@ -50,6 +50,14 @@ class TestNtfy:
         assert recovery["message"].startswith("Ended: ")
         assert (recovery["priority"], recovery["tags"]) == (3, ["white_check_mark"])
 
+    def test_a_chosen_priority_is_not_that_of_recoveries(self, server, ntfy):
+        forms = {"query": "?priority=max", "tight": "\nPriority:max", "alias": "\nX-Priority: 5"}
+        targets = [add_target(server, name, ntfy.url(name) + form) for name, form in forms.items()]
+        create_monitor(server, "loud", *targets)
+        for count, priority in ((1, 5), (2, 3)):
+            server.append([run("loud", "Backup", is_failed=count == 1)])
+            assert [received(ntfy, name, count)[-1]["priority"] for name in forms] == [priority] * 3
+
     def test_a_token_or_password_is_taken_in_each_form(self, server, ntfy):
         token, url = ntfy.add_user("ann", PASSWORD), ntfy.url("private")
         secrets = [

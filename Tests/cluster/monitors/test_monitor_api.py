@@ -283,10 +283,8 @@ class TestMonitors:
 
 
 @pytest.mark.cluster(serve=True)
-def test_an_update_of_targets_warns_of_open_incidents(cluster):
+def test_an_update_of_targets_names_those_that_it_replaces(cluster):
     cluster.run("monitor", "create", "moved", "--query", "script:Moved")
     update = ("monitor", "update", "moved")
-    assert "earlier messages" not in cluster.run(*update, "--notify", "ntfy:phnoe").stderr
-    record(cluster, finished("moved", "Moved", "failed"))
-    until(lambda: incidents(cluster, cluster.admin_token, "moved"), TIMEOUT, "the incident opens")
-    contains(cluster.run(*update, "--notify", "ntfy:phone").stderr, "1 incident is open")
+    assert "no longer" not in cluster.run(*update, "--notify", "ntfy:phnoe").stderr
+    contains(cluster.run(*update, "--notify", "ntfy:phone").stderr, "no longer notifies ntfy:phnoe:")

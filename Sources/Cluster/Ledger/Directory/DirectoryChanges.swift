@@ -57,7 +57,8 @@ extension Directory {
         case .updateApplication(let change): return update(change, at: time)
         case .deleteApplication(let slug):
             delete(application: slug)
-            for order in monitors.delete(application: slug, at: time) { mail.owe(order, at: time) }
+            send(monitors.delete(application: slug, at: time), at: time)
+            mail.keepNotices(of: monitors)
             settle(nil, of: slug, at: time)
         case .createRole(let row): return create(row)
         case .updateRole(let role, let name, let permissions, let reach):
@@ -73,10 +74,10 @@ extension Directory {
             if case .eraseHosts(let ids) = change {
                 doubts.removeAll { ids.contains($0.notification) }
             }
-            return mail.apply(change, at: time)
+            return apply(mail: change, at: time)
         case .knowOwners: knowOwners()
-        case .target(let change): targets.apply(change)
         case .setMailServer(let server): set(mailServer: server, at: time)
+        case .target(let change): apply(target: change, at: time)
         case .setProvider(let provider, _): set(provider: provider)
         case .signIn(let signIn): return apply(signIn, at: time)
         case .recordReads(let isOn): recordsReads = isOn
@@ -88,8 +89,7 @@ extension Directory {
         case .leases(let changes): for change in changes { note(change, at: time) }
         case .pauseSink(let id, let isPaused): pause(sink: id, isPaused, at: time)
         case .changeSink(let id, let change): apply(change, to: id, at: time)
-        case .monitor(let change):
-            for order in monitors.apply(change, at: time) { mail.owe(order, at: time) }
+        case .monitor(let change): apply(monitor: change, at: time)
         }
         return true
     }

@@ -46,7 +46,7 @@ extension Directory {
         for case .target(let outcome) in reports { targets.note(outcome, at: time) }
         for case .monitors(let report) in reports {
             let (orders, isFull): ([MailOrder], Bool) = monitors.apply(report, at: time)
-            for order in orders { mail.owe(order, at: time) }
+            send(orders, at: time)
             guard isFull else { continue }
             let reason: String = "\(MonitorLimits.openIncidents) incidents are open already"
             mail.notify(.dropped, at: time, reason: reason)

@@ -61,15 +61,18 @@ extension MailBook {
     /// Why `order` cannot be owed; nil if there is room. Mail and chat do not crowd each other out.
     func overflow(of order: MailOrder) -> String? {
         let chat: Int = owedCounts.chat
+        // Messages that never expire have their own limits, and take no room from the others.
+        let exempt = keepsNotices ? owedCounts : OwedCounts()
         guard let target = order.target else {
-            return owed.count - chat < MailLimits.owed
+            return owed.count - chat - exempt.mailNotices < MailLimits.owed
                 ? nil : "\(MailLimits.owed) mails are owed already"
         }
         // Triggers that fill a target's queue leave room for their resolves.
         let limit = AlertLimits.owedToTarget * (order.resolves ? 2 : 1)
-        guard owedCounts.byTarget[target.name, default: 0] < limit
+        let notices = exempt.noticesByTarget[target.name, default: 0]
+        guard owedCounts.byTarget[target.name, default: 0] - notices < limit
         else { return "\(limit) alerts are owed to \(target.name) already" }
-        return chat < AlertLimits.owedToTargets
+        return chat - exempt.chatNotices < AlertLimits.owedToTargets
             ? nil : "\(AlertLimits.owedToTargets) alerts are owed to chat targets already"
     }
 

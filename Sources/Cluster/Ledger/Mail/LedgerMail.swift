@@ -43,6 +43,9 @@ extension Ledger {
 
     /// The report that the leader has to propose to bring alerts up to date, if any.
     package var neededAlertUpgrade: MailReport? {
+        if rules.version >= .v6, !directory.mail.keepsNotices, directory.monitors.revision > 0 {
+            return .keepNotices
+        }
         if rules.version >= .v5, !directory.mail.reservesWatches,
             watchCount >= SharedRoom.reserve(of: MailLimits.watchedRuns)
         {

@@ -34,7 +34,7 @@ package enum MailLimits {
 /// One mail to one address that has yet to be handed over.
 package struct OwedMail: Equatable, Identifiable, Sendable {
     package let id: UInt64
-    package let order: MailOrder
+    package internal(set) var order: MailOrder
     package let owedAt: Timestamp
     /// That failed.
     package internal(set) var attempts: UInt32 = 0
@@ -42,6 +42,10 @@ package struct OwedMail: Equatable, Identifiable, Sendable {
     package internal(set) var dueAt: Timestamp
     /// A notification says that it is late.
     package internal(set) var isReported = false
+    /// It never expires, because it is about incidents of a monitor that names its recipient.
+    package internal(set) var isKept: Bool = false
+    /// It is about incidents and was refused or not answered, so later messages pass it.
+    package internal(set) var isSetAside: Bool = false
 
     /// A message that is sent at once, and is in no log.
     package static func unlogged(_ order: MailOrder, id: UInt64, at time: Timestamp) -> OwedMail {
@@ -122,7 +126,7 @@ package struct Notification: Equatable, Identifiable, Sendable {
     package internal(set) var state: State
     package internal(set) var updatedAt: Timestamp
     /// 0 where it is about no single mail.
-    package let mail: UInt64
+    package internal(set) var mail: UInt64
     package internal(set) var recipient = ""
     /// Of a welcome.
     package internal(set) var user: UserID?
@@ -140,7 +144,7 @@ package struct MailBook: Equatable, Sendable {
     package internal(set) var rules = MailRules.none
     package internal(set) var lease: MailLease?
     /// In ascending order of numbers.
-    package private(set) var owed: [OwedMail] = []
+    package internal(set) var owed: [OwedMail] = []
     private(set) var owedCounts: OwedCounts = .init()
     package internal(set) var notifications: [Notification] = []
     var mailCount: UInt64 = 0
@@ -151,6 +155,8 @@ package struct MailBook: Equatable, Sendable {
     var countsRuns: Bool = false
     /// Whether an entry had `MailReport.reserveWatches`.
     var reservesWatches: Bool = false
+    /// Whether an entry had `MailReport.keepNotices`.
+    package internal(set) var keepsNotices: Bool = false
     var targetPauses: [TargetPause] = []
     /// In ascending order of names.
     var targetLeases: [TargetLease] = []
@@ -211,7 +217,7 @@ package struct MailBook: Equatable, Sendable {
 
     /// When the oldest mail is given up.
     var nextEnd: Timestamp? {
-        owed.first?.owedAt.advanced(byMicroseconds: MailLimits.lifetime)
+        owed.first { !$0.isKept }?.owedAt.advanced(byMicroseconds: MailLimits.lifetime)
     }
 
     /// Whether a report would change anything at `time`: if not, it need not go into the log.
@@ -227,6 +233,8 @@ package struct MailBook: Equatable, Sendable {
             return owed(id).map { $0.attempts < attempt } ?? false
         case .overdue(let id), .slow(let id): return owed(id).map { !$0.isReported } ?? false
         case .upgradeAlerts: return !hasUpgradedAlerts
+        case .keepNotices: return !keepsNotices
+        case .targetTested(let name): return keepsNotices && owedCounts.byTarget[name] != nil
         case .countRuns: return !countsRuns
         case .reserveWatches: return !reservesWatches
         case .targetBusy(let name, let until): return isNews(pauseOf: name, until: until, at: time)
@@ -338,16 +346,24 @@ package struct MailBook: Equatable, Sendable {
             removeOwed(id)
             update(id, at: time) { $0.state = .delivered }
         case .failed(let id, let attempt, let reason):
-            postpone(id, attempt, reason, by: MailRetries.pause(after: attempt), at: time)
+            let limit = isQueuedNotice(id) ? MailRetries.longestNoticePause : .max
+            let pause = min(MailRetries.pause(after: attempt), limit)
+            postpone(id, attempt, reason, by: pause, at: time)
+        case .refused(let id, let attempt, let reason) where isQueuedNotice(id):
+            postpone(id, attempt, reason, by: MailRetries.refusalPause, at: time)
+            setAside(id, at: time)
         case .unanswered(let id, let attempt, let reason):
             let age = owed(id).map { Int(time.microseconds - $0.owedAt.microseconds) } ?? 0
             postpone(id, attempt, reason, by: MailRetries.pauseUnanswered(age: age), at: time)
+            if isQueuedNotice(id) { setAside(id, at: time) }
         case .refused(let id, let attempt, let reason):
             postpone(id, attempt, reason, by: 0, at: time)
             giveUp(id, at: time)
         case .overdue(let id):
             guard let place = offset(ofOwed: id) else { return }
             tell(of: place, Self.overdueReason(owed[place].order.target), at: time)
+        case .keepNotices: keepsNotices = true
+        case .targetTested(let name): retryNotices(at: time) { $0.order.target?.name == name }
         case .upgradeAlerts: hasUpgradedAlerts = true
         case .countRuns: (hasUpgradedAlerts, countsRuns) = (true, true)
         case .reserveWatches: (hasUpgradedAlerts, countsRuns, reservesWatches) = (true, true, true)
@@ -362,6 +378,21 @@ package struct MailBook: Equatable, Sendable {
         // The directory knows applications, sinks and monitors.
         case .doubt, .sink, .compactionPassed, .monitors, .target: break
         }
+    }
+
+    private func isQueuedNotice(_ id: UInt64) -> Bool {
+        keepsNotices && owed(id)?.order.isOfIncidents == true
+    }
+
+    /// Gives the message up instead if it tells only of ends, and is too old or one too many.
+    private mutating func setAside(_ id: UInt64, at time: Timestamp) {
+        guard let place = offset(ofOwed: id) else { return }
+        owed[place].isSetAside = true
+        let mail = owed[place]
+        guard mail.incidentItems.allSatisfy({ $0.incident.closure != nil }) else { return }
+        let count = owed.count { $0.isSetAside && $0.order.recipient == mail.order.recipient }
+        let end = mail.owedAt.advanced(byMicroseconds: NoticeLimits.refusedLifetime)
+        if count > NoticeLimits.refused || end <= time { giveUp(id, at: time) }
     }
 
     private mutating func postpone(
@@ -389,8 +420,9 @@ package struct MailBook: Equatable, Sendable {
     }
 
     private mutating func giveUp(at time: Timestamp) {
-        while let end = nextEnd, end <= time, let mail = owed.first {
-            if !mail.isReported { tell(of: 0, "no gateway has tried it", at: time) }
+        while let end = nextEnd, end <= time, let place = owed.firstIndex(where: { !$0.isKept }) {
+            let mail = owed[place]
+            if !mail.isReported { tell(of: place, "no gateway has tried it", at: time) }
             giveUp(mail.id, at: time)
         }
     }

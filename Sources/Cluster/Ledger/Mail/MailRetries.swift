@@ -3,6 +3,10 @@ enum MailRetries {
     /// Microseconds from a failed attempt to the next; doubles with each.
     static let firstPause = 5 * 1_000_000
     static let longestPause = 900 * 1_000_000
+    /// The same for a message about incidents, behind which all news for its recipient wait.
+    static let longestNoticePause: Int = 120 * 1_000_000
+    /// Microseconds until a refused message about incidents is tried again.
+    static let refusalPause: Int = 3_600 * 1_000_000
 
     /// Microseconds from the failed attempt of this number, from 1, to the next.
     static func pause(after attempt: UInt32) -> Int {

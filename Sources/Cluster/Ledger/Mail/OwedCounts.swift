@@ -10,6 +10,10 @@ struct OwedCounts: Equatable, Sendable {
     private(set) var byTarget: [String: Int] = [:]
     /// Alerts to all chat targets.
     private(set) var chat: Int = 0
+    /// Messages about incidents: by chat target, to all of those, and as mail.
+    private(set) var noticesByTarget: [String: Int] = [:]
+    private(set) var chatNotices: Int = 0
+    private(set) var mailNotices: Int = 0
 
     mutating func insert(_ order: MailOrder) { count(order, step: 1) }
 
@@ -19,6 +23,12 @@ struct OwedCounts: Equatable, Sendable {
         if let target = order.target {
             Self.add(step, to: &byTarget[target.name])
             chat += step
+        }
+        if order.isOfIncidents, let target = order.target {
+            Self.add(step, to: &noticesByTarget[target.name])
+            chatNotices += step
+        } else if order.isOfIncidents {
+            mailNotices += step
         }
         guard case .alert(let event) = order.subject else { return }
         Self.add(step, to: &byEvent[event.uniqueID])

@@ -56,8 +56,7 @@ package struct IncidentTable: Equatable, Sendable {
                 cause: original.cause, openedAt: min(original.openedAt, time))
             incident.announcedAt = original.announcedAt.map { min($0, time) }
             incident.closure = original.closure
-            if let run = incident.cause.run, run >= end { incident.cause.run = nil }
-            if let run = incident.closure?.run, run >= end { incident.closure?.run = nil }
+            incident.forgetRuns(from: end)
             return incident
         }
         openByKey = openByKey.mapValues(forgetting)

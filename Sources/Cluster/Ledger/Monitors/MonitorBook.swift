@@ -330,7 +330,7 @@ package struct MonitorBook: Equatable, Sendable {
         }
         incidents.rewind(to: end, at: time)
         for case .incidents(let notice) in unsent.map(\.order.subject) {
-            for item in notice.items where item.news == .opened {
+            for item in notice.allItems where item.news == .opened {
                 incidents.noteAnnouncement(of: item.incident.key, at: nil)
             }
         }

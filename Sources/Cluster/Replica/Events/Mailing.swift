@@ -36,7 +36,9 @@ extension Replica {
                 // Only one of them can count, and each may be large.
                 mailing.reports.removeAll { if case .monitors = $0 { true } else { false } }
             }
-            if [.upgradeAlerts, .countRuns, .reserveWatches].contains(report) { continue }
+            if [.upgradeAlerts, .countRuns, .reserveWatches, .keepNotices].contains(report) {
+                continue
+            }
             mailing.reports.append(report)
             if case .sink(let report) = report, case .released = report.news {
                 subscribing.forget(report.sink)

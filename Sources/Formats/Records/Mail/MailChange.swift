@@ -79,6 +79,12 @@ package struct MailOrder: Equatable, Sendable {
         if case .welcome = subject { target = nil } else { target = ChatTarget(recipient) }
     }
 
+    /// Whether it has news of incidents, unlike a monitor's test or warning.
+    package var isOfIncidents: Bool {
+        guard case .incidents(let notice) = subject else { return false }
+        return !notice.items[0].news.isOfMonitor
+    }
+
     /// Whether it ends an incident at PagerDuty.
     package var resolves: Bool {
         guard case .incidents(let notice) = subject else { return false }
@@ -155,6 +161,11 @@ package enum MailReport: Equatable, Sendable {
     /// Implies `countRuns`. From this entry on each application has a reserve of watches. The leader
     /// proposes it by itself, from `LogRules.v5` on.
     case reserveWatches
+    /// From this entry on messages about incidents wait until they are delivered, and follow the
+    /// incidents' state. The leader proposes it by itself, from `LogRules.v6` on.
+    case keepNotices
+    /// The chat target of this name has taken a test message. Only after `keepNotices`.
+    case targetTested(String)
     /// The chat target of this name wants no request before this time. From `LogRules.v4` on.
     case targetBusy(String, until: Timestamp)
     /// From `LogRules.v4` on.
@@ -168,6 +179,7 @@ package enum MailReport: Equatable, Sendable {
         case .unanswered(let mail, let attempt, let reason),
             .refused(let mail, let attempt, let reason):
             .failed(mail, attempt: attempt, reason: reason)
+        case .keepNotices, .targetTested: nil
         case .slow(let mail): .overdue(mail)
         case .witnessConflict, .target: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
@@ -206,6 +218,8 @@ package enum MailReport: Equatable, Sendable {
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
         case 32: self = .countRuns
+        case 130: self = .keepNotices
+        case 131: self = .targetTested(try cursor.targetName(bytes))
         case 70: self = .reserveWatches
         case 90: self = .target(try TargetOutcome(&cursor, bytes))
         case 60: self = .monitors(try MonitorReport(&cursor, bytes))
@@ -255,6 +269,10 @@ package enum MailReport: Equatable, Sendable {
             report.append(to: &bytes)
         case .upgradeAlerts: bytes.append(30)
         case .countRuns: bytes.append(32)
+        case .keepNotices: bytes.append(130)
+        case .targetTested(let name):
+            bytes.append(131)
+            bytes.append(counted: name)
         case .reserveWatches: bytes.append(70)
         case .target(let outcome):
             bytes.append(90)

@@ -144,6 +144,12 @@ package struct Incident: Equatable, Identifiable, Sendable {
         self.openedAt = openedAt
     }
 
+    /// After a restore, sequences from `end` on belong to other events.
+    package mutating func forgetRuns(from end: Sequence) {
+        if let run = cause.run, run >= end { cause.run = nil }
+        if let run = closure?.run, run >= end { closure?.run = nil }
+    }
+
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         id = try cursor.integer(bytes)
         key = try IncidentKey(&cursor, bytes)

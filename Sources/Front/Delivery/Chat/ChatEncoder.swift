@@ -25,6 +25,9 @@ extension Sink.Kind {
 package enum ChatEncoder {
     private static let contentType: String = "Content-Type: application/json"
 
+    /// After so many attempts, about an hour, HTTP 500 is blamed on the message and not on the target.
+    private static let serverErrorAttempts: UInt32 = 32
+
     /// The first of `alerts` that fit into one request: at least one. A summary of incidents goes alone.
     static func batch(_ alerts: [OwedMail], kind: Sink.Kind) -> [OwedMail] {
         let limit = kind == .json || kind == .pagerduty ? 1 : ChatEntry.limit
@@ -42,15 +45,15 @@ package enum ChatEncoder {
         let key = alerts.first.map { dedupKey(of: $0, cluster: cluster) }
         if let key, alerts[0].order.resolves { return PagerDutyEncoder.resolve(key: key, secret) }
         var entries: [ChatEntry] = []
-        for mail in alerts {
-            switch mail.order.subject {
+        for subject in kind == .ntfy ? newestSubjects(of: alerts) : alerts.map(\.order.subject) {
+            switch subject {
             case .alert(let event) where kind == .json:
-                let id: String = "alert_\(cluster)_\(mail.id)"
+                let id: String = "alert_\(cluster)_\(alerts[0].id)"
                 let body: [UInt8] = object(event, id: id, cluster: cluster, console: console)
                 return WebhookEncoder.request(
                     body, id: id, contentType: contentType, secret, at: time)
             case .incidents(let notice) where kind == .json:
-                let id: String = "incidents_\(cluster)_\(mail.id)"
+                let id: String = "incidents_\(cluster)_\(alerts[0].id)"
                 let body: [UInt8] = NoticeJSON.object(
                     NoticeText(notice, context, console: console), id: id, cluster: cluster)
                 return WebhookEncoder.request(
@@ -62,6 +65,23 @@ package enum ChatEncoder {
             }
         }
         return message(entries, kind: kind, secret, key: key)
+    }
+
+    /// A notification has one title and one priority, so it tells only the newest state of a problem.
+    private static func newestSubjects(of batch: [OwedMail]) -> [MailSubject] {
+        var kept: [(subject: MailSubject, item: IncidentNotice.Item?)] = []
+        for mail in batch {
+            guard batch.count > 1, mail.order.isOfIncidents, var item = mail.notice?.items[0] else {
+                kept.append((mail.order.subject, nil))
+                continue
+            }
+            let offset = kept.firstIndex { $0.item?.incident.key == item.incident.key }
+            if let offset, let earlier = kept.remove(at: offset).item {
+                item = item.replacing(earlier)
+            }
+            kept.append((.incidents(IncidentNotice(sender: "", [item])), item))
+        }
+        return kept.map(\.subject)
     }
 
     /// All messages about one incident share it. Any other has its own, the same in each attempt.
@@ -106,6 +126,12 @@ package enum ChatEncoder {
         _ head: HTTPResponseHead, _ body: [UInt8], kind: Sink.Kind, at time: Timestamp
     ) -> SinkOutcome {
         outcome(head, body, kind: kind).waiting(forDateIn: head, at: time)
+    }
+
+    /// Whether the response blames the messages of the request, so that others may succeed.
+    package static func refuses(_ alerts: [OwedMail], _ head: HTTPResponseHead) -> Bool {
+        if case .refused = SinkOutcome(head) { return true }
+        return head.status == 500 && alerts.contains { $0.attempts >= serverErrorAttempts }
     }
 
     static func outcome(

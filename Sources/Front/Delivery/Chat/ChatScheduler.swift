@@ -5,6 +5,7 @@ package import Records
 // - each target has its own lease, apart from that of mail: gateways need not have the same secrets
 // - an attempt begins only while this gateway holds the lease, and a target has one attempt at a time
 // - no attempt begins before the service's pace, or its `Retry-After`, allows it
+// - a target gets its messages about incidents in order, except those that are muted or set aside
 // - an alert stays owed until the log says that it was delivered or given up
 
 /// Decides which alerts this gateway sends to chat targets, and what it reports about them.
@@ -17,8 +18,11 @@ package struct ChatScheduler: Sendable {
     /// From the look-up of the host to the last byte of the request.
     package static let sendNanoseconds: UInt64 = 8_000_000_000
     package static let responseNanoseconds: UInt64 = 15_000_000_000
-    /// A target gets no request for so long after a failure.
+    /// A target gets no request for so long after a failure. It doubles with each further one.
     static let failureNanoseconds: UInt64 = 5_000_000_000
+    private static let longestPauseNanoseconds: UInt64 = 120_000_000_000
+    /// A gateway that has failed at a target, or may not reach it, lets others claim it for so long.
+    private static let yieldNanoseconds: UInt64 = 3_000_000_000
     /// Alerts whose target has had no holder for so long are reported.
     static let unclaimedNanoseconds: UInt64 = 10_000_000_000
     /// Between two looks while anything is owed, and until a report is repeated.
@@ -34,6 +38,15 @@ package struct ChatScheduler: Sendable {
         var attempt: Attempt?
         var nextAttemptAt: Instant = .zero
         var unclaimedSince: Instant?
+        /// Since when this gateway has had something to send, and the lease no holder.
+        var wantedSince: Instant?
+        /// Failed attempts in a row, and the end of the pause that they cause.
+        var failures: Int = 0
+        var backoffUntil: Instant = .zero
+        /// This gateway's own rule for addresses has stopped its last attempt.
+        var wasForbidden: Bool = false
+        /// The messages of a refused request. Each is tried alone, to find the one at fault.
+        var suspects: Set<UInt64> = []
     }
 
     private let gateway: Identifier
@@ -41,6 +54,11 @@ package struct ChatScheduler: Sendable {
     package var names: Set<String> = [] {
         didSet { if names != oldValue { isDue = true } }
     }
+    /// The targets among `names` whose addresses this gateway may not reach. It takes one only if no
+    /// other gateway does, so that the reason is reported.
+    package var forbidden: Set<String> = []
+    /// The directory's targets; the driver keeps them current.
+    package var deliveries: TargetBook = .init()
     /// Alerts that wait for the end of a mute.
     package var muted: Set<UInt64> = [] {
         didSet { if muted != oldValue { isDue = true } }
@@ -87,8 +105,9 @@ package struct ChatScheduler: Sendable {
         wake(at: moment.now.advanced(byNanoseconds: Self.intervalNanoseconds))
         retries.observe(book, now: moment.now)
         outcomes.removeAll { !book.isNews($0, at: moment.wall) }
+        let next = Set(book.nextNotices(held: muted).map(\.id))
         for name in Set(owed.keys).union(targets.keys).sorted() {
-            advance(target: name, owed: owed[name] ?? [], book, at: moment)
+            advance(target: name, owed: owed[name] ?? [], next: next, book, at: moment)
         }
         guard !outcomes.isEmpty, moment.now >= nextReportAt else { return }
         nextReportAt = moment.now.advanced(byNanoseconds: Self.intervalNanoseconds)
@@ -96,7 +115,8 @@ package struct ChatScheduler: Sendable {
     }
 
     private mutating func advance(
-        target name: String, owed: [OwedMail], _ book: MailBook, at moment: Moment
+        target name: String, owed: [OwedMail], next: Set<UInt64>, _ book: MailBook,
+        at moment: Moment
     ) {
         let now: Instant = moment.now
         let record: LeaseRecord = book.leaseRecord(ofTarget: name)
@@ -109,11 +129,26 @@ package struct ChatScheduler: Sendable {
             }
             if !isOwed { outdated.insert(name) }
         }
+        // A corrected secret, a good test or another gateway's success ends the back-off.
+        if deliveries.lastDelivery(to: name)?.outcome.error == nil, now >= state.nextAttemptAt {
+            (state.failures, state.backoffUntil, state.wasForbidden) = (0, .zero, false)
+        }
         let isPaused: Bool = Self.isPaused(name, book, wall: moment.wall)
-        let due: [OwedMail] = isPaused ? [] : dueAlerts(among: owed, at: moment)
-        reportUnclaimed(due, isHeld: record.until != .absent, &state, now: now)
-        let isWanted: Bool = !due.isEmpty && names.contains(name) && !isClosed
-        if isWanted || state.attempt != nil {
+        var due = isPaused ? [] : dueAlerts(among: owed, next: next, at: moment)
+        let isHeld = record.until != .absent
+        // The last holder may be backing off.
+        reportUnclaimed(
+            owed.contains { $0.attempts > 0 } ? [] : due, isHeld: isHeld, &state, now: now)
+        if now < state.backoffUntil {
+            due.removeAll { $0.attempts > 0 || $0.notice?.items[0].news != .test }
+        }
+        // A gateway that may not reach the target lets its lease run out.
+        if !isHeld { state.wasForbidden = false }
+        let isWanted = !due.isEmpty && names.contains(name) && !isClosed && !state.wasForbidden
+        let yields = forbidden.contains(name) || state.failures > 0
+        state.wantedSince = isWanted && !isHeld ? state.wantedSince ?? now : nil
+        let waited = state.wantedSince.map(now.nanoseconds(since:)) ?? .max
+        if isWanted && (!yields || waited >= Self.yieldNanoseconds) || state.attempt != nil {
             if let request = state.lease.request(rules: .v4, at: moment) {
                 leaseRequests.append(request)
             }
@@ -131,26 +166,31 @@ package struct ChatScheduler: Sendable {
         return wall < until && until <= wall.advanced(byMicroseconds: 2 * AlertLimits.longestPause)
     }
 
-    /// Those that were tried least often come first, but no notice before one that it has to follow.
-    private func dueAlerts(among owed: [OwedMail], at moment: Moment) -> [OwedMail] {
+    /// Those that were tried least often come first. Messages about incidents follow their recipient's
+    /// `next` one.
+    private func dueAlerts(among owed: [OwedMail], next: Set<UInt64>, at moment: Moment)
+        -> [OwedMail]
+    {
         let tried: Set<UInt64> = Set(outcomes.compactMap(Self.attemptedAlert))
-        let notDue: UInt32 = .max
-        var order = NoticeOrder()
+        var ranks: [String: UInt32] = [:]
         var due: [(rank: UInt32, mail: OwedMail)] = []
-        for mail in owed {
-            let isDue: Bool =
-                !tried.contains(mail.id) && !muted.contains(mail.id)
-                && retries.dueTime(of: mail, at: moment) <= moment.now
-            let own: UInt32 = isDue ? min(mail.attempts, notDue - 1) : notDue
-            let rank: UInt32 = max(own, order.add(mail, rank: own) ?? 0)
-            if rank != notDue { due.append((rank, mail)) }
+        for mail in owed where !muted.contains(mail.id) {
+            let recipient = mail.order.recipient
+            if mail.order.isOfIncidents, !next.contains(mail.id) {
+                if tried.contains(mail.id) { ranks[recipient] = nil }
+                if let rank = ranks[recipient] { due.append((rank, mail)) }
+            } else if !tried.contains(mail.id), retries.dueTime(of: mail, at: moment) <= moment.now
+            {
+                due.append((mail.attempts, mail))
+                if mail.order.isOfIncidents, !mail.isSetAside { ranks[recipient] = mail.attempts }
+            }
         }
         return due.sorted { ($0.rank, $0.mail.id) < ($1.rank, $1.mail.id) }.map(\.mail)
     }
 
     private static func attemptedAlert(_ report: MailReport) -> UInt64? {
         switch report {
-        case .delivered(let id), .failed(let id, _, _): id
+        case .delivered(let id), .failed(let id, _, _), .refused(let id, _, _): id
         default: nil
         }
     }
@@ -180,8 +220,10 @@ package struct ChatScheduler: Sendable {
             targets.values.count(where: { $0.attempt != nil }) < Self.attemptLimit
         else { return }
         let alerts: [OwedMail] = due.filter { $0.order.target == target }
-        let attempt = Attempt(
-            target: target, alerts: ChatEncoder.batch(alerts, kind: target.kind))
+        let trusted = alerts.prefix { !$0.isSetAside && !state.suspects.contains($0.id) }
+        let batch = ChatEncoder.batch(
+            trusted.isEmpty ? [alerts[0]] : Array(trusted), kind: target.kind)
+        let attempt = Attempt(target: target, alerts: batch)
         state.attempt = attempt
         attempts.append(attempt)
     }
@@ -215,11 +257,35 @@ package struct ChatScheduler: Sendable {
                     .targetBusy(name, until: moment.wall.advanced(byMicroseconds: microseconds)),
                     at: 0)
             }
-            outcomes += attempt.alerts.map(MailFailure(.passing, reason).report)
+            if case .refused = outcome {
+                noteRefusal(of: attempt, reason)
+            } else {
+                backOff(from: name, reason, now: moment.now)
+                outcomes += attempt.alerts.map(MailFailure(.passing, reason).report)
+            }
         } else {
+            targets[name]?.failures = 0
+            targets[name]?.backoffUntil = .zero
             outcomes += attempt.alerts.map { .delivered($0.id) }
         }
         targets[name]?.nextAttemptAt = moment.now.advanced(byNanoseconds: pause)
+    }
+
+    private mutating func noteRefusal(of attempt: Attempt, _ reason: String) {
+        let isAlone = attempt.alerts.count == 1
+        if !isAlone { targets[attempt.target.name]?.suspects = Set(attempt.alerts.map(\.id)) }
+        outcomes += attempt.alerts.map {
+            MailFailure(isAlone && $0.order.isOfIncidents ? .lasting : .passing, reason).report($0)
+        }
+    }
+
+    private mutating func backOff(from name: String, _ reason: String, now: Instant) {
+        guard var state = targets[name] else { return }
+        let pause = Self.failureNanoseconds << min(state.failures, 8)
+        state.backoffUntil = now.advanced(byNanoseconds: min(pause, Self.longestPauseNanoseconds))
+        state.failures += 1
+        state.wasForbidden = SinkReach.isRefusal(reason)
+        targets[name] = state
     }
 
     /// This gateway is about to end: no further attempt begins.

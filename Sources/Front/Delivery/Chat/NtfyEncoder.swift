@@ -10,6 +10,7 @@ enum NtfyEncoder {
     private static let listedBytes: Int = 145
     /// A locked phone shows only a few lines, so these fields come first.
     private static let leadingFields: [String] = ["Ended", "What", "Failure"]
+    private static let lowPriorities: [String] = ["1", "min", "2", "low"]
 
     static func request(_ entries: [ChatEntry], _ secret: SinkSecret) -> SinkRequest {
         let isProblem = entries.contains { $0.tone == .problem }
@@ -17,7 +18,6 @@ enum NtfyEncoder {
             "Content-Type: text/plain; charset=utf-8",
             // RFC 2047, also for ASCII: ntfy decodes whatever looks like it.
             "Title: =?UTF-8?B?\(Base64.encode(Array(title(entries).utf8)))?=",
-            "Priority: \(isProblem ? "high" : "default")",
         ]
         if isProblem {
             headers.append("Tags: warning")
@@ -25,12 +25,48 @@ enum NtfyEncoder {
             headers.append("Tags: white_check_mark")
         }
         if let link = entries.first?.links.first { headers.append("Click: \(link.url)") }
+        let all = secret.headers(addedTo: headers)
+        let isEnd =
+            !isProblem
+            && entries.contains {
+                $0.tone == .recovery || $0.fields.contains { $0.name == "Ended" }
+            }
+        // ntfy prefers a header to the URL's parameter.
+        let priority =
+            isEnd
+            ? quietPriority(secret) : chosenPriority(secret) ?? (isProblem ? "high" : "default")
         return SinkRequest(
-            headers: secret.headers(addedTo: headers), body: Array(text(entries).utf8))
+            headers: all.filter { Self.priority(in: $0[...], separator: ":") == nil }
+                + ["Priority: \(priority)"], body: Array(text(entries).utf8))
+    }
+
+    /// The priority that the secret sets, by a header or in its URL.
+    private static func chosenPriority(_ secret: SinkSecret) -> String? {
+        let query = (secret.url?.target ?? "").drop { $0 != "?" }.dropFirst().split(separator: "&")
+        let chosen =
+            secret.headers.map { priority(in: $0[...], separator: ":") }
+            + query.map { priority(in: $0, separator: "=") }
+        return chosen.compactMap(\.self).first
+    }
+
+    /// A problem's end is never louder than ntfy's default, nor than the problem.
+    private static func quietPriority(_ secret: SinkSecret) -> String {
+        chosenPriority(secret).flatMap { lowPriorities.contains($0) ? $0 : nil } ?? "default"
+    }
+
+    /// The value of a header or parameter that sets a valid priority.
+    static func priority(in setting: Substring, separator: Character) -> String? {
+        let parts = setting.lowercased().filter { $0 != " " }.split(separator: separator).map(
+            String.init)
+        guard parts.count == 2, ["x-priority", "priority", "prio", "p"].contains(parts[0]),
+            (lowPriorities + ["3", "default", "4", "high", "5", "max", "urgent"]).contains(parts[1])
+        else { return nil }
+        return parts[1]
     }
 
     private static func title(_ entries: [ChatEntry]) -> String {
-        let first = ChatText.inert(entries.first?.title ?? "", limit: ChatEntry.valueBytes)
+        let lead = entries.first { $0.isHeading || $0.tone == .problem } ?? entries.first
+        let first = ChatText.inert(lead?.title ?? "", limit: ChatEntry.valueBytes)
         let hasOthers = entries.count > 1 && !entries[0].isHeading
         return hasOthers ? "\(first), and \(entries.count - 1) more" : first
     }
@@ -59,8 +95,13 @@ enum NtfyEncoder {
 
     /// ntfy responds with the message that it has published.
     static func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
-        guard (200..<300).contains(head.status) else { return SinkOutcome(chat: head) }
-        return String(decoding: body, as: UTF8.self).contains(#""event":"message""#)
+        let text = String(decoding: body, as: UTF8.self)
+        guard (200..<300).contains(head.status) else {
+            let isQuota = text.contains(#""code":42908"#)
+            return SinkOutcome(
+                chat: head, detail: isQuota ? ": ntfy's daily message quota is used up" : "")
+        }
+        return text.contains(#""event":"message""#)
             ? .taken : .paused("HTTP \(head.status) without ntfy's receipt")
     }
 }

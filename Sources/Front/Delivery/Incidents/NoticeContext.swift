@@ -1,6 +1,6 @@
 package import Ledger
 import Monitoring
-package import Records
+import Records
 package import Times
 
 /// What the messages of one attempt need besides their notices. It has texts of events, so it lives
@@ -58,12 +58,5 @@ package struct NoticeContext: Sendable {
 
     func zone(of application: String, monitor: UInt64) -> Zone {
         cronZones[monitor] ?? zones[application] ?? .utc
-    }
-}
-
-extension OwedMail {
-    /// nil unless it is about incidents.
-    package var notice: IncidentNotice? {
-        if case .incidents(let notice) = order.subject { notice } else { nil }
     }
 }

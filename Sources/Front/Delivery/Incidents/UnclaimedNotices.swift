@@ -22,11 +22,12 @@ struct UnclaimedNotices: Sendable {
         }
         guard moment.now >= nextLookAt else { return [] }
         let late: [UInt64] = candidates.filter { book.owed($0)?.isReported == false }
-        var order = NoticeOrder()
+        let next = Set(book.nextNotices(held: []).map(\.id))
         candidates = []
         for mail in book.owed where mail.notice != nil && mail.order.target == nil {
             // Nobody claims the lease for a notice that waits for an earlier one.
-            if order.add(mail) == nil, !mail.isReported { candidates.append(mail.id) }
+            let isNext = next.contains(mail.id) || !mail.order.isOfIncidents
+            if isNext, !mail.isReported { candidates.append(mail.id) }
         }
         nextLookAt = moment.now.advanced(
             byNanoseconds: candidates.isEmpty

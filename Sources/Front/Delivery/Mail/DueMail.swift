@@ -16,26 +16,31 @@ struct DueMail: Sendable {
     /// Shares its storage with the directory's list, so that comparing them is free until a change.
     private var owed: [OwedMail] = []
     private var busy: Set<UInt64> = []
-    /// Notices that wait for an earlier one.
+    private var muted: Set<UInt64> = []
+    private var occupied: Set<String> = []
+    /// Notices that wait for an earlier one, or for the end of a mute.
     private var held: Set<UInt64> = []
     private var retries: MailRetryTimes = .init()
 
     /// `busy`: mail whose attempt is under way, or whose outcome is not in the directory yet.
-    mutating func update(_ book: MailBook, busy: Set<UInt64>, at moment: Moment) {
-        let hasChanged: Bool = book.owed != owed
+    /// `occupied`: recipients to whom a message about incidents is under way.
+    mutating func update(
+        _ book: MailBook, busy: Set<UInt64>, muted: Set<UInt64> = [], occupied: Set<String> = [],
+        at moment: Moment
+    ) {
+        let hasChanged = book.owed != owed || muted != self.muted || occupied != self.occupied
         let isCurrent: Bool =
             !hasChanged && busy == self.busy && nextTime.map { moment.now < $0 } ?? true
             && nextWallTime.map { moment.wall < $0 } ?? true
-        (owed, self.busy) = (book.owed, busy)
+        (owed, self.busy, self.muted, self.occupied) = (book.owed, busy, muted, occupied)
         guard !isCurrent else { return }
         if hasChanged {
             visitCount += owed.count
             retries.observe(book, now: moment.now)
-            var order = NoticeOrder()
-            held = []
-            for mail in owed where mail.order.target == nil {
-                if order.add(mail) != nil { held.insert(mail.id) }
+            let next = book.nextNotices(held: muted).filter {
+                !occupied.contains($0.order.recipient)
             }
+            held = Set(owed.filter(\.order.isOfIncidents).map(\.id)).subtracting(next.map(\.id))
         }
         select(at: moment)
     }

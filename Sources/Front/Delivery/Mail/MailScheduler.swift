@@ -175,14 +175,18 @@ package struct MailScheduler: Sendable {
     private mutating func deliver(_ book: MailBook, now: Instant, wall: Timestamp) {
         let moment = Moment(now: now, wall: wall)
         let busy: Set<UInt64> = Set(inFlight.map(\.mail.id) + outcomes.compactMap(\.mail))
-        dueMail.update(book, busy: busy.union(muted), at: moment)
+        // A message that was replaced may still be under way, and must not be overtaken.
+        var occupied = Set(inFlight.map(\.mail.order).filter(\.isOfIncidents).map(\.recipient))
+        dueMail.update(book, busy: busy, muted: muted, occupied: occupied, at: moment)
         let due: [OwedMail] = delivers ? dueMail.first : []
         if let next = dueMail.nextTime { wake(at: next) }
         guard !due.isEmpty || !inFlight.isEmpty else { return }
         if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
         wake(at: lease.nextRequest(now: now))
         guard mayStart(at: now) else { return }
-        for mail in due.prefix(max(Self.attemptLimit - inFlight.count, 0)) {
+        for mail in due.prefix(max(Self.attemptLimit - inFlight.count, 0))
+        where !occupied.contains(mail.order.recipient) || !mail.order.isOfIncidents {
+            if mail.order.isOfIncidents { occupied.insert(mail.order.recipient) }
             let attempt = Attempt(mail: mail, startedAt: now)
             inFlight.append(attempt)
             attempts.append(attempt)
@@ -265,6 +269,7 @@ extension MailReport {
             mail
         case .witnessConflict, .target: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
+        case .keepNotices, .targetTested: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil
         }
     }

@@ -5,7 +5,7 @@ package import Times
 
 /// Holds back queued messages about problems whose monitor has been muted since.
 package struct QuietMail: Sendable {
-    /// Microseconds after which a message is tried all the same, an hour before it is given up.
+    /// Microseconds after which a message that expires is tried all the same, an hour before it is given up.
     private static let longestWait: Int = MailLimits.lifetime - 3_600 * 1_000_000
 
     private var calendar: QuietCalendar = .init()
@@ -30,8 +30,11 @@ package struct QuietMail: Sendable {
         calendar.update(book, zones, now: now)
         for mail in mails {
             guard let notice = mail.notice, Self.isOfOpenIncidents(mail, book) else { continue }
-            var end = mail.owedAt.advanced(byMicroseconds: Self.longestWait)
-            for incident in notice.items.map(\.incident) {
+            var end =
+                mail.isKept
+                ? Timestamp(microseconds: .max)
+                : mail.owedAt.advanced(byMicroseconds: Self.longestWait)
+            for incident in notice.allItems.map(\.incident) {
                 let run =
                     notice.furtherOpen > 0 ? nil : incident.cause.run.flatMap { context.runs[$0] }
                 let row = book.monitor(incident.key.monitor)
@@ -47,7 +50,7 @@ package struct QuietMail: Sendable {
         _ mail: OwedMail, _ book: MonitorBook, _ zones: TimeZones, now: Timestamp
     ) -> Bool {
         guard let notice = mail.notice, isOfOpenIncidents(mail, book) else { return false }
-        return notice.items.map(\.incident.key.monitor).allSatisfy { id in
+        return notice.allItems.map(\.incident.key.monitor).allSatisfy { id in
             book.monitor(id)?.isMuted(at: now) == true
                 || book.quietTimes.rows.contains {
                     $0.monitor == id && $0.time.hostName.isEmpty && $0.time.scriptName.isEmpty
@@ -58,7 +61,7 @@ package struct QuietMail: Sendable {
 
     /// Others are not held, because the message of an incident's end would wait behind them.
     private static func isOfOpenIncidents(_ mail: OwedMail, _ book: MonitorBook) -> Bool {
-        guard let items = mail.notice?.items, !items.isEmpty else { return false }
+        guard let items = mail.notice?.allItems, !items.isEmpty else { return false }
         return items.allSatisfy {
             ($0.news == .opened || $0.news == .reminder)
                 && book.incidents[$0.incident.key]?.id == $0.incident.id

@@ -57,7 +57,9 @@ enum PastedSecret {
         var headers: [String] = []
         if let user { headers.append(try authorization(user)) }
         for line in lines.dropFirst() {
-            let isHeader = line.drop { $0 != ":" }.hasPrefix(": ")
+            let isHeader =
+                line.drop { $0 != ":" }.hasPrefix(": ")
+                || NtfyEncoder.priority(in: line[...], separator: ":") != nil
             headers.append(isHeader ? line : try authorization(line))
         }
         guard headers.count(where: { $0.lowercased().hasPrefix("authorization:") }) <= 1 else {

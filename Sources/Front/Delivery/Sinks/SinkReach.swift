@@ -5,6 +5,8 @@ package import HTTPWire
 /// Administrators set the addresses of sinks; whoever runs a gateway decides what is reached from its machine. A name
 /// is judged by what it means at the moment, and exactly that address is connected to.
 package struct SinkReach: Sendable {
+    private static let advice: String = "to allow it, start Daybook with --sink-allow HOST"
+
     private var hosts: [String] = []
     private var blocks: [AddressBlock] = []
 
@@ -37,17 +39,19 @@ package struct SinkReach: Sendable {
         return refusal(of: address, host: url.host, isSecure: url.isSecure) != nil
     }
 
+    /// Whether an attempt's error is one of `refusal`.
+    static func isRefusal(_ reason: String) -> Bool { reason.contains(advice) }
+
     /// Why nothing is sent there; nil when it is.
     package func refusal(of address: ClientAddress, host: String, isSecure: Bool) -> String? {
         if hosts.contains(host.lowercased()) || blocks.contains(where: { $0.contains(address) }) {
             return nil
         }
         guard isSecure else {
-            return "the address does not use TLS; to allow it, start Daybook with --sink-allow HOST"
+            return "the address does not use TLS; \(Self.advice)"
         }
         guard address.isPublic else {
-            return
-                "\(address) is no public address; to allow it, start Daybook with --sink-allow HOST"
+            return "\(address) is no public address; \(Self.advice)"
         }
         return nil
     }

@@ -3,8 +3,9 @@ import Records
 /// Holds a report back while it only continues the news of a host, so that a dead host with many jobs
 /// causes one message at once and one for the rest of that minute.
 struct HostNews: Sendable {
-    /// One kind of news about one host.
+    /// One kind of a monitor's news about one host.
     struct Topic: Hashable, Sendable {
+        let monitor: UInt64
         /// `TrackedRun.machine`.
         let machine: UInt64
         let problem: ScriptProblem

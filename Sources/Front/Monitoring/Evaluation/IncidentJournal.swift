@@ -137,7 +137,9 @@ struct IncidentJournal: Sendable {
     ) -> (HostNews.Topic, UInt64)? {
         job.map {
             (
-                HostNews.Topic(machine: $0.machine, problem: key.problem, isOpening: isOpening),
+                HostNews.Topic(
+                    monitor: key.monitor, machine: $0.machine, problem: key.problem,
+                    isOpening: isOpening),
                 $0.script
             )
         }

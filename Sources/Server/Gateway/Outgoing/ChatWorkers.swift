@@ -36,6 +36,8 @@ final class ChatWorkers: BackgroundWork {
         let client: SecretURLClient
         let cluster: Identifier
         let console: String?
+        /// Added to errors that may be this gateway's own.
+        let origin: String
         let notices: NoticeContext
     }
 
@@ -71,9 +73,15 @@ final class ChatWorkers: BackgroundWork {
         }
         switch outcome {
         case .response(let response):
-            return ChatEncoder.outcome(
+            let judged = ChatEncoder.outcome(
                 response.head, response.body, kind: target.kind, at: GatewayServer.wall)
-        case .failed(let reason): return .later(reason)
+            guard let reason = judged.reason, ChatEncoder.refuses(attempt.alerts, response.head)
+            else { return judged }
+            return .refused(reason)
+        case .failed(let reason):
+            return .later(
+                reason.cut(toBytes: MailReport.reasonBytes - context.origin.utf8.count)
+                    + context.origin)
         case .withdrawn: return nil
         }
     }
@@ -88,6 +96,7 @@ final class ChatWorkers: BackgroundWork {
         guard let directory = loop.core.state.directory else { return }
         for grant in loop.cluster.leaseGrants { scheduler.receive(grant) }
         scheduler.muted = loop.features.notices.held(directory.monitors, loop)
+        scheduler.deliveries = directory.targets
         scheduler.advance(directory.mail, version: directory.version, at: loop.moment(now))
         publishOutdated(erasedThrough: loop.cluster.erasedThrough)
         let attempts: [ChatScheduler.Attempt] = scheduler.attempts
@@ -106,7 +115,7 @@ final class ChatWorkers: BackgroundWork {
             client: SecretURLClient(
                 delivery: loop.features.targets.delivery, version: loop.configuration.version),
             cluster: loop.core.state.clusterName, console: loop.core.state.settings.consoleURL,
-            notices: notices)
+            origin: loop.features.targets.origin, notices: notices)
         start(attempt, context, report: report)
     }
 

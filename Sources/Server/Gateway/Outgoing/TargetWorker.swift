@@ -27,6 +27,8 @@ final class TargetWorker: BackgroundWork {
 
     /// With this loop's stored secrets.
     let delivery: SinkDelivery
+    /// Names this gateway at the end of an error; empty if it is the only one.
+    let origin: String
     private var rows: [TargetRow] = []
     private var finishedTests: [FinishedTest] = []
     /// The stored targets whose addresses this gateway may not reach.
@@ -40,6 +42,8 @@ final class TargetWorker: BackgroundWork {
         var own = configuration.sinks
         own.stored = Locked([:])
         delivery = own
+        let name = "\(configuration.listen) on \(ThisHost.name)".cut(toBytes: 70)
+        origin = configuration.isOneProcess ? "" : " (gateway \(name))"
         makesKey = configuration.makesTargetKey && place == 0
     }
 
@@ -105,6 +109,7 @@ final class TargetWorker: BackgroundWork {
         site.genesis = loop.configuration.genesisWord
         loop.core.state.targetSite = site
         loop.features.chat.scheduler.names = files.union(readable)
+        loop.features.chat.scheduler.forbidden = Set(site.forbidden)
         // Sinks of the other kinds have their secrets only in files.
         loop.features.sinks.desk.names = files.union(
             readable.filter { directory.sink($0)?.sink?.kind.hasSecretURL ?? true })
@@ -143,6 +148,9 @@ final class TargetWorker: BackgroundWork {
             inbox.put { loop, now in
                 let outcome = TargetOutcome(name: target.name, error: error)
                 loop.features.targets.report(outcome, loop)
+                if error == nil, loop.core.state.directory?.mail.keepsNotices == true {
+                    loop.cluster.report([MailReport.targetTested(target.name)])
+                }
                 loop.features.targets.finishedTests.append(
                     FinishedTest(
                         exchange: exchange, status: status, outcome: outcome,
@@ -154,7 +162,7 @@ final class TargetWorker: BackgroundWork {
         let (cluster, console) = (loop.core.state.clusterName, loop.core.state.settings.consoleURL)
         let mail = Self.testMessage(to: target, at: GatewayServer.wall)
         do throws(SystemError) {
-            let thread = try Thread.start(name: "target-test") {
+            let thread = try Thread.start(name: "target-test") { [origin] in
                 let outcome = client.post(to: target.name, kind: target.kind) { secret in
                     ChatEncoder.request(
                         [mail], kind: target.kind, secret, cluster: cluster, console: console,
@@ -165,7 +173,7 @@ final class TargetWorker: BackgroundWork {
                     let judged = ChatEncoder.outcome(
                         response.head, response.body, kind: target.kind, at: GatewayServer.wall)
                     finish(response.head.status, judged.reason)
-                case .failed(let reason): finish(nil, reason)
+                case .failed(let reason): finish(nil, reason + origin)
                 case .withdrawn: finish(nil, "it was not sent")
                 }
             }
