@@ -20,7 +20,7 @@ struct MonitorSchedulerTests {
     private func advance(_ scheduler: inout MonitorScheduler, _ book: MonitorBook, at seconds: Int)
     {
         scheduler.advance(
-            book, MonitorEnvironment(applications: [], zones: .utc), logEnd: .zero, hasLeader: true,
+            book, MonitorEnvironment(applications: [], zones: .utc), logEnd: .zero, takesEvents: true,
             at: Self.moment(seconds))
     }
 
@@ -52,7 +52,7 @@ struct MonitorSchedulerTests {
         func observe(_ seconds: ClosedRange<Int>, hasLeader: Bool = true, isHeld: Bool) {
             for second in seconds {
                 watch.observe(
-                    hasLeader: hasLeader, isHeldByAnother: isHeld, at: Self.moment(second))
+                    takesEvents: hasLeader, isHeldByAnother: isHeld, at: Self.moment(second))
             }
         }
         observe(1...25, isHeld: true)
@@ -63,6 +63,6 @@ struct MonitorSchedulerTests {
         #expect(watch.resumedAt == .absent)
         observe(51...70, hasLeader: false, isHeld: false)
         observe(71...200, isHeld: true)
-        #expect(watch.resumedAt == Self.moment(71).wall)
+        #expect(watch.resumedAt == Self.moment(71).wall && watch.interruptedAt == Self.moment(50).wall)
     }
 }

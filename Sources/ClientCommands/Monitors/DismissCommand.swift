@@ -16,16 +16,18 @@ package enum DismissCommand {
             details: """
                 NAME is the script's whole name. A problem of a later run is shown again; a slowdown
                 stays dismissed for \(Dismissal.slowdownDays) days. An overdue job is no longer watched until it
-                runs again, unless its schedule is stated.
+                runs again, unless its schedule is stated or you give --past-only.
                 """,
             flags: Flag.connection + [
                 .value("problem", "PROBLEM", "only failing, overdue, hung or slower"),
                 .value("host", "HOST", "only the problems on this host"),
             ] + script + [
+                .toggle("past-only", "dismiss only past misses, and report the next one"),
                 .toggle("undo", "show the dismissed problems again"),
                 .toggle("json", "print one JSON object per problem"),
             ],
             examples: [
+                "daybook scripts dismiss backup --past-only",
                 "daybook scripts dismiss 'Old export' --problem overdue",
                 "daybook scripts dismiss 'Old export' --undo",
             ], run: dismiss),
@@ -65,7 +67,8 @@ package enum DismissCommand {
 
         /// Posts the change, and returns its body.
         func post(
-            _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil
+            _ verb: String, host: String?, problem: String? = nil, sequence: UInt64? = nil,
+            isPastOnly: Bool = false
         ) throws -> String {
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
@@ -75,6 +78,7 @@ package enum DismissCommand {
             if let host { object.member("host_name", host, to: &body) }
             if let problem { object.member("problem", problem, to: &body) }
             if let sequence { object.member("sequence", sequence, to: &body) }
+            if isPastOnly { object.member("past_only", true, to: &body) }
             object.close(to: &body)
             _ = try requests.client.answer(to: IdempotentRequest.post("/v1/scripts/\(verb)", body))
             return String(decoding: body, as: UTF8.self)
@@ -122,19 +126,22 @@ package enum DismissCommand {
     ) throws {
         let (page, isUndo): (JSONAnswer, Bool) = (script.page, arguments.isSet("undo"))
         let problem: String = page.text("problem", detail)
+        let isPastOnly = arguments.isSet("past-only") && !isUndo && problem == "overdue"
         let body: String =
             isRetired
             ? try script.post("unretire", host: host)
             : try script.post(
                 isUndo ? "undismiss" : "dismiss", host: host, problem: problem,
-                sequence: isUndo ? nil : UInt64(page.text("sequence", detail)))
+                sequence: isUndo ? nil : UInt64(page.text("sequence", detail)),
+                isPastOnly: isPastOnly)
         let endsWatch: Bool =
-            !isUndo && ["observed", "loose"].contains(page.text("expectation", detail))
+            !isUndo && !isPastOnly
+            && ["observed", "loose"].contains(page.text("expectation", detail))
         let line: String =
             "\(isUndo ? "no longer dismissed" : "dismissed"): \(problem), \(script.name(on: host))"
             + (endsWatch
                 ? ". It is no longer watched until it runs again, unless a monitor states its schedule."
-                : "")
+                : isPastOnly ? ". The next missed run is reported." : "")
         StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
     }
 

@@ -13,6 +13,8 @@ enum StateSection: UInt8 {
     case coverage = 63
     case erasureOwners = 75
     case quietTimes = 105
+    case unjudgedPeriods = 160
+    case pastDismissals = 161
     case monitorsWithoutRoom = 70
     case dismissalApplications = 71
     case lastUses = 80

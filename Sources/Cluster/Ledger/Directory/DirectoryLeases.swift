@@ -62,6 +62,9 @@ extension Directory {
     mutating func note(_ change: LeaseChange, at time: Timestamp) {
         guard let record = lease(of: change.subject) else { return }
         store(record.applying(change, at: time))
+        if change.subject == .monitors, record.until != .absent, monitors.holder == nil {
+            monitors.unjudged.noteEvaluation(at: time)
+        }
     }
 }
 

@@ -11,7 +11,7 @@ package struct MonitorRow: Equatable, Identifiable, Sendable {
     package let id: UInt64
     package internal(set) var definition: MonitorDefinition
     package let createdAt: Timestamp
-    /// When its rule was last changed. No run is expected before that.
+    /// When its rule was last changed.
     package internal(set) var changedAt: Timestamp
     /// Due times until then have been compared with its runs.
     package internal(set) var checkedThrough: Timestamp
@@ -58,6 +58,7 @@ package struct MonitorBook: Equatable, Sendable {
     package internal(set) var incidents: IncidentTable = .init()
     package internal(set) var dismissals: [DismissalKey: Dismissal] = [:]
     package internal(set) var quietTimes: QuietTimeTable = .init()
+    package internal(set) var unjudged: PeriodTable = .init()
     /// The monitors whose targets were told of the present lack of room for incidents.
     package internal(set) var withoutRoom: Set<UInt64> = []
     /// Counts the commands and reports that were applied.
@@ -139,15 +140,19 @@ package struct MonitorBook: Equatable, Sendable {
         case .update(let definition): update(definition, at: time, &notices)
         case .delete(let name): delete(at: time, &notices) { $0.name == name }
         case .mute(let name, let until):
-            if let offset = offset(of: name) { monitors[offset].mutedUntil = until }
+            guard let offset = offset(of: name) else { break }
+            monitors[offset].mutedUntil = until
+            unjudged.mute(monitors[offset].id, until: until, at: time)
         case .addQuietTime(let name, let quiet):
             if let row = monitor(named: name) { quietTimes.add(quiet, monitor: row.id, at: time) }
-        case .removeQuietTime(_, let id): quietTimes.remove { $0.id == id }
+        case .removeQuietTime(_, let id): unjudged.keep(quietTimes.remove { $0.id == id }, at: time)
         case .unmute(let name, let ids):
             guard let offset = offset(of: name) else { break }
             let (monitor, ended) = (monitors[offset].id, Set(ids))
             monitors[offset].mutedUntil = nil
-            quietTimes.remove { $0.monitor == monitor && ended.contains($0.id) }
+            unjudged.mute(monitor, until: nil, at: time)
+            unjudged.keep(
+                quietTimes.remove { $0.monitor == monitor && ended.contains($0.id) }, at: time)
         case .test(let name):
             if let row = monitor(named: name) { notices.add(.test, about: row, at: time) }
         case .dismiss(let dismissal): add(dismissal, at: time)
@@ -181,6 +186,7 @@ package struct MonitorBook: Equatable, Sendable {
             }
         }
         if monitors[offset].definition.rule != definition.rule {
+            unjudged.noteChange(of: row, to: definition.rule)
             (monitors[offset].changedAt, monitors[offset].checkedThrough) = (time, time)
             monitors[offset].coverage = nil
         }
@@ -200,7 +206,10 @@ package struct MonitorBook: Equatable, Sendable {
             }
         }
         monitors.removeAll { ids.contains($0.id) }
-        for id in ids { namesByID[id] = nil }
+        for id in ids {
+            namesByID[id] = nil
+            unjudged.remove(id)
+        }
         withoutRoom.subtract(ids)
         quietTimes.remove { ids.contains($0.monitor) }
         endLackOfRoom()
@@ -255,6 +264,7 @@ package struct MonitorBook: Equatable, Sendable {
         guard isNews(report) else { return ([], false) }
         revision += 1
         position = max(position ?? .zero, report.position)
+        unjudged.noteEvaluation(at: time)
         var notices = NoticeBatch()
         var warnings: [MailOrder] = []
         var isFull: Bool = false
@@ -291,7 +301,11 @@ package struct MonitorBook: Equatable, Sendable {
                 warning.add(.noRoom, about: row, at: time)
                 warnings += warning.orders
             case .hold, .tellEnds, .name: break
-            case .quietTimeOver(let id): quietTimes.remove { $0.id == id }
+            case .quietTimeOver(let id): unjudged.keep(quietTimes.remove { $0.id == id }, at: time)
+            case .keepPeriods: unjudged.switchOn(monitors, at: time)
+            case .unjudged(let id, let period):
+                guard id == PeriodTable.allMonitors || namesByID[id] != nil else { continue }
+                unjudged.add(period, monitor: id)
             }
         }
         endLackOfRoom()
@@ -328,6 +342,7 @@ package struct MonitorBook: Equatable, Sendable {
             monitors[offset].changedAt = min(monitors[offset].changedAt, time)
             monitors[offset].checkedThrough = min(monitors[offset].checkedThrough, time)
         }
+        unjudged.rewind(monitors, to: time)
         incidents.rewind(to: end, at: time)
         for case .incidents(let notice) in unsent.map(\.order.subject) {
             for item in notice.allItems where item.news == .opened {

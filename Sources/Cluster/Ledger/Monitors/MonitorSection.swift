@@ -32,6 +32,10 @@ extension MonitorBook {
         for dismissal in sorted { dismissal.append(to: &bytes) }
         appendRoom(sorted, to: &bytes)
         quietTimes.appendSection(to: &bytes)
+        unjudged.appendSection(to: &bytes)
+        if sorted.contains(where: \.isPastOnly) {
+            bytes += [StateSection.pastDismissals.rawValue] + sorted.map { $0.isPastOnly ? 1 : 0 }
+        }
         guard monitors.contains(where: { $0.coverage != nil }) else { return }
         bytes.append(Self.coverageTag)
         for row in monitors {
@@ -63,6 +67,11 @@ extension MonitorBook {
         var sorted = try cursor.list(bytes, Dismissal.init)
         try readRoom(&sorted, &cursor, bytes)
         try quietTimes.readSection(&cursor, bytes)
+        try unjudged.readSection(&cursor, bytes)
+        if cursor.remaining > 0, bytes[cursor.offset] == StateSection.pastDismissals.rawValue {
+            _ = try cursor.take(1)
+            for offset in sorted.indices { sorted[offset].isPastOnly = try cursor.flag(bytes) }
+        }
         for dismissal in sorted {
             dismissals[DismissalKey(script: dismissal.script, problem: dismissal.problem)] =
                 dismissal

@@ -8,6 +8,17 @@ package struct QuietTimeRow: Equatable, Identifiable, Sendable {
     /// The log's time.
     package let createdAt: Timestamp
     package let time: QuietTime
+
+    /// A quiet time excuses nothing from before it was added.
+    package var period: UnjudgedPeriod {
+        var period = UnjudgedPeriod(
+            .quiet, from: max(createdAt, time.from ?? .absent),
+            until: time.until ?? Timestamp(microseconds: .max))
+        period.host = NameHash.of(time.hostName) ?? 0
+        period.script = NameHash.of(time.scriptName) ?? 0
+        period.repetition = time.repetition
+        return period
+    }
 }
 
 /// The quiet times of all monitors. One that is over stays until a report says so.
@@ -28,8 +39,11 @@ package struct QuietTimeTable: Equatable, Sendable {
         rows.append(QuietTimeRow(id: count, monitor: monitor, createdAt: now, time: time))
     }
 
-    mutating func remove(where isGone: (QuietTimeRow) -> Bool) {
-        if rows.contains(where: isGone) { rows.removeAll(where: isGone) }
+    @discardableResult
+    mutating func remove(where isGone: (QuietTimeRow) -> Bool) -> [QuietTimeRow] {
+        let gone = rows.filter(isGone)
+        if !gone.isEmpty { rows.removeAll(where: isGone) }
+        return gone
     }
 
     /// The section exists only after the first quiet time.

@@ -157,7 +157,7 @@ extension ReplicatedLog {
         case .monitor(.dismiss(let dismissal)) where dismissal.through >= ledger.nextSequence:
             return .refused
         case .monitor(.dismiss(let dismissal)) where dismissal.application != nil:
-            return ledger.rules.version < .v5 ? .refused : nil
+            return ledger.rules.version < (dismissal.isPastOnly ? .v6 : .v5) ? .refused : nil
         case .monitor(.addQuietTime), .monitor(.removeQuietTime), .monitor(.unmute):
             return ledger.rules.version < .v5 ? .refused : nil
         case _ where change.needsFifthRules && ledger.rules.version < .v5: return .refused

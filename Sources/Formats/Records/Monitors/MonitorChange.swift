@@ -14,6 +14,8 @@ package struct Dismissal: Equatable, Sendable {
     package var dismissedAt: Timestamp = .absent
     /// The script's, or empty if it has none. From `LogRules.v5` on, and stored apart from the rest.
     package var application: String?
+    /// Whether a learned schedule stays watched after its misses are dismissed. From `LogRules.v6` on.
+    package var isPastOnly: Bool = false
 
     package init(script: UInt64, problem: ScriptProblem, through: Sequence) {
         self.script = script
@@ -72,9 +74,10 @@ package enum MonitorChange: Equatable, Sendable {
         case 5: self = .test(name: try cursor.text(bytes))
         case 6: self = .dismiss(try Dismissal(&cursor, bytes))
         case 7: self = .undismiss(script: try cursor.integer(bytes), try cursor.enumeration(bytes))
-        case 70:
+        case let kind where kind == 70 || kind == 160:
             var dismissal = try Dismissal(&cursor, bytes)
             dismissal.application = try cursor.text(bytes)
+            dismissal.isPastOnly = kind == 160
             self = .dismiss(dismissal)
         case 105: self = .addQuietTime(name: try cursor.text(bytes), try QuietTime(&cursor, bytes))
         case 106:
@@ -106,7 +109,7 @@ package enum MonitorChange: Equatable, Sendable {
             bytes.append(5)
             bytes.append(counted: name)
         case .dismiss(let dismissal):
-            bytes.append(dismissal.application == nil ? 6 : 70)
+            bytes.append(dismissal.application == nil ? 6 : dismissal.isPastOnly ? 160 : 70)
             dismissal.append(to: &bytes)
             if let application = dismissal.application { bytes.append(counted: application) }
         case .undismiss(let script, let problem):

@@ -48,13 +48,17 @@ package struct MonitorReport: Equatable, Sendable {
         case tellEnds
         /// This report announces the incident with that run in place of its own. From `LogRules.v5` on.
         case name(IncidentKey, run: Sequence?)
+        /// The book keeps unjudged periods from now on. From `LogRules.v6` on, like the next.
+        case keepPeriods
+        /// The monitor 0 stands for all.
+        case unjudged(monitor: UInt64, UnjudgedPeriod)
 
         /// The incident that it opens.
         package var openedKey: IncidentKey? {
             switch self {
             case .open(let key, _), .openInReserve(let key, _): key
             case .close, .announce, .checked, .coverage, .noRoom, .hold, .quietTimeOver, .tellEnds,
-                .name:
+                .name, .keepPeriods, .unjudged:
                 nil
             }
         }
@@ -63,6 +67,7 @@ package struct MonitorReport: Equatable, Sendable {
             switch self {
             case .open, .close, .announce, .checked: .v4
             case .coverage, .openInReserve, .noRoom, .hold, .quietTimeOver, .tellEnds, .name: .v5
+            case .keepPeriods, .unjudged: .v6
             }
         }
     }
@@ -120,6 +125,9 @@ package struct MonitorReport: Equatable, Sendable {
         case 107: return .tellEnds
         case 108:
             return .name(try IncidentKey(&cursor, bytes), run: try cursor.optionalSequence(bytes))
+        case 160: return .keepPeriods
+        case 161:
+            return .unjudged(monitor: try cursor.integer(bytes), try UnjudgedPeriod(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
     }
@@ -163,6 +171,11 @@ package struct MonitorReport: Equatable, Sendable {
             case .quietTimeOver(let id):
                 bytes.append(106)
                 bytes.append(littleEndian: id)
+            case .keepPeriods: bytes.append(160)
+            case .unjudged(let monitor, let period):
+                bytes.append(161)
+                bytes.append(littleEndian: monitor)
+                period.append(to: &bytes)
             case .tellEnds: bytes.append(107)
             case .name(let key, let run):
                 bytes.append(108)

@@ -17,6 +17,18 @@ package struct QuietTime: Equatable, Sendable {
             self.zone = zone
             self.seconds = seconds
         }
+
+        init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
+            cron = try cursor.text(bytes)
+            zone = try cursor.text(bytes)
+            seconds = try cursor.integer(bytes)
+        }
+
+        func append(to bytes: inout [UInt8]) {
+            bytes.append(counted: cron)
+            bytes.append(counted: zone)
+            bytes.append(littleEndian: seconds)
+        }
     }
 
     /// Compared byte for byte, like `scriptName`; empty for all.
@@ -35,10 +47,7 @@ package struct QuietTime: Equatable, Sendable {
         scriptName = try cursor.text(bytes)
         from = try cursor.optionalTime(bytes)
         until = try cursor.optionalTime(bytes)
-        guard try cursor.flag(bytes) else { return }
-        repetition = Repetition(
-            cron: try cursor.text(bytes), zone: try cursor.text(bytes),
-            seconds: try cursor.integer(bytes))
+        if try cursor.flag(bytes) { repetition = try Repetition(&cursor, bytes) }
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -47,10 +56,7 @@ package struct QuietTime: Equatable, Sendable {
         bytes.append(optional: from)
         bytes.append(optional: until)
         bytes.append(repetition == nil ? 0 : 1)
-        guard let repetition else { return }
-        bytes.append(counted: repetition.cron)
-        bytes.append(counted: repetition.zone)
-        bytes.append(littleEndian: repetition.seconds)
+        repetition?.append(to: &bytes)
     }
 
     package func isOver(at time: Timestamp) -> Bool { until.map { $0 <= time } ?? false }

@@ -54,8 +54,9 @@ export function findings(scripts, member, only = "") {
  * @param {Row} script @param {Row[]} details
  */
 export async function dismissDetails(script, details) {
-  for (const { problem, sequence, scope, host_name: host } of details) {
-    await ask("/v1/scripts/dismiss", { body: { ...identity(script), problem, sequence, host_name: scope === "host" ? host : undefined } });
+  for (const { problem, sequence, scope, expectation, host_name: host } of details) {
+    const pastOnly = (problem === "overdue" && expectation !== "stated") || undefined;
+    await ask("/v1/scripts/dismiss", { body: { ...identity(script), problem, sequence, past_only: pastOnly, host_name: scope === "host" ? host : undefined } });
   }
 }
 
@@ -64,8 +65,6 @@ export async function dismissDetails(script, details) {
  * @param {Row[]} details of one problem
  */
 export function dismissalEffect(details) {
-  const retired = details.filter(({ expectation }) => ["observed", "loose"].includes(expectation)).map((detail) => detail.host_name);
-  if (retired.length) return `Daybook stops reporting missed runs of this script on ${new Intl.ListFormat("en-GB").format(retired)} until it runs there again. A monitor in which you typed the expected times yourself still sends alerts.`;
   const [{ problem }] = details;
   return problem === "slower" ? "The problem stays hidden for 28 days." : problem === "overdue" ? "The problem is shown again if another run is missed." : "The problem is shown again if it happens in a later run.";
 }
@@ -128,7 +127,20 @@ export class ProblemList {
     const undo = make("button", { onclick: () => this.#undo(finding) }, "Undo");
     this.undoBanner.replaceChildren(make("span", null, "Dismissed for everybody: ", make("bdi", null, describe(finding)), ". ",
       dismissalEffect(finding.details), finding.details.length >= DETAILS_OF_SERVER && ` Only the newest ${DETAILS_OF_SERVER} were dismissed.`), undo);
+    if (finding.problem === "overdue") undo.before(make("button", { onclick: () => this.#retire(finding) }, "Stop watching"));
     this.undoBanner.hidden = false;
+    undo.focus();
+    await this.#reload();
+  }
+
+  /** @param {Finding} finding a missed run that has just been dismissed */
+  async #retire(finding) {
+    const { script, details } = finding;
+    for (const { host_name: host } of details) await ask("/v1/scripts/retire", { body: { ...identity(script), host_name: host } });
+    const both = [...details.map((detail) => ({ ...detail, scope: "retirement" })), ...details];
+    const undo = make("button", { onclick: () => this.#undo({ ...finding, details: both }) }, "Undo");
+    const hosts = new Intl.ListFormat("en-GB").format(details.map((detail) => detail.host_name));
+    this.undoBanner.replaceChildren(make("span", null, "Daybook no longer watches ", make("bdi", null, script.script_name), " on ", make("bdi", null, hosts), " until it runs there again."), undo);
     undo.focus();
     await this.#reload();
   }

@@ -86,6 +86,8 @@ struct IncidentText: Sendable {
             return "Ended by a good run on \(otherHost ?? ""): \(headline)"
         case .recovered where item.news == .passed: return "\(headline), and has recovered"
         case .recovered: return "Recovered: \(recoveredName)"
+        case .dismissed where context.endedWatches.contains(incident.id):
+            return "Dismissed, and no longer watched: \(headline)"
         case .dismissed: return "Dismissed: \(headline)"
         case .withdrawn: return "Withdrawn: \(headline)"
         case .monitorChanged: return "Monitor changed: \(headline)"
@@ -180,7 +182,8 @@ struct IncidentText: Sendable {
             item.news.isOfMonitor
             ? [("What", whatOfMonitor), ("Monitor", monitor.isEmpty ? nil : monitor)]
             : [
-                ("What", what + fullDisks), since, ("Last run", lastRun), ("Schedule", schedule),
+                ("What", what + fullDisks + outage), since, ("Last run", lastRun),
+                ("Schedule", schedule),
                 ("Ended", ended), ("Where", location), ("Usual", usual),
                 ("Failure", failure),
                 ("Notes", notes), ("Monitor", "\(monitor), incident \(incident.id)"),
@@ -203,6 +206,22 @@ struct IncidentText: Sendable {
         let isMissing = item.news == .opened && (problem == .overdue || problem == .hung)
         return context.areDisksFull && isMissing && !endsWatch
             ? " Daybook's own disks are full, and it refuses events." : ""
+    }
+
+    /// A warning if the event that is missing was due during an outage; otherwise empty.
+    private var outage: String {
+        let facts = incident.cause
+        guard let start = problem == .hung ? cause?.run.startedAt : facts.dueAt else { return "" }
+        let end =
+            problem == .hung
+            ? start.advanced(byMicroseconds: Int(clamping: facts.limitMicroseconds))
+            : incident.openedAt
+        guard let period = context.unjudged?.outage(from: start, through: end),
+            let from = time(period.from), let until = time(period.until)
+        else { return "" }
+        return
+            " Daybook was not listening for some or all of the time from \(from) to \(until), so "
+            + (problem == .hung ? "the run may have ended." : "the job may have run.")
     }
 
     private var what: String {
@@ -277,6 +296,8 @@ struct IncidentText: Sendable {
             case (.recovered, .overdue): "A run has ended well."
             case (.recovered, .hung): "The run, or a later one, has ended well."
             case (.recovered, .slower): "The script is quicker again."
+            case (.dismissed, _) where context.endedWatches.contains(incident.id):
+                "Somebody ended the watch. No missed run is reported until the job runs again."
             case (.dismissed, _): "Somebody dismissed it. The script may still have the problem."
             case (.withdrawn, _):
                 "Its runs were removed, or no longer show the problem. No recovery was seen."

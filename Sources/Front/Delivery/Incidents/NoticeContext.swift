@@ -21,6 +21,9 @@ package struct NoticeContext: Sendable {
     private(set) var monitors: [UInt64: MonitorRow] = [:]
     /// Incidents of the notices that are no longer open.
     private(set) var closedIncidents: Set<UInt64> = []
+    /// Incidents whose dismissal has ended the watch of their job.
+    private(set) var endedWatches: Set<UInt64> = []
+    private(set) var unjudged: PeriodTable?
     /// By application. One whose zone this machine does not know is missing.
     private var zones: [String: Zone] = [:]
     private var cronZones: [UInt64: Zone] = [:]
@@ -33,9 +36,15 @@ package struct NoticeContext: Sendable {
     package mutating func add(
         from directory: Directory, zones known: TimeZones, for mails: [OwedMail]
     ) {
+        unjudged = directory.monitors.unjudged
         for item in mails.flatMap({ $0.notice?.items ?? [] }) {
             let incident: Incident = item.incident
             monitors[incident.key.monitor] = directory.monitors.monitor(incident.key.monitor)
+            if let run = incident.cause.run.flatMap({ runs[$0] }),
+                directory.monitors.hasEndedWatch(incident, of: run)
+            {
+                endedWatches.insert(incident.id)
+            }
             if directory.monitors.incidents[incident.key]?.id != incident.id {
                 closedIncidents.insert(incident.id)
             }

@@ -48,13 +48,14 @@ package struct MonitorScheduler: Sendable {
 
     /// `logEnd`: the end of the log, or less.
     package mutating func advance(
-        _ book: MonitorBook, _ environment: MonitorEnvironment, logEnd: Sequence, hasLeader: Bool,
+        _ book: MonitorBook, _ environment: MonitorEnvironment, logEnd: Sequence, takesEvents: Bool,
         at moment: Moment
     ) {
         let record: LeaseRecord = book.leaseRecord
         let isHeld: Bool = record.until != .absent
         outages.observe(
-            hasLeader: hasLeader, isHeldByAnother: isHeld && record.holder != gateway, at: moment)
+            takesEvents: takesEvents, isHeldByAnother: isHeld && record.holder != gateway,
+            at: moment)
         var current: Lease = lease ?? Lease(holder: gateway, record: record, now: moment.now)
         let transition: Lease.Transition = current.observe(record, now: moment.now)
         defer { lease = current }
@@ -68,7 +69,8 @@ package struct MonitorScheduler: Sendable {
             engine = MonitorEngine(book, environment, logEnd: logEnd, now: moment.now)
         }
         engine?.update(environment)
-        engine?.advance(book, resumedAt: outages.resumedAt, at: moment)
+        engine?.advance(
+            book, interruptedAt: outages.interruptedAt, resumedAt: outages.resumedAt, at: moment)
         takeOutput(maySend: current.isValid(now: moment.now))
         let next: Instant = current.nextRequest(now: moment.now)
         deadline = min(next, engine?.deadline(now: moment.now) ?? next)

@@ -10,18 +10,20 @@ struct OutageWatch: Sendable {
 
     /// When the last outage ended.
     private(set) var resumedAt: Timestamp = .absent
-    private var heardAt: Instant?
+    /// When it began; nil if that was before this gateway started.
+    private(set) var interruptedAt: Timestamp?
+    private var heardAt: Moment?
     /// Since when another gateway has held the lease.
     private var foreignSince: Instant?
     private var isOwnStart: Bool = false
 
-    /// Call it at least every few seconds.
-    mutating func observe(hasLeader: Bool, isHeldByAnother: Bool, at moment: Moment) {
-        guard hasLeader else { return }
-        if heardAt.map({ moment.now.nanoseconds(since: $0) > Self.outageNanoseconds }) ?? true {
-            (resumedAt, isOwnStart) = (moment.wall, heardAt == nil)
+    /// Call it at least every few seconds. `takesEvents`: the cluster has a leader, and room on its disks.
+    mutating func observe(takesEvents: Bool, isHeldByAnother: Bool, at moment: Moment) {
+        guard takesEvents else { return }
+        if heardAt.map({ moment.now.nanoseconds(since: $0.now) > Self.outageNanoseconds }) ?? true {
+            (interruptedAt, resumedAt, isOwnStart) = (heardAt?.wall, moment.wall, heardAt == nil)
         }
-        heardAt = moment.now
+        heardAt = moment
         foreignSince = isHeldByAnother ? foreignSince ?? moment.now : nil
         guard isOwnStart, let foreignSince,
             moment.now.nanoseconds(since: foreignSince) > LeaseTerm.mailNanoseconds

@@ -33,8 +33,10 @@ struct IncidentRules {
     }
 
     /// An event that is posted late is often followed by the next one: a stop, or a later run.
-    private static let followUp: Int = 30 * MonitorPeriod.second
-    /// Good runs in a row that end the incident of a job that keeps failing and recovering.
+    static let followUp: Int = 30 * MonitorPeriod.second
+    /// A job that fails again within this time flaps. Its incident ends so long after its last failure, or
+    /// sooner with `steadyRuns` good runs in a row.
+    private static let steadyTime: Int = MonitorPeriod.hour
     private static let steadyRuns: Int = 3
 
     let job: JobState
@@ -48,7 +50,7 @@ struct IncidentRules {
     private var rule: MonitorRule { moment.plan.rule }
 
     func isOfOldRule(_ incident: IncidentJournal.Entry) -> Bool {
-        !isSettled && incident.isOlder(than: criteria.since)
+        !isSettled && incident.isOlder(than: criteria.watch.changedAt)
     }
 
     // MARK: Opening
@@ -57,13 +59,15 @@ struct IncidentRules {
         guard job.failures.count >= Int(rule.failures), let newest = job.newestFailure,
             !criteria.isDismissed(.failing, newest),
             let news = job.failures.first(where: {
-                moment.isReportable($0) && !criteria.isDismissed(.failing, $0)
+                moment.isReportable($0, brokenAt: $0.knownAt) && !criteria.isDismissed(.failing, $0)
             })
         else { return nil }
         let first = job.failures.first { rule.grouping == .whole || $0.host == news.host }
         var cause = IncidentCause(run: first?.sequence)
         cause.count = UInt32(clamping: job.failures.count)
-        return Opening(problem: .failing, cause: cause, host: news.host)
+        return Opening(
+            problem: .failing, cause: cause, host: news.host, beginsAt: .never,
+            opensAt: newest.isBackdated ? moment.endOfImport(news) : .absent)
     }
 
     /// `advancedAt`: when the run that started last was recorded.
@@ -73,10 +77,7 @@ struct IncidentRules {
         else { return nil }
         let last: TrackedRun? = job.expected?.lastRun
         if moment.plan.statedSchedule == nil {
-            // A history may have been imported, and just end there.
-            if moment.now > overdueAt.advanced(byMicroseconds: MonitorPeriod.retirement) {
-                return nil
-            }
+            if let last, criteria.watch.isHistory(last, brokenAt: overdueAt) { return nil }
             let isLearned: Bool = missed.schedule.expectation != .stated
             if isLearned, missed.first <= last?.suppressedAt ?? .absent { return nil }
         }
@@ -85,7 +86,9 @@ struct IncidentRules {
         let pause: Int = min(missed.schedule.grace, Self.followUp)
         return Opening(
             problem: .overdue, cause: cause, host: host, beginsAt: overdueAt,
-            opensAt: max(overdueAt, advancedAt.advanced(byMicroseconds: pause), moment.endOfOutage))
+            opensAt: max(
+                overdueAt, advancedAt.advanced(byMicroseconds: pause), moment.endOfOutage,
+                moment.endOfImport(last)))
     }
 
     var hung: Opening? {
@@ -97,6 +100,7 @@ struct IncidentRules {
                 let pause: Int = min(Int(clamping: open.limit), Self.followUp)
                 let opensAt: Timestamp = max(
                     open.deadline, recordedAt.advanced(byMicroseconds: pause),
+                    moment.endOfImport(open.run),
                     recordedAt < moment.time.resumedAt ? moment.endOfOutage : .absent)
                 return Opening(
                     problem: .hung, cause: cause, host: open.run.host, beginsAt: open.deadline,
@@ -104,16 +108,14 @@ struct IncidentRules {
             }.min { max($0.opensAt, moment.now) < max($1.opensAt, moment.now) }
     }
 
-    /// False for an imported run.
     private func isReportable(_ open: JobState.OpenRun) -> Bool {
-        open.run.suppressedAt == nil
-            && open.run.recordedAt <= open.deadline.advanced(byMicroseconds: MonitorPeriod.recent)
+        moment.isReportable(open.run, brokenAt: open.deadline)
     }
 
     /// `wasHung`: the job had an incident about a hanging run until now.
     func slower(wasHung: Bool) -> Opening? {
         let isFirstLook: Bool = !isSettled && moment.isNew
-        if let last = tooLong, moment.isReportable(last), !criteria.isDismissed(.slower, last) {
+        if let last = tooLong, moment.isRecent(last), !criteria.isDismissed(.slower, last) {
             let isKnown: Bool =
                 change?.earlier.map {
                     $0.counted.hasStopped || wasHung || criteria.isDismissed(.hung, $0)
@@ -125,7 +127,7 @@ struct IncidentRules {
             }
         }
         guard let trend, let last = job.runs.lastStopped, !criteria.isDismissed(.slower, last),
-            isFirstLook || moment.isReportable(last)
+            isFirstLook || moment.isRecent(last)
         else { return nil }
         return Opening(
             problem: .slower, cause: trend, host: rule.grouping == .host ? last.host : nil)
@@ -151,8 +153,7 @@ struct IncidentRules {
         case .slower where cause.recentMicroseconds == 0: runs = [tooLong].compactMap { $0 }
         case .overdue, .slower:
             // No single run is at fault, so it is whoever took part in the job's last day.
-            let since = job.runs.newest?.start.advanced(byMicroseconds: -MonitorPeriod.day)
-            runs = (job.runs.results + job.runs.open).filter { $0.start > since ?? .never }
+            runs = job.runs.ofLastDay
         }
         return RunOrigins(runs.map { ($0.origin, $0.sequence) }, uniquingKeysWith: min)
     }
@@ -181,12 +182,18 @@ struct IncidentRules {
             return .over(by: change.flatMap { $0.run.counted.isFailed ? nil : $0.run })
         }
         if criteria.isDismissed(.failing, failure) { return .dismissed }
-        return moment.now < failure.end.advanced(byMicroseconds: MonitorPeriod.retirement)
-            ? .stays : .over(by: job.runs.lastSuccess)
+        return steadyAt == nil ? .over(by: job.runs.lastSuccess) : .stays
+    }
+
+    /// When the incident of a job that flaps will end; nil if that time is not ahead.
+    var steadyAt: Timestamp? {
+        guard job.failures.isEmpty, let failure = lastFailureOfUnsteadyJob else { return nil }
+        let end = failure.end.advanced(byMicroseconds: Self.steadyTime)
+        return moment.now < end ? end : nil
     }
 
     /// Set if fewer than `steadyRuns` good runs have followed each of the job's last two streaks of
-    /// failures, which lie within a week.
+    /// failures, which lie within `steadyTime`.
     private var lastFailureOfUnsteadyJob: TrackedRun? {
         var rest = job.runs.results.filter { !$0.counted.isFailed || job.owns($0.host) }[...]
         func take(failed: Bool) -> ArraySlice<TrackedRun> {
@@ -198,7 +205,7 @@ struct IncidentRules {
         let (between, earlier) = (take(failed: false), take(failed: true))
         guard max(good.count, between.count) < Self.steadyRuns, earlier.count >= Int(rule.failures),
             let first = streak.first, let before = earlier.last,
-            before.start.microseconds(until: first.start) <= MonitorPeriod.retirement
+            before.start.microseconds(until: first.start) < Self.steadyTime
         else { return nil }
         return streak.last
     }
@@ -211,20 +218,25 @@ struct IncidentRules {
                 return .dismissed
             }
             if var missed = expected.missed {
-                if missed.first <= dueAt, !isOfOldRule(incident) { return .stays }
-                missed.count(upTo: Int(rule.misses), now: now)
+                // A period that came to be known later takes no reported miss back.
+                let isSameRun = expected.lastRun?.sequence == incident.cause.run
+                let first = isSameRun ? expected.all.first : missed.first
+                if first <= dueAt, !isOfOldRule(incident) { return .stays }
+                missed.count(
+                    upTo: Int(rule.misses), now: now,
+                    excusing: UnjudgedPeriods(of: job.runs, criteria))
                 if missed.deadline.map({ $0 <= now }) == true { return .stays }
             }
         }
         // A further revision of a run that had ended, or of the last one before the miss, is no new run.
         if let change,
             change.earlier.map({ !$0.hasResult && $0.sequence != incident.cause.run })
-                ?? true, change.run.hasResult || !job.runs.usuallyStops
+                ?? true, change.run.hasResult || !job.runs.reportsEnds
         {
             return .over(by: change.run)
         }
         // Only the result of the late run tells whether the job works.
-        guard let newest = job.runs.newest, !newest.hasResult, job.runs.usuallyStops,
+        guard let newest = job.runs.newest, !newest.hasResult, job.runs.reportsEnds,
             newest.sequence != incident.cause.run, !isOfOldRule(incident)
         else { return .over(by: nil) }
         return criteria.isDismissed(.overdue, newest) ? .dismissed : .stays
@@ -233,11 +245,13 @@ struct IncidentRules {
     /// The run that opened the incident keeps the limit of then, whatever is learned meanwhile.
     private func reviewHung(_ incident: IncidentJournal.Entry, now: Timestamp) -> Verdict {
         var hanging: [JobState.OpenRun] = job.open.filter { $0.deadline <= now }
-        // A new job can turn out to send no stops.
-        let mayStop: Bool =
-            rule.maxDurationSeconds > 0 || job.runs.usuallyStops || !job.runs.results.isEmpty
-        if mayStop, !incident.isOlder(than: criteria.since),
-            let run = job.runs.open.first(where: { $0.sequence == incident.cause.run })
+        // A new job can turn out to send no stops. One whose stops have left the history still needs them.
+        let hasLostStops = incident.cause.usualMicroseconds > 0 && !job.runs.reportsEnds
+        let mayStop = rule.maxDurationSeconds > 0 || job.runs.reportsEnds
+        let keepsLimit = mayStop && !incident.isOlder(than: criteria.watch.changedAt)
+        for run in job.runs.open
+        where keepsLimit && run.sequence == incident.cause.run
+            || hasLostStops && moment.plan.learnsLimits && !run.hasResult
         {
             let open = JobState.OpenRun(run: run, limit: incident.cause.limitMicroseconds)
             if job.isWatched(open) { hanging.append(open) }

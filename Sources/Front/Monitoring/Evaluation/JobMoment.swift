@@ -27,20 +27,35 @@ struct JobMoment {
     /// Whether the rule has never opened or closed an incident.
     let isNew: Bool
     let time: EvaluationTime
+    /// When the monitor last got a backdated run.
+    let backdatedAt: Timestamp
 
     var now: Timestamp { time.now }
     var plan: MonitorPlan { criteria.plan }
 
     /// Until then clients may post what they could not during the last outage.
     var endOfOutage: Timestamp {
-        time.resumedAt.advanced(byMicroseconds: plan.graceMicroseconds ?? Self.outageWait)
+        time.resumedAt.advanced(
+            byMicroseconds: min(plan.graceMicroseconds ?? .max, Self.outageWait))
     }
 
-    /// Whether its result is worth an incident: it is recent, and was not posted without alerts.
-    func isReportable(_ run: TrackedRun) -> Bool {
-        let known: Timestamp = max(run.end, run.reportedAt ?? .absent)
-        return run.suppressedAt == nil
-            && now <= known.advanced(byMicroseconds: MonitorPeriod.recent)
+    /// False for a run that was posted without alerts, and for history.
+    func isReportable(_ run: TrackedRun, brokenAt time: Timestamp) -> Bool {
+        run.suppressedAt == nil && !criteria.watch.isHistory(run, brokenAt: time)
+    }
+
+    /// Whether its duration is still news.
+    func isRecent(_ run: TrackedRun) -> Bool {
+        run.suppressedAt == nil && run.knownAt.microseconds(until: now) <= MonitorPeriod.recent
+    }
+
+    /// The problem of a backdated run waits until such runs stop coming, or for an hour. So an import gives
+    /// one message, about the jobs that are broken at its end.
+    func endOfImport(_ run: TrackedRun?) -> Timestamp {
+        guard let run, run.isBackdated, backdatedAt != .absent else { return .absent }
+        return min(
+            backdatedAt.advanced(byMicroseconds: IncidentRules.followUp),
+            run.recordedAt.advanced(byMicroseconds: MonitorPeriod.hour))
     }
 
     func key(_ problem: ScriptProblem, _ subject: UInt64) -> IncidentKey {

@@ -188,6 +188,7 @@ struct LiveMonitors: Sendable {
             name: TrackedRun.id(of: bytes.extracting(record.scriptName)),
             recordedAt: item.recordedAt)
         if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
+        run.promisesEnd = run.isOpen && EndingWriter.hasWritten(record, in: bytes)
         run.reportedAt = run.counted.reportedAt(item, in: bytes)
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)

@@ -41,9 +41,12 @@ package struct MonitorEngine: Sendable {
     private var coverageAt: Instant = .zero
     private var faults: MonitorFaults = .init()
     private var reloads: ReloadSchedule
-    /// A command may have changed what is dismissed.
+    /// A command may have changed what is dismissed or excused.
     private var mustJudgeAll: Bool = false
     private var dismissals: [MonitorBook.DismissalKey: Dismissal]
+    private var periods: [UInt64: [UnjudgedPeriod]]
+    private var quietTimes: QuietTimeTable
+    private var recorder: PeriodRecorder
     /// From the beginning of a round of the clock until loaded monitors have joined after it.
     private var isInRound: Bool = false
     private var admittedAt: Instant
@@ -78,6 +81,8 @@ package struct MonitorEngine: Sendable {
         reloads = ReloadSchedule(reflected: logEnd)
         admittedAt = now
         dismissals = book.dismissals
+        (periods, quietTimes) = (book.unjudged.periods, book.quietTimes)
+        recorder = PeriodRecorder(book)
     }
 
     /// Monitors that are not evaluated, because of their rule or their history.
@@ -127,9 +132,15 @@ package struct MonitorEngine: Sendable {
         if hasChanged { reloads.requireReload() }
     }
 
-    /// Does a bounded amount of work. `resumedAt`: when Daybook's own last outage ended.
-    package mutating func advance(_ book: MonitorBook, resumedAt: Timestamp, at moment: Moment) {
-        if self.resumedAt != resumedAt { (self.resumedAt, mustJudgeAll) = (resumedAt, true) }
+    /// Does a bounded amount of work. The times are those of Daybook's own last outage, if they are known.
+    package mutating func advance(
+        _ book: MonitorBook, interruptedAt: Timestamp? = nil, resumedAt: Timestamp,
+        at moment: Moment
+    ) {
+        if self.resumedAt != resumedAt {
+            (self.resumedAt, mustJudgeAll) = (resumedAt, true)
+            recorder.noteOutage(from: interruptedAt, until: resumedAt)
+        }
         observe(book)
         guard !isOutdated else { return }
         journal.hasReserves = environment.rules >= .v5
@@ -154,7 +165,10 @@ package struct MonitorEngine: Sendable {
         switch journal.observe(book) {
         case .ownReport: break
         case .commands:
-            mustJudgeAll = mustJudgeAll || hadChanges || dismissals != book.dismissals
+            mustJudgeAll =
+                mustJudgeAll || hadChanges || dismissals != book.dismissals
+                || periods != book.unjudged.periods || quietTimes != book.quietTimes
+            (periods, quietTimes) = (book.unjudged.periods, book.quietTimes)
             (dismissals, hasRules) = (book.dismissals, false)
         case .foreignReport: isOutdated = true
         }
@@ -213,6 +227,7 @@ package struct MonitorEngine: Sendable {
             } else if let item = follower.current {
                 if apply(item, book, work: &work, at: moment) { follower.step() }
             } else if let time = follower.takeCaughtUpTime() {
+                recorder.noteCaughtUp()
                 let hasRoom: Bool = journal.takeRoom()
                 live.beginJudging(
                     all: mustJudgeAll || hasRoom,
@@ -232,9 +247,12 @@ package struct MonitorEngine: Sendable {
         let bytes: [UInt8] = follower.batch?.bytes ?? []
         guard item.record.resource == .auditEvent else {
             work -= 4
-            reloads.note(item, in: bytes.span, now: moment.now)
+            if reloads.note(item, in: bytes.span, now: moment.now) {
+                recorder.noteRemoval(live, at: item.recordedAt)
+            }
             return true
         }
+        recorder.noteEvent(recordedAt: item.recordedAt)
         // The log's time stands ahead after a leader's clock has jumped.
         let time = EvaluationTime(
             now: min(item.recordedAt, moment.wall), wall: moment.wall, logged: item.recordedAt,
@@ -292,6 +310,8 @@ package struct MonitorEngine: Sendable {
             let isReplaced: Bool = live.states[state.id] != nil
             state.quietThrough = max(row.checkedThrough, isReplaced ? follower.logged : .absent)
             state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
+            state.watch.createdAt = min(row.createdAt, row.changedAt)
+            state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             follower.rewind(to: state.next)
             faults.remove(state.id)
@@ -316,13 +336,14 @@ package struct MonitorEngine: Sendable {
         let isSettled: Bool = hasStarted && journal.queue.isEmpty && follower.cursor >= follower.end
         let announced: [IncidentKey] =
             isSettled ? reminders.take(book, journal, calendar, now: moment.wall) : []
-        let others: [MonitorReport.Transition] =
+        var others: [MonitorReport.Transition] =
             announced.map { .announce($0) } + endsUnderMutes(book)
             + (isSettled
                 ? newCoverage(book, at: moment) + journal.warnings(book, calendar, now: moment.wall)
                     + calendar.overIDs.prefix(IncidentJournal.reportLimit).map {
                         .quietTimeOver(id: $0)
                     } : [])
+        others += recorder.transitions(book, rules: environment.rules)
         let hasNews: Bool = !journal.queue.isEmpty || !others.isEmpty
         let bound: UInt64 = book.position.map { $0.value + Self.unreportedLimit } ?? 0
         guard hasNews || follower.cursor.value >= bound else { return }

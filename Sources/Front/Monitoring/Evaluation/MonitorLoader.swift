@@ -15,6 +15,10 @@ struct LoadedRuns: Sendable {
     /// `TrackedRun.suppressedAt` and `reportedAt` of the runs whose records were read.
     var suppressed: [Sequence: Timestamp] = [:]
     var reported: [Sequence: Timestamp] = [:]
+    /// When those were recorded that had started over a day before.
+    var backdated: [Sequence: Timestamp] = [:]
+    /// The open ones that an `EndingWriter` has sent.
+    var promisingEnds: Set<Sequence> = []
     /// What the runs whose records were read announce.
     var dueTimes: [Sequence: Timestamp] = [:]
     /// False if a limit or damage has cut the histories.
@@ -23,6 +27,12 @@ struct LoadedRuns: Sendable {
     mutating func keepTimes(of run: CountedRun, _ item: SliceRecords.Item, in bytes: Span<UInt8>) {
         if item.record.suppressesAlerts { suppressed[item.sequence] = item.recordedAt }
         reported[item.sequence] = run.reportedAt(item, in: bytes)
+        if run.startedAt < item.recordedAt.daysBefore(1) {
+            backdated[item.sequence] = item.recordedAt
+        }
+        if run.isOpen, EndingWriter.hasWritten(item.record, in: bytes) {
+            promisingEnds.insert(item.sequence)
+        }
     }
 }
 
@@ -85,7 +95,8 @@ struct MonitorLoader: Sendable {
 
     var heldBytes: Int {
         reader.heldBytes + loaded.openRuns.count * 48
-            + (asked.count + loaded.suppressed.count + loaded.reported.count) * 16
+            + (asked.count + loaded.suppressed.count + loaded.reported.count
+                + loaded.backdated.count) * 16
             + loaded.histories.reduce(0) { sum, history in
                 history.hosts.reduce(sum) {
                     $0 + 128 + $1.runs.count * MemoryLayout<CountedRun>.stride

@@ -37,10 +37,10 @@ enum MonitorPeriod {
     static let second: Int = 1_000_000
     static let hour: Int = 3_600 * second
     static let day: Int = 24 * hour
-    /// A run that ended longer ago when it was recorded opens no incident.
+    /// A run that ended longer ago when it was recorded is backdated.
     static let recent: Int = day
-    /// A script that missed its runs longer ago is taken as retired.
-    static let retirement: Int = 7 * day
+    /// A new monitor reports the stored problems that began at most so long before it.
+    static let lookBack: Int = 7 * day
     /// Days of runs from which durations and schedules are learned.
     static let historyDays: Int = HistoryWindow.standardDays
 }
@@ -65,6 +65,7 @@ package final class MonitorPlan: Sendable {
     let failedQuery: QueryExpression?
     /// Its cron expression or interval.
     let statedSchedule: JobSchedule?
+    let zones: TimeZones
     private let selection: CompiledFilter
     private let failure: CompiledFilter?
 
@@ -82,6 +83,7 @@ package final class MonitorPlan: Sendable {
             rule.schedule, defaultZone: conventions.timeZone, environment.zones)
         if rule.graceSeconds > 0 { schedule?.grace = Int(rule.graceSeconds) * MonitorPeriod.second }
         statedSchedule = schedule
+        zones = environment.zones
         self.rule = rule
         self.filter = filter
         self.query = query

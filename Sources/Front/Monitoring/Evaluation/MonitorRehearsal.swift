@@ -246,7 +246,8 @@ package struct MonitorRehearsal: Sendable {
         let run = TrackedRun(
             counted: counted, id: counted.sequence.value &+ 1, script: host.script, host: host.mark,
             recordedAt: Timestamp(microseconds: step.time),
-            nextDue: host.history.nextDue(of: counted))
+            nextDue: host.history.nextDue(of: counted),
+            promisesEnd: EndingWriter.hasWritten(host.key))
         return SelectedRun(
             run: run, isFirstRevision: !step.isStop,
             application: host.key.application)

@@ -20,7 +20,16 @@ struct MonitorState: Sendable {
 
     let id: UInt64
     let plan: MonitorPlan
-    let changedAt: Timestamp
+    var watch: WatchTimes
+    /// The times whose events are damaged.
+    var unreadable: [UnjudgedPeriod] {
+        get { watch.unreadable }
+        set {
+            (watch.unreadable, wakeAt) = (newValue, .absent)
+            for offset in scripts.indices { scripts[offset].wake() }
+        }
+    }
+    private var backdatedAt: Timestamp = .absent
     /// The first event that it has not had.
     var next: Sequence
     var quietThrough: Timestamp = .absent
@@ -41,7 +50,8 @@ struct MonitorState: Sendable {
     init(id: UInt64, _ plan: MonitorPlan, changedAt: Timestamp, next: Sequence) {
         self.id = id
         self.plan = plan
-        self.changedAt = changedAt
+        watch = WatchTimes(
+            monitor: id, createdAt: changedAt, changedAt: changedAt, scheduledAt: changedAt)
         self.next = next
         let isWhole: Bool = plan.rule.grouping == .whole
         // Runs of a stated schedule are expected even if there never was one.
@@ -54,6 +64,11 @@ struct MonitorState: Sendable {
 
     var heldBytes: Int {
         scripts.reduce(0) { $1.script.jobs.reduce($0) { $0 + Self.jobBytes + $1.runs.heldBytes } }
+    }
+
+    /// The start of its newest run, if it states a schedule.
+    var lastScheduledStart: Timestamp? {
+        plan.statedSchedule == nil ? nil : scripts[0].script.jobs[0].runs.newest?.start
     }
 
     /// The runs without a stop, each with its `subject(of:)`.
@@ -91,6 +106,7 @@ struct MonitorState: Sendable {
         let hosts = selected.map { (mark: history.key.mark(host: $0.hostName), runs: $0.runs) }
         let machines: [UInt64] = selected.map { TrackedRun.id(of: $0.hostName.span) }
         let name = TrackedRun.id(of: history.key.scriptName.span)
+        let promisesEnd = EndingWriter.hasWritten(history.key)
         var found: [Int] = []
         for host in hosts {
             found = offsets(script: script, host: host.mark) {
@@ -104,10 +120,11 @@ struct MonitorState: Sendable {
                 return TrackedRun(
                     counted: run, id: open?.id ?? 0, script: script, host: hosts[host].mark,
                     machine: machines[host], name: name,
-                    recordedAt: open?.recordedAt ?? run.startedAt,
+                    recordedAt: open?.recordedAt ?? loaded.backdated[run.sequence] ?? run.startedAt,
                     nextDue: loaded.dueTimes[run.sequence] ?? selected[host].nextDue(of: run),
                     suppressedAt: loaded.suppressed[run.sequence],
-                    reportedAt: loaded.reported[run.sequence])
+                    reportedAt: loaded.reported[run.sequence],
+                    promisesEnd: promisesEnd || loaded.promisingEnds.contains(run.sequence))
             }
             let merged: Int = scripts[offset].script.jobs[0].runs.history?.count ?? 0
             work += hosts.reduce(0) { $0 + 256 + ($1.runs.count + merged) / 4 }
@@ -145,6 +162,7 @@ struct MonitorState: Sendable {
         let found: [Int] = offsets(script: run.script, host: run.host) {
             environment.zone(ofApplication: selected.application)
         }
+        if run.isBackdated, time.logged > quietThrough { backdatedAt = time.now }
         let moment: JobMoment? = time.logged > quietThrough ? moment(time, book) : nil
         if let moment { closeOrphans(moment, &journal) }
         var work: Int = selected.isFirstRevision ? 0 : lookForFormerJob(of: run, own: found[0])
@@ -220,7 +238,7 @@ struct MonitorState: Sendable {
                 scripts[offset].adopt(key, incident.cause)
                 continue
             }
-            let isOfOldRule: Bool = incident.isOlder(than: changedAt)
+            let isOfOldRule: Bool = incident.isOlder(than: watch.changedAt)
             journal.close(key, isOfOldRule ? .monitorChanged : .withdrawn, of: nil, moment.time)
         }
         if !orphans.isEmpty { orphans = [] }
@@ -240,7 +258,7 @@ struct MonitorState: Sendable {
     private func moment(_ time: EvaluationTime, _ book: MonitorBook) -> JobMoment {
         JobMoment(
             monitor: id,
-            criteria: JobCriteria(plan: plan, since: changedAt, now: time.now, book: book),
-            isNew: isNew, time: time)
+            criteria: JobCriteria(plan: plan, watch: watch, now: time.now, book: book),
+            isNew: isNew, time: time, backdatedAt: backdatedAt)
     }
 }

@@ -131,6 +131,12 @@ struct MonitoredScript: Sendable {
 
     // MARK: Judging
 
+    /// Has the next round judge all its jobs.
+    mutating func wake() {
+        for place in memories.indices { memories[place].wakeAt = .absent }
+        wakeAt = .absent
+    }
+
     /// Judges the jobs that are due, or all. False if `work` ran out; then the next call continues.
     mutating func judge(
         all: Bool, _ moment: JobMoment, _ journal: inout IncidentJournal, work: inout Int
@@ -201,7 +207,8 @@ struct MonitoredScript: Sendable {
         noteOrigins(rules, &memory, &journal)
         if !memory.incidents.isEmpty {
             memory.wakeAt = min(
-                memory.wakeAt, moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
+                memory.wakeAt,
+                rules.steadyAt ?? moment.now.advanced(byMicroseconds: MonitorPeriod.hour))
         }
         memories[place] = memory
         wakeAt = min(wakeAt, memory.wakeAt)

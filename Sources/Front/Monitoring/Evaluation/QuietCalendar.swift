@@ -44,8 +44,8 @@ package struct QuietCalendar: Sendable {
                 continue
             }
             let scope = Scope(
-                monitor: row.monitor, machine: Self.hash(row.time.hostName),
-                name: Self.hash(row.time.scriptName))
+                monitor: row.monitor, machine: NameHash.of(row.time.hostName),
+                name: NameHash.of(row.time.scriptName))
             ends[scope] = max(ends[scope] ?? .absent, window.upperBound)
             change = min(change, window.upperBound)
         }
@@ -114,10 +114,5 @@ package struct QuietCalendar: Sendable {
             }
         }
         return keys.filter { told.insert($0).inserted }.map { .hold($0) }
-    }
-
-    private static func hash(_ name: String) -> UInt64? {
-        let bytes = Array(name.utf8)
-        return bytes.isEmpty ? nil : TrackedRun.id(of: bytes.span)
     }
 }

@@ -20,9 +20,9 @@ struct ReloadSchedule: Sendable {
 
     init(reflected: Sequence) { self.reflected = reflected }
 
-    /// Takes in an administrative event.
-    mutating func note(_ item: SliceRecords.Item, in bytes: Span<UInt8>, now: Instant) {
-        guard item.sequence >= reflected else { return }
+    /// Takes in an administrative event. Returns whether it records a new removal.
+    mutating func note(_ item: SliceRecords.Item, in bytes: Span<UInt8>, now: Instant) -> Bool {
+        guard item.sequence >= reflected else { return false }
         reflected = item.sequence.advanced(by: 1)
         let action: [UInt8] = bytes.copy(item.record.uniqueID)
         if action == Self.erasure {
@@ -31,6 +31,7 @@ struct ReloadSchedule: Sendable {
             let time: Instant = now.advanced(byNanoseconds: Self.removalDelayNanoseconds)
             (dueAt, repeatAt) = (dueAt ?? time, time)
         }
+        return action == Self.removal
     }
 
     mutating func requireReload() { dueAt = .zero }

@@ -10,16 +10,17 @@ struct ExpectedRuns: Sendable {
     let lastRun: TrackedRun?
     /// Whatever was dismissed.
     let all: MissedRuns
-    /// Those that are not dismissed, counted as far as the rule needs; nil for a retired job.
+    /// Those that are neither dismissed nor excused, counted as far as the rule needs; nil for a retired job.
     private(set) var missed: MissedRuns?
     /// Set if `all` begins with a dismissed due time.
     private(set) var dismissal: DismissalScope?
 
     /// By a monitor's schedule.
-    init?(stated schedule: JobSchedule, after run: TrackedRun?, _ criteria: JobCriteria) {
-        self.init(
-            MissedRuns(stated: schedule, lastStart: run?.start, since: criteria.since), after: run,
-            criteria)
+    init?(stated schedule: JobSchedule, _ runs: JobRuns, _ criteria: JobCriteria) {
+        let run = criteria.newestRun(of: runs)
+        let start = run?.start ?? UnjudgedPeriods.endOfExpiry(criteria)
+        let all = MissedRuns(stated: schedule, lastStart: start, since: criteria.watch.scheduledAt)
+        self.init(all, after: run, of: runs, criteria)
     }
 
     /// By what the runs announce, or else by the schedule that was learned from them.
@@ -35,7 +36,7 @@ struct ExpectedRuns: Sendable {
             announced.grace = criteria.plan.graceMicroseconds ?? announced.grace
             // A run by hand leaves the announced time as it is.
             if announcer.sequence == last.sequence || last.start.microseconds(until: due) > early {
-                self.init(MissedRuns(announced, first: due), after: last, criteria)
+                self.init(MissedRuns(announced, first: due), after: last, of: runs, criteria)
                 return
             }
             if schedule?.isGuess != false {
@@ -54,25 +55,32 @@ struct ExpectedRuns: Sendable {
             }
         }
         let first: Timestamp? = schedule.due(afterRunAt: last.start)
-        self.init(MissedRuns(schedule, first: first), after: last, criteria)
+        self.init(MissedRuns(schedule, first: first), after: last, of: runs, criteria)
     }
 
-    private init?(_ all: MissedRuns?, after run: TrackedRun?, _ criteria: JobCriteria) {
+    private init?(
+        _ all: MissedRuns?, after run: TrackedRun?, of runs: JobRuns, _ criteria: JobCriteria
+    ) {
         guard let all else { return nil }
         self.all = all
         (lastRun, missed) = (run, all)
-        if let run, let (scope, time) = criteria.dismissal(.overdue, run) {
-            // Release 0.3.0 reported a miss after the least grace, and its dismissals still count.
-            let grace: Int = min(
-                all.schedule.grace, PatternFit.leastGraceSeconds * MonitorPeriod.second)
-            let covered: Timestamp = time.advanced(byMicroseconds: scope == .script ? -grace : 0)
+        if let run, let (scope, made) = criteria.dismissal(.overdue, run) {
+            var grace = scope == .script ? all.schedule.grace : 0
+            // Release 0.3.0, which stored no application, reported a miss after the least grace.
+            if made.application == nil {
+                grace = min(grace, PatternFit.leastGraceSeconds * MonitorPeriod.second)
+            }
+            let covered = made.dismissedAt.advanced(byMicroseconds: -grace)
             if scope == .retirement || all.first <= covered {
                 dismissal = scope
-                let goesOn: Bool = scope != .retirement && all.schedule.expectation == .stated
-                let next: Timestamp? = all.schedule.due(after: covered, following: all.first)
+                let goesOn =
+                    scope != .retirement && (made.isPastOnly || all.schedule.expectation == .stated)
+                let next = all.schedule.due(after: covered, following: all.first)
                 missed = MissedRuns(all.schedule, first: goesOn ? next : nil)
             }
         }
-        missed?.count(upTo: Int(criteria.plan.rule.misses), now: criteria.now)
+        missed?.count(
+            upTo: Int(criteria.plan.rule.misses), now: criteria.now,
+            excusing: UnjudgedPeriods(of: runs, criteria))
     }
 }

@@ -1,6 +1,6 @@
-import Ledger
+package import Ledger
 import PeerWire
-import Records
+package import Records
 
 /// What hides a problem.
 package enum DismissalScope: String, CaseIterable, Sendable {
@@ -10,35 +10,52 @@ package enum DismissalScope: String, CaseIterable, Sendable {
     case retirement
 }
 
+/// The times that limit a monitor's view of the past. The Scripts page has only `unreadable`.
+struct WatchTimes: Sendable {
+    var monitor: UInt64 = 0
+    var createdAt: Timestamp = .absent
+    /// When the rule last changed, and when its schedule did.
+    var changedAt: Timestamp = .absent
+    var scheduledAt: Timestamp = .absent
+    var unreadable: [UnjudgedPeriod] = []
+
+    /// Whether a problem of this run belongs to the history that the monitor found, and never watched.
+    func isHistory(_ run: TrackedRun, brokenAt time: Timestamp) -> Bool {
+        (run.recordedAt < createdAt || run.suppressedAt != nil)
+            && time.microseconds(until: createdAt) > MonitorPeriod.lookBack
+    }
+}
+
 /// What jobs are judged by: a rule, the time, and what people have dismissed.
 struct JobCriteria {
+    typealias Cover = (scope: DismissalScope, dismissal: Dismissal)
+
     let plan: MonitorPlan
-    /// No run of a monitor's schedule is expected before it.
-    let since: Timestamp
+    let watch: WatchTimes
     let now: Timestamp
     let book: MonitorBook
 
     /// What covers the problem that rests on this run. The newest dismissal counts.
     func dismissal(
         _ problem: ScriptProblem, script: UInt64, host: UInt64, run: Sequence
-    ) -> (scope: DismissalScope, time: Timestamp)? {
+    ) -> Cover? {
         guard !book.dismissals.isEmpty else { return nil }
-        func time(_ mark: UInt64, _ problem: ScriptProblem) -> Timestamp? {
-            book.dismissal(of: mark, problem).flatMap {
-                $0.covers(run: run, now: now) ? $0.dismissedAt : nil
-            }
+        func find(_ mark: UInt64, _ problem: ScriptProblem) -> Dismissal? {
+            book.dismissal(of: mark, problem).flatMap { $0.covers(run: run, now: now) ? $0 : nil }
         }
-        if let retired = time(Dismissal.retirementMark(of: host), .overdue) {
+        if let retired = find(Dismissal.retirementMark(of: host), .overdue) {
             return (.retirement, retired)
         }
-        let wide: Timestamp? = time(script, problem)
-        if let own = time(host, problem), own >= wide ?? .absent { return (.host, own) }
+        let wide = find(script, problem)
+        if let own = find(host, problem), own.dismissedAt >= wide?.dismissedAt ?? .absent {
+            return (.host, own)
+        }
         return wide.map { (.script, $0) }
     }
 
     func dismissal(
         _ problem: ScriptProblem, _ run: TrackedRun
-    ) -> (scope: DismissalScope, time: Timestamp)? {
+    ) -> Cover? {
         dismissal(problem, script: run.script, host: run.host, run: run.sequence)
     }
 
@@ -52,5 +69,21 @@ struct JobCriteria {
 
     func isDismissed(_ problem: ScriptProblem, _ run: TrackedRun) -> Bool {
         dismissal(problem, run) != nil
+    }
+}
+
+extension MonitorBook {
+    /// Whether the dismissal that closed an incident about `run` has ended the watch of its job.
+    package func hasEndedWatch(_ incident: Incident, of run: RunRecord) -> Bool {
+        guard let closure = incident.closure, closure.ending == .dismissed else { return false }
+        let criteria = JobCriteria(
+            plan: .allScripts, watch: WatchTimes(), now: closure.time, book: self)
+        let cover = criteria.dismissal(
+            .overdue, script: run.key.mark(), host: run.key.mark(host: run.hostName),
+            run: run.run.sequence)
+        let isLearnedMiss =
+            incident.key.problem == .overdue && run.nextDue == nil
+            && monitor(incident.key.monitor)?.definition.rule.schedule == .observed
+        return cover?.scope == .retirement || isLearnedMiss && cover?.dismissal.isPastOnly == false
     }
 }

@@ -27,6 +27,8 @@ struct TrackedRun: Equatable, Sendable {
     var suppressedAt: Timestamp?
     /// `RunNotes.reportedAt` of a failure.
     var reportedAt: Timestamp?
+    /// Whether an `EndingWriter` has sent it.
+    var promisesEnd: Bool = false
 
     var origin: RunOrigin { RunOrigin(machine: machine, name: name) }
     var start: Timestamp { counted.startedAt }
@@ -39,13 +41,29 @@ struct TrackedRun: Equatable, Sendable {
         counted.hasStopped ? start.advanced(byMicroseconds: Int(clamping: counted.duration)) : start
     }
 
-    /// FNV-1a, and never 0.
-    static func id(of uniqueID: Span<UInt8>) -> UInt64 {
-        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-        for offset in uniqueID.indices {
-            hash = (hash ^ UInt64(uniqueID[offset])) &* 0x100_0000_01B3
+    /// When its result came to light, or else its start.
+    var knownAt: Timestamp { max(end, reportedAt ?? .absent) }
+    /// Whether it was recorded over a day late, as by an import or from a spool.
+    var isBackdated: Bool { knownAt.microseconds(until: recordedAt) > MonitorPeriod.recent }
+
+    static func id(of uniqueID: Span<UInt8>) -> UInt64 { NameHash.of(uniqueID) }
+}
+
+/// Recognises pings and `daybook run`, which report the end of every run that they start.
+enum EndingWriter {
+    /// Their file names, and their values of `updated_in`.
+    private static let names: [[UInt8]] = ["ping", "daybook ping", "daybook run"].map {
+        Array($0.utf8)
+    }
+
+    static func hasWritten(_ key: ScriptKey) -> Bool { names.contains(key.fileName) }
+
+    static func hasWritten(_ record: RecordView, in bytes: Span<UInt8>) -> Bool {
+        for name in names {
+            if bytes.equals(name.span, in: record.fileName) { return true }
+            if let writer = record.updatedIn, bytes.equals(name.span, in: writer) { return true }
         }
-        return max(hash, 1)
+        return false
     }
 }
 
@@ -127,8 +145,17 @@ struct JobRuns: Sendable {
         return Self.sorted(Array(last)).suffix(count).last { $0.nextDue ?? .absent > $0.start }
     }
 
-    /// False if its runs usually report only their starts.
-    var usuallyStops: Bool { open.count <= max(2, results.count) }
+    /// Whether too few runs are open to tell that the job reports only starts.
+    var hasFewOpenRuns: Bool { open.count <= 2 }
+
+    /// False if the job reports only starts.
+    var reportsEnds: Bool { hasFewOpenRuns || open.last?.promisesEnd == true || lastStopped != nil }
+
+    /// The runs of the 24 hours up to the newest one.
+    var ofLastDay: [TrackedRun] {
+        let since = newest?.start.daysBefore(1) ?? .never
+        return (results + open).filter { $0.start > since }
+    }
 
     /// The failed runs that no success has followed. A success follows those that started before it,
     /// except one that both ended and was recorded after it.

@@ -22,8 +22,6 @@ struct JobState {
     private(set) var open: [OpenRun] = []
     /// Whether a run with this host's mark is one of its own. The others only end its problems.
     let owns: (UInt64) -> Bool
-    private let now: Timestamp
-    private let watchedMicroseconds: Int
 
     /// `durations`: those that are usual for a run on the host with this mark.
     init(
@@ -32,36 +30,48 @@ struct JobState {
         _ criteria: JobCriteria
     ) {
         let plan: MonitorPlan = criteria.plan
-        (self.runs, self.expected, now) = (runs, expected, criteria.now)
+        (self.runs, self.expected) = (runs, expected)
         self.owns = owns
-        watchedMicroseconds = (plan.historyDays - 1) * MonitorPeriod.day
         failures = plan.rule.failures > 0 ? runs.failures.filter { owns($0.host) } : []
         overdueAt = expected?.missed?.deadline
         for run in runs.open where !run.hasResult && owns(run.host) {
             let usual: [UsualDurations] = durations(run.host)
             let learned: UInt64? = usual.compactMap(\.hungAfter).max()
-            let sendsStops: Bool = usual.allSatisfy(\.mayHang)
+            let needsEnd =
+                run.promisesEnd || !usual.isEmpty && usual.allSatisfy { $0.median != nil }
+                || runs.results.contains { $0.host == run.host && $0.counted.hasStopped }
             // A scheduler that is known only by its pattern may be waiting for this run.
-            if let learned, sendsStops, run.sequence == expected?.lastRun?.sequence,
+            if let learned, needsEnd, run.sequence == expected?.lastRun?.sequence,
                 expected?.all.schedule.expectation != .stated, let deadline = overdueAt
             {
                 overdueAt = max(deadline, OpenRun(run: run, limit: learned).deadline)
             }
-            var limits: [UInt64] = plan.maxMicroseconds > 0 ? [plan.maxMicroseconds] : []
-            if plan.learnsLimits, sendsStops, let limit = learned ?? timeToNextDue(after: run) {
-                limits.append(limit)
+            var limit = plan.maxMicroseconds > 0 ? plan.maxMicroseconds : nil
+            if plan.learnsLimits, needsEnd || runs.hasFewOpenRuns && expected != nil {
+                limit =
+                    learned.map { min($0, limit ?? .max) } ?? limit
+                    ?? firstLimit(of: run, usual, plan)
             }
-            guard let limit = limits.min() else { continue }
+            guard let limit else { continue }
             let candidate = OpenRun(run: run, limit: limit)
-            if isWatched(candidate) { open.append(candidate) }
+            let mayHaveLostStop = criteria.watch.unreadable.contains {
+                $0.from <= candidate.deadline && run.recordedAt < $0.until
+            }
+            if isWatched(candidate), !mayHaveLostStop { open.append(candidate) }
         }
     }
 
-    /// False once a run that started after its deadline has ended well, and for one that is older than
-    /// the history.
-    func isWatched(_ open: OpenRun) -> Bool {
-        now <= open.run.start.advanced(byMicroseconds: watchedMicroseconds)
-            && runs.lastSuccess?.start ?? .absent < open.deadline
+    /// False once a run that started after its deadline has ended well.
+    func isWatched(_ open: OpenRun) -> Bool { runs.lastSuccess?.start ?? .absent < open.deadline }
+
+    /// The limit while too few durations are known: the stated grace, unless the first runs took longer.
+    private func firstLimit(of run: TrackedRun, _ usual: [UsualDurations], _ plan: MonitorPlan)
+        -> UInt64
+    {
+        let day = UInt64(MonitorPeriod.day)
+        let longest = min(usual.compactMap(\.p95).max() ?? 0, day)
+        let grace = plan.graceMicroseconds.map { UInt64($0) } ?? day
+        return min(max(grace, 2 * longest), timeToNextDue(after: run) ?? day, day)
     }
 
     private func timeToNextDue(after run: TrackedRun) -> UInt64? {

@@ -3,7 +3,7 @@ import Records
 /// The due times that follow a job's last run, counted as far as the clock has come.
 struct MissedRuns: Sendable {
     let schedule: JobSchedule
-    let first: Timestamp
+    private(set) var first: Timestamp
     /// The newest due time that was counted; nil if the schedule has too few.
     private(set) var last: Timestamp?
     private(set) var count: Int = 1
@@ -27,8 +27,18 @@ struct MissedRuns: Sendable {
     var deadline: Timestamp? { last?.advanced(byMicroseconds: schedule.grace) }
 
     /// Counts up to `misses` due times. Afterwards `deadline <= now` means that so many were missed.
-    mutating func count(upTo misses: Int, now: Timestamp) {
-        while count < misses, let due = last, let deadline, deadline <= now {
+    /// `periods` is evaluated only once a run is missing.
+    mutating func count(
+        upTo misses: Int, now: Timestamp,
+        excusing periods: @autoclosure () -> UnjudgedPeriods? = nil
+    ) {
+        guard deadline ?? .never <= now else { return }
+        let excused = periods()
+        while let due = last, let deadline, deadline <= now {
+            if let excused { last = excused.firstDue(from: due, schedule) }
+            if count == 1 { first = last ?? first }
+            guard last == due else { continue }
+            guard count < misses else { return }
             count += 1
             last = schedule.due(after: due, following: due)
         }

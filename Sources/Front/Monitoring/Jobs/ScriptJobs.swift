@@ -172,12 +172,15 @@ struct ScriptJobs: Sendable {
         if place > 0, learned == nil, !criteria.plan.expectsEveryHost { return nil }
         if criteria.plan.rule.grouping != .whole {
             // Scripts and hosts that had stopped long before the monitor was made are not expected.
-            let due: Timestamp? = newest.flatMap { stated.due(afterRunAt: $0.start) }
-            let isActive: Bool =
-                due?.advanced(byMicroseconds: MonitorPeriod.retirement) ?? .absent >= criteria.since
+            let isActive =
+                newest.map { run in
+                    run.start >= criteria.watch.createdAt
+                        || !criteria.watch.isHistory(
+                            run, brokenAt: stated.due(afterRunAt: run.start) ?? .absent)
+                } ?? false
             guard isActive != isStandIn else { return nil }
         }
-        return ExpectedRuns(stated: stated, after: newest, criteria)
+        return ExpectedRuns(stated: stated, jobs[place].runs, criteria)
     }
 
     private mutating func updateStanding(of place: Int, _ criteria: JobCriteria) {

@@ -41,11 +41,12 @@ package struct ScriptAssessment: Sendable {
     /// `zone`: nil if it is unknown. `incidents`: open and dismissed ones, by the marks of scripts and hosts.
     package init(
         _ history: ScriptHistory, zone: ZoneRules?, now: Timestamp, book: MonitorBook = .init(),
-        incidents: [UInt64: [Incident]] = [:]
+        incidents: [UInt64: [Incident]] = [:], unreadable: [UnjudgedPeriod] = []
     ) {
         self.history = history
         script = Self.jobs(of: history, zone: zone, now: now)
-        let criteria = JobCriteria(plan: .allScripts, since: .absent, now: now, book: book)
+        let criteria = JobCriteria(
+            plan: .allScripts, watch: WatchTimes(unreadable: unreadable), now: now, book: book)
         for place in script.jobs.indices.reversed() {
             _ = script.update(place, needsFreshBaseline: true, criteria)
         }
@@ -78,10 +79,11 @@ package struct ScriptAssessment: Sendable {
         }
         var script = ScriptJobs(
             mark: mark, zone: zone, runs: JobRuns(keepsHistory: true, failures: streak))
+        let promisesEnd = EndingWriter.hasWritten(history.key)
         script.load(hosts) { offset, run in
             TrackedRun(
                 counted: run, script: mark, host: hosts[offset].mark, recordedAt: run.startedAt,
-                nextDue: history.hosts[offset].nextDue(of: run))
+                nextDue: history.hosts[offset].nextDue(of: run), promisesEnd: promisesEnd)
         }
         return script
     }
@@ -186,7 +188,7 @@ package struct ScriptAssessment: Sendable {
         }
         guard let run = hanging ?? runs.newest else { return }
         let dismissal: DismissalScope? = criteria.dismissal(problem, run).flatMap {
-            $0.time >= incident.openedAt ? $0.scope : nil
+            $0.dismissal.dismissedAt >= incident.openedAt ? $0.scope : nil
         }
         guard incident.closure == nil || dismissal != nil else { return }
         let (name, isPooled) = (

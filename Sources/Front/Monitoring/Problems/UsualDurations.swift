@@ -14,28 +14,16 @@ struct UsualDurations {
     let hungAfter: UInt64?
     /// Of all runs.
     let count: Int
-    /// False if runs often send no stop.
-    let mayHang: Bool
 
     /// Of the runs of the last 35 days, or the last 40 if those are fewer. `hosts` have no future runs.
     init(_ hosts: [ArraySlice<CountedRun>], now: Timestamp) {
         let since: Timestamp = Self.since(hosts, now: now)
         var finished: [UInt64] = []
         var succeeded: [UInt64] = []
-        var (stopsLost, open): (Int, Int) = (0, 0)
         let recent: [ArraySlice<CountedRun>] = hosts.map { $0.started(from: since) }
         finished.reserveCapacity(recent.reduce(0) { $0 + $1.count })
         for runs in recent {
-            for run in runs {
-                if run.hasStopped {
-                    finished.append(run.duration)
-                    stopsLost += open
-                    open = 0
-                } else if run.isOpen {
-                    open += 1
-                }
-            }
-            open = 0
+            for run in runs where run.hasStopped { finished.append(run.duration) }
         }
         median = finished.percentile(50)
         p95 = finished.percentile(95)
@@ -43,12 +31,8 @@ struct UsualDurations {
         if recent.reduce(0, { $0 + $1.count(where: \.isFailed) }) * 10 > finished.count {
             succeeded = recent.flatMap { $0.lazy.filter(\.isTimedSuccess).map(\.duration) }
         }
-        let total: Int = recent.reduce(0) { $0 + $1.count }
-        let sendsStops: Bool =
-            (stopsLost < 4 || stopsLost * 6 < finished.count) && finished.count * 3 >= total
-        count = total
-        mayHang = sendsStops || recent.reduce(0) { $0 + $1.count(where: \.isOpen) } <= 2
-        guard let p95, finished.count >= Self.leastRuns, sendsStops else {
+        count = recent.reduce(0) { $0 + $1.count }
+        guard let p95, finished.count >= Self.leastRuns else {
             hungAfter = nil
             return
         }

@@ -52,7 +52,9 @@ final class MonitorWorker: BackgroundWork {
             MonitorEnvironment(
                 applications: directory?.applications ?? [], zones: loop.core.state.zones,
                 rules: loop.core.state.logRules),
-            logEnd: loop.core.state.logEnd, hasLeader: loop.cluster.leader != nil, at: time)
+            logEnd: loop.core.state.logEnd,
+            takesEvents: loop.cluster.leader != nil
+                && !ClusterStatus.disksAreFull(loop.cluster.nodes), at: time)
         if wasEvaluating != (scheduler.engine != nil) {
             loop.log.write(
                 .info, wasEvaluating ? "stopped evaluating monitors" : "evaluating monitors", [])

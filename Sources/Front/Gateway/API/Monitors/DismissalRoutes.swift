@@ -29,10 +29,14 @@ enum DismissalRoutes {
             return .readLog(NewestRunSearch(access: access, filter: filter, plan: plan))
         }
 
-        func dismissal(_ mark: UInt64, _ problem: ScriptProblem, through run: Sequence)
+        func dismissal(
+            _ mark: UInt64, _ problem: ScriptProblem, through run: Sequence,
+            isPastOnly: Bool = false
+        )
             -> MonitorChange
         {
             var dismissal = Dismissal(script: mark, problem: problem, through: run)
+            dismissal.isPastOnly = isPastOnly
             if rules >= .v5 {
                 dismissal.application = String(decoding: key.application, as: UTF8.self)
             }
@@ -43,7 +47,9 @@ enum DismissalRoutes {
     static let dismiss: Route = .init(
         [.post], "/v1/scripts/dismiss", summary: "Dismiss a script's problem until it occurs again",
         permission: ("scripts", "dismiss"), body: .parameters,
-        parameters: dismissalParameters + [.required(.sequence, .integer)],
+        parameters: dismissalParameters + [
+            .required(.sequence, .integer), .optional(.pastOnly, .flag),
+        ],
         response: .json(
             .object([
                 .required("dismissed", .flag), .optional("has_runs", .flag),
@@ -52,7 +58,13 @@ enum DismissalRoutes {
     ) { request, bytes, state, _ throws(Refusal) in
         let subject: Subject = try subject(&request, bytes, state)
         let problem: ScriptProblem = try problem(&request.parameters)
+        let isPastOnly = request.parameters.flag(.pastOnly) == true && problem == .overdue
         let sequence: Sequence = try newestRun(&request.parameters, bytes)
+        guard !isPastOnly || state.logRules >= .v6 else {
+            throw Refusal(
+                unfinishedUpgrade:
+                    "Dismissing only past misses needs `daybook upgrade finish` first.")
+        }
         if let check = PositionCheck.plan(
             for: sequence.advanced(by: 1), parameter: "sequence", state)
         {
@@ -61,7 +73,8 @@ enum DismissalRoutes {
         let (credential, id) = (request.credential, request.commandID(bytes))
         return subject.findRun { (run: Sequence?) in
             plan(
-                subject.dismissal(subject.mark, problem, through: sequence), "dismiss", subject,
+                subject.dismissal(subject.mark, problem, through: sequence, isPastOnly: isPastOnly),
+                "dismiss", subject,
                 problem, by: credential, id,
                 result: run == nil ? withoutRuns : #"{"dismissed":true,"has_runs":true}"#)
         }
@@ -187,6 +200,7 @@ enum DismissalRoutes {
         if let problem { object.member("problem", problem.slug, to: &details) }
         if case .dismiss(let dismissal) = change {
             object.member("sequence", dismissal.through.value, to: &details)
+            if dismissal.isPastOnly { object.member("past_only", true, to: &details) }
         }
         if subject.hostName != nil {
             object.member("job", text(ofMark: subject.mark), to: &details)

@@ -17,7 +17,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case valueBuckets, emptyBuckets, filtersInTimeZone
     case everySeconds, periods, confirm
     case uniqueIDs, recordedSince, recordedUntil
-    case expiresAt, problem, until, durationSeconds
+    case expiresAt, problem, pastOnly, until, durationSeconds
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
     case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
     case code, verifier, issuerOfRedirect
@@ -44,7 +44,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "value_buckets", "empty_buckets", "filters_in_time_zone",
         "every_seconds", "periods", "confirm",
         "unique_ids", "recorded_since", "recorded_until",
-        "expires_at", "problem", "until", "duration_seconds",
+        "expires_at", "problem", "past_only", "until", "duration_seconds",
         "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",
         "grace_seconds",
         "max_duration_seconds", "failures", "misses", "hung", "slower", "targets",
