@@ -20,7 +20,8 @@ struct MonitorSchedulerTests {
     private func advance(_ scheduler: inout MonitorScheduler, _ book: MonitorBook, at seconds: Int)
     {
         scheduler.advance(
-            book, MonitorEnvironment(applications: [], zones: .utc), logEnd: .zero, takesEvents: true,
+            book, MonitorEnvironment(applications: [], zones: .utc), logEnd: .zero,
+            takesEvents: true,
             at: Self.moment(seconds))
     }
 
@@ -63,6 +64,7 @@ struct MonitorSchedulerTests {
         #expect(watch.resumedAt == .absent)
         observe(51...70, hasLeader: false, isHeld: false)
         observe(71...200, isHeld: true)
-        #expect(watch.resumedAt == Self.moment(71).wall && watch.interruptedAt == Self.moment(50).wall)
+        #expect(
+            watch.resumedAt == Self.moment(71).wall && watch.interruptedAt == Self.moment(50).wall)
     }
 }

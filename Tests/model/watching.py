@@ -12,7 +12,9 @@ FILE: str = "Watched.fmp12"
 TIMED_FILE: str = "Timed.fmp12"
 # Good runs in a row after which a failure is no relapse.
 STEADY_RUNS: int = 3
-# A failure opens an incident for 24 hours, and one clock may be an hour ahead.
+# A relapse counts for an hour, and clocks move by whole hours.
+RELAPSE: int = 30 * times.MINUTE
+# A failure opens its incident at once for 24 hours, and one clock may be an hour ahead.
 RECENT: int = 22 * times.HOUR
 
 Job = tuple[str, ...]
@@ -87,8 +89,8 @@ def streaks_of_job(model: Model, monitor: Monitor, runs: list[Entry]) -> list[St
             failures, is_known, good = [], False, 0
         elif has_failed(run):
             if good:
-                if good < STEADY_RUNS and run.start - previous > times.DAY:
-                    # A relapse counts only within a week.
+                if good < STEADY_RUNS and run.start - previous > RELAPSE:
+                    # A relapse counts only within an hour.
                     failures, is_known = [], False
                 earlier, streak = (streak if good < STEADY_RUNS else 0), 0
             good, streak, previous = 0, streak + 1, run.start
@@ -97,11 +99,14 @@ def streaks_of_job(model: Model, monitor: Monitor, runs: list[Entry]) -> list[St
             good += 1
             is_known = is_known or good >= STEADY_RUNS
             is_held: bool = len(failures) >= needed and earlier >= needed and good < STEADY_RUNS
-            if failures and not is_held:
+            if good > 1 and run.start - previous > RELAPSE and failures:
+                # The clock may have ended it meanwhile.
+                failures, is_known = [], False
+            elif failures and not is_held:
                 found.append(Streak(failures, run))
                 failures = []
-            elif is_held and run.start - previous > times.DAY:
-                # The clock ends it too, after a week.
+            elif is_held and run.start - previous > RELAPSE:
+                # The clock ends it too, after an hour.
                 failures, is_known = [], False
     return found + ([Streak(failures, None)] if failures and not good else [])
 

@@ -207,6 +207,7 @@ enum FrameTarget {
             case .status: _ = try NodeStatus(range, span)
             case .directoryChange: _ = try AppliedChange(range, span)
             case .directory:
+                _ = try? Directory(whole: span.extracting(range))
                 var cursor = ByteCursor(range)
                 _ = try Directory(&cursor, span)
             default: _ = try ConsensusFrames.read(kind, range, span)

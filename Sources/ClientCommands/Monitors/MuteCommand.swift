@@ -8,6 +8,7 @@ enum MuteCommand {
         words: ["monitor", "mute"], operands: "NAME", operandCount: 1,
         summary: "hold a monitor's messages for some time; it still opens incidents",
         details: """
+            Runs that are due meanwhile do not count as missed.
             What is still open afterwards is reported then. The end of a problem that was
             reported is not held. With --host, --script, --from or --cron it adds a quiet time
             beside the others. `daybook monitor show` lists them.

@@ -40,9 +40,9 @@ struct LateReportTests {
     }
 
     @Test(arguments: [false, true])
-    func `an imported report opens none`(loads: Bool) {
-        #expect(incidents(reportedHour: -25, loads: loads) == [])
-        #expect(incidents(reportedHour: nil, loads: loads) == [])
+    func `an old report opens one too, unless it was posted without alerts`(loads: Bool) {
+        #expect(incidents(reportedHour: -25, loads: loads) == ["failing"])
+        #expect(incidents(reportedHour: nil, loads: loads) == ["failing"])
         #expect(incidents(reportedHour: 0, loads: loads, suppresses: true) == [])
     }
 
@@ -51,7 +51,7 @@ struct LateReportTests {
         bench.post(
             "lost", start: -60 * Self.hour, lasting: nil,
             notes: #"[{"outcome":"failed","reported_at":"2999-01-01T00:00:00Z"}]"#)
-        bench.wait(25 * Self.hour)
+        bench.wait(8 * 24 * Self.hour)
         bench.create { _ in }
         bench.wait(600)
         #expect(bench.incidents == [])

@@ -155,13 +155,14 @@ struct MonitorRuleTests {
     }
 
     @Test(arguments: [(2, ["overdue"]), (9, [])])
-    func `an observed schedule is overdue unless it ended long ago`(
+    func `an observed schedule is overdue unless it ended long before the monitor was made`(
         daysAgo: Int, expected: [String]
     ) {
-        var bench: MonitorBench = bench { ($0.schedule, $0.grouping) = (.observed, .script) }
+        var bench = MonitorBench()
         for day in (daysAgo..<daysAgo + 21).reversed() {
             bench.post("\(day)", start: -day * Self.day)
         }
+        bench.create { ($0.schedule, $0.grouping) = (.observed, .script) }
         bench.wait(60)
         bench.takeOver()
         #expect(bench.incidents == expected)

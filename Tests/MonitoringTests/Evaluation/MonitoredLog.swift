@@ -22,6 +22,8 @@ struct MonitoredLog {
     var damagedScript: String?
     /// Whether events are posted with `alerts=false`.
     var suppressesAlerts: Bool = false
+    /// The `updated_in` of events.
+    var writer: String?
 
     var end: Sequence { Sequence(UInt64(events.count)) }
 
@@ -47,6 +49,7 @@ struct MonitoredLog {
             parameters.stopTime = add("stop")
             parameters.stoppedAt = start.advanced(byMicroseconds: seconds * 1_000_000)
         }
+        parameters.updatedIn = writer.map(add)
         parameters.notes = notes.map(add)
         parameters.canonicalNotes = parameters.notes
         var bytes: [UInt8] = []

@@ -182,7 +182,7 @@ private struct JobPlay {
             faults.append("the page lacks an incident at \(bench.seconds)")
         }
         guard !story.isStated, let coverage = bench.book.monitors[0].coverage else { return }
-        let recently = bench.wall.advanced(byMicroseconds: -MonitorPeriod.retirement)
+        let recently = bench.wall.advanced(byMicroseconds: -MonitorPeriod.lookBack)
         for finding in findings
         where finding.dismissal == nil && finding.incidents.isEmpty && finding.since > recently
             && coverage.waitsUntil == nil

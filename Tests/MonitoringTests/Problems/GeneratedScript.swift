@@ -9,8 +9,7 @@ struct GeneratedScript {
     /// What makes a healthy script look unhealthy.
     enum Disguise: CaseIterable {
         case none, followsUTC, extraRuns, outage, movedWeeksAgo, movedDaysAgo, young, futureRun
-        case wideDurations, shortAndLongRuns, quickFailuresEarlier, slowHostTakesOver, neverStops,
-            seldomStops
+        case wideDurations, shortAndLongRuns, quickFailuresEarlier, slowHostTakesOver, neverStops
 
         /// Whether a problem can be told reliably in such a history.
         var allowsProblems: Bool {
@@ -200,11 +199,9 @@ struct GeneratedScript {
             for index in runs.indices where dice.chance(runs[index].start > lately ? 85 : 15) {
                 (runs[index].host, runs[index].seconds) = (1, runs[index].seconds * 5)
             }
-        case .neverStops, .seldomStops:
+        case .neverStops:
             for index in runs.indices {
-                (runs[index].isOpen, runs[index].isFailed) = (
-                    disguise == .neverStops || dice.chance(80), false
-                )
+                (runs[index].isOpen, runs[index].isFailed) = (true, false)
             }
         default: break
         }

@@ -217,11 +217,13 @@ class TestOneServer:
         watch.expect("export h1 open told")
         expect_news(chat, "opened h2", hook="hang")
 
-    def test_a_missed_run_is_held_until_its_quiet_time_is_removed(self, server):
+    def test_a_missed_run_is_excused_until_its_quiet_time_is_removed(self, server):
         watch = Watch(server, "miss", per="all", interval_seconds=3, grace_seconds=1)
         watch.run("mute", "--host", "m1", "--for", "1d")
         watch.post("poll", "m1", "ok")
-        watch.expect("poll m1 open held")
+        unmuted = Watch(server, "unmuted", query="file_name:miss", interval_seconds=3, grace_seconds=2)
+        unmuted.expect("poll m1 open told")
+        watch.expect()
         watch.run("unmute", "--id", watch.quiet_times()[0]["id"])
         watch.expect("poll m1 open told")
 

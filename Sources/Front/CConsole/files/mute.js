@@ -54,7 +54,7 @@ function askForMute(subject, monitors, names) {
     showFields(once, !given.has("repeats"));
     showFields(repeated, given.has("repeats"));
     const part = [given.get("script_name") && "scripts with this name", given.get("host_name") && "this host"].filter(Boolean).join(" on ");
-    return `No new alerts${part && ` about ${part}`} are sent during that time. Afterwards, you get the ones that were held back, unless their problem has ended.`;
+    return `No new alerts${part && ` about ${part}`} are sent during that time. Afterwards, you get the ones that were held back, unless their problem has ended. Runs that are due meanwhile do not count as missed.`;
   };
   return formDialog(`Mute ${subject}`, "Mute", [names, once, repeated, more], describe, async (given) => {
     const body = readFields(given);
