@@ -113,6 +113,7 @@ struct DoctorTests {
             root(#""compaction":{"run":{"policy":"latest","state":"no-majority","segments":3}}"#)
         case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)
         case .erasuresPending: root(#""erasures_wait_since":"2026-12-21T19:00:00.000000Z""#)
+        case .mailFailing: root(#""last_mail_error":"the mail server refused the login""#)
         case .mailStuck: root(#""mail":{"owed":3,"oldest_owed_at":"2026-12-21T19:00:00.000000Z"}"#)
         case .notificationsUnread: root(#""mail":{"owed":0,"unread_notifications":2}"#)
         case .sinkSkipped: sink(#""state":"delivering","behind":0,"skipped":2"#)

@@ -154,7 +154,7 @@ struct GatewayVisit {
         else { return [] }
         return [
             "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
-                + "Unless another gateway has one, no alert is sent: set --smtp-server."
+                + "Unless another gateway has one, no alert is sent: run `daybook mail set`."
         ]
     }
 
@@ -163,7 +163,7 @@ struct GatewayVisit {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
             let status = try? ClusterView(asking: client)
         else { return false }
-        return status.sendsMail == false
+        return status.sendsMail == false && status.mailProblem == nil
     }
 
     /// The cluster keeps no record of backups. But each one seals the log, so a log without a
@@ -301,6 +301,7 @@ struct GatewayVisit {
         return examination.witnesses(of: gateway) + examination.missingLibrary(at: gateway)
             + examination.forbiddenTargets(at: gateway)
             + examination.unreadableTargets(at: gateway) + examination.missingHeartbeat(at: gateway)
+            + examination.unusableMail(at: gateway)
             + examination.unreadableClientSecret(at: gateway)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
     }

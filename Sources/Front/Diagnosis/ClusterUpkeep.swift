@@ -355,6 +355,7 @@ extension ClusterExamination {
     }
 
     private mutating func lookAtMail() {
+        findings += unusableMail(at: nil) + failingMail
         guard let mail = view.mail else { return }
         if mail.owed > 0, let oldest = mail.oldestUnmutedAt ?? mail.oldestOwedAt, isLongAgo(oldest)
         {
@@ -366,7 +367,7 @@ extension ClusterExamination {
                         + "not been sent. The oldest has been waiting since \(RFC3339.text(oldest)).",
                     meaning:
                         "They are dropped after 24 hours. Daybook's log says why they wait. For "
-                        + "mail, Daybook must be started with a mail server or a Mandrill key; "
+                        + "mail, run `daybook mail set` if no mail server is set up; "
                         + "a chat target needs `daybook target create`.",
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
             )

@@ -41,7 +41,9 @@ extension GatewayServer {
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
             targets: core.state.targetSite, zones: core.state.zones, at: Self.wall)
-        view.sendsMail = configuration.mail != nil
+        view.sendsMail = core.state.sendsMail
+        view.mailProblem = showsAddresses ? core.state.mailSite.problem : nil
+        view.mailError = showsAddresses ? core.state.lastMailError : nil
         view.libraryError = showsAddresses ? libraryProblem : nil
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = configuration.isOneProcess

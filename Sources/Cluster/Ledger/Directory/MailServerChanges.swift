@@ -17,6 +17,7 @@ extension Directory {
     mutating func set(mailServer new: MailServer?, at time: Timestamp) {
         mailServer = new
         targets.forgetDelivery(to: TargetOutcome.mailServerName)
+        mail.retryNotices(at: time) { $0.order.target == nil }
     }
 
     func appendMailServerSection(to bytes: inout [UInt8]) {

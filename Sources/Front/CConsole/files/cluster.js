@@ -12,6 +12,7 @@ import { size, spaceSection } from "./space.js";
 
 /** The pages with details of the findings whose names begin so. */
 const PAGES = [{ prefix: "sink-", permission: "sinks/index", href: "#/sinks" },
+  { prefix: "mail-failing", permission: "monitors/index", href: "#/monitors" },
   ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
 
 const NIGHTLY_BACKUP = `daybook token create --kind admin --name backup --permission cluster/backup --out /etc/daybook/backup-token --token-file /var/lib/daybook/admin-token

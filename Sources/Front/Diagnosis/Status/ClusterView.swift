@@ -26,6 +26,10 @@ package struct ClusterView: StatusObject {
     /// Under `daybook serve`, node and gateway have no services and the node has no port.
     package var isOneProcess: Bool = false
     package var sendsMail: Bool?
+    /// Why this gateway cannot use the stored mail settings.
+    package var mailProblem: String?
+    /// Why the last attempt at the mail server failed.
+    package var mailError: String?
     package var libraryError: String?
     package var access: AccessView?
     package var sinks: [SinkView]?
@@ -68,6 +72,8 @@ package struct ClusterView: StatusObject {
         coder.optional("mail", &mail)
         coder.member("one_process", &isOneProcess, unless: false)
         coder.optional("gateway_sends_mail", &sendsMail)
+        coder.optional("gateway_mail_problem", &mailProblem)
+        coder.optional("last_mail_error", &mailError)
         coder.optional("gateway_library_error", &libraryError)
         coder.optional("access", &access)
         coder.optional("sinks", &sinks)

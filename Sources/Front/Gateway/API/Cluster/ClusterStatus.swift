@@ -23,6 +23,7 @@ package enum ClusterStatus {
         .required("doubted_settings", .array(ReportedWarning.schema)),
         .optional("certificates", .array(CertificateRow.schema)),
         .optional("one_process", .flag), .optional("slow_reports", SlowReports.schema),
+        .optional("gateway_mail_problem", .text()), .optional("last_mail_error", .text()),
         .optional("gateway_sends_mail", .flag), .optional("gateway_library_error", .text()),
         .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
         .optional("survives_node_loss", .nullable(.flag)),

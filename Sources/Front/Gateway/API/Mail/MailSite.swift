@@ -22,6 +22,12 @@ extension GatewayState {
             : mailSite.problem
     }
 
+    /// Why the last attempt failed. nil without a mail server, because no later attempt could clear it.
+    package var lastMailError: String? {
+        guard sendsMail else { return nil }
+        return directory?.targets.lastDelivery(to: TargetOutcome.mailServerName)?.outcome.error
+    }
+
     /// The sender of monitors that name none, as `ADDRESS` or `NAME <ADDRESS>`; empty if there is none.
     package var mailSender: String {
         (mailSite.flagsServer == nil ? directory?.mailServer?.sender : nil)
