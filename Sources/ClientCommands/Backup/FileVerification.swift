@@ -58,7 +58,8 @@ enum FileVerification {
         let causes: [(label: String, cause: String)] = [
             ("other", "outside the export's selection"), ("erased", "erased"),
             ("administration", "Daybook's own administrative records"),
-            ("compacted", "replaced by newer revisions"), ("expired", "deleted for their age"),
+            ("compacted", "replaced by newer revisions"),
+            ("expired", "deleted for their age, or dropped as damaged"),
         ]
         for (label, cause) in causes {
             let start: String = "not proven: left out (\(label)): "

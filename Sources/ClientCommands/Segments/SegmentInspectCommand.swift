@@ -167,7 +167,8 @@ struct SegmentView {
                     "events",
                     "\(usage.records) whole, \(usage.stubs) compacted, "
                         + "\(usage.erasedStubs) erased"
-                        + (usage.expiredEvents > 0 ? ", \(usage.expiredEvents) expired" : "")
+                        + (usage.expiredEvents > 0
+                            ? ", \(usage.expiredEvents) expired or dropped" : "")
                 ))
         }
         lines.append(("sha256", "\(sha256)"))

@@ -169,7 +169,9 @@ package enum SegmentListCommand {
                 part("other", bytes - live - superseded - erased),
             ].joined(separator: ", ") + "\n"
         let expired: Int = rows.reduce(0) { $0 + $1.usage.expiredEvents }
-        if expired > 0 { text += "\(Counted.text(expired, "event")) expired\n" }
+        if expired > 0 {
+            text += "\(Counted.text(expired, "event")) expired or dropped as damaged\n"
+        }
         do throws(DiskError) {
             text += try compression(of: listing.files, on: directory.disk)
             var besides = 0

@@ -89,8 +89,9 @@ struct RestoreChecklist {
         }
         if case let expired = Int(clamping: restored.losses.expiredEvents), expired > 0 {
             items.append(
-                "\(Counted.text(expired, "event")) that had expired. Only backups from before the "
-                    + "expiry have them. If clients post them again, they are recorded as new.")
+                "\(Counted.text(expired, "event")) that had expired or been dropped as damaged. "
+                    + "Only older backups have them. If clients post them again, they are recorded as new."
+            )
         }
         items.append(
             "Erasures after \(end): those events are readable again. Erase them again. Also repeat "
