@@ -20,6 +20,8 @@ struct MonitoredLog {
     var sliceLimit: Int = 50
     /// Reads of histories that select this script meet damage.
     var damagedScript: String?
+    /// The event that reads skip as a gap.
+    var unreadable: Int?
     /// Whether events are posted with `alerts=false`.
     var suppressesAlerts: Bool = false
     /// The `updated_in` of events.
@@ -89,6 +91,22 @@ struct MonitoredLog {
     }
 
     func slice(for request: SliceRequest) -> Slice {
+        let (from, until) = (request.from, min(request.until ?? end, end))
+        guard let unreadable, case let lost = Sequence(UInt64(unreadable)), from <= lost,
+            lost < until
+        else { return intactSlice(for: request) }
+        let after = lost.advanced(by: 1)
+        var part = request
+        if request.isFalling { part.from = after } else { part.until = lost }
+        if part.from < min(part.until ?? end, end) { return intactSlice(for: part) }
+        var gap = Slice(head: RowsHead(id: 0, outcome: .damaged))
+        (gap.head.end, gap.head.next, gap.isGap) = (end, request.isFalling ? lost : after, true)
+        gap.lastSkipped = ExpiryHorizon(
+            before: after, recordedThrough: events[unreadable].recordedAt)
+        return gap
+    }
+
+    private func intactSlice(for request: SliceRequest) -> Slice {
         var slice = Slice(head: RowsHead(id: 0, outcome: .found))
         let range: Range<Int> = Int(request.from.value)..<Int(min(request.until ?? end, end).value)
         let filter = CompiledFilter(request.filter)

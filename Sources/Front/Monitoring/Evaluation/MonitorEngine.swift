@@ -12,7 +12,7 @@ package import Records
 /// Evaluates all monitors: a state machine that is fed the book, slices of the log and the time.
 package struct MonitorEngine: Sendable {
     /// One read of each kind may be under way.
-    package enum Channel: Hashable, CaseIterable, Sendable { case log, history }
+    package enum Channel: Hashable, CaseIterable, Sendable { case log, history, damage }
 
     package struct Question: Sendable {
         package let channel: Channel
@@ -65,10 +65,7 @@ package struct MonitorEngine: Sendable {
     package var questions: [Question] = []
     package var reports: [MonitorReport] = []
     package var warnings: [MonitorWarning] = []
-    /// Where the damaged ranges end that have had their warning.
-    private var reportedGaps: Set<Sequence> = []
-    /// Further damaged ranges get no warning of their own.
-    private static let reportedGapLimit: Int = 256
+    private var damage: SkippedDamage = .init()
 
     /// `logEnd`: the end of the log, or less.
     package init(
@@ -100,9 +97,13 @@ package struct MonitorEngine: Sendable {
 
     /// The response to a question; nil if no node answered.
     package mutating func take(_ slice: Slice?, from channel: Channel) {
-        if let slice, slice.isGap, reportedGaps.count < Self.reportedGapLimit,
-            reportedGaps.insert(slice.head.next).inserted
-        {
+        guard channel != .damage else {
+            if damage.take(slice) { reloads.requireReload() }
+            return
+        }
+        if let slice, slice.isGap, slice.lastSkipped.map({ damage.add($0) }) ?? true {
+            // Monitors that are loaded already have read the history before it was damaged.
+            if channel == .log { live.skip(damage.periods) }
             let location = String(decoding: slice.rows, as: UTF8.self)
             warnings.append(MonitorWarning(.skipped, monitor: nil, location))
         }
@@ -115,6 +116,7 @@ package struct MonitorEngine: Sendable {
 
     /// No node will answer that question.
     package mutating func refuse(_ channel: Channel, _ reason: String) {
+        guard channel != .damage else { return take(nil, from: channel) }
         guard channel == .log else { return loads.endRead { $0.fail(MonitorFault(reason)) } }
         follower.take(nil)
         warnings.append(MonitorWarning(.logUnreadable, monitor: nil, reason))
@@ -151,6 +153,9 @@ package struct MonitorEngine: Sendable {
             work = max(work, Self.workPerTurn / 4)
             load(book, work: &work, at: moment)
             report(book, at: moment)
+        }
+        if loads.count == 0, let slice = damage.question(now: moment.now) {
+            questions.append(Question(channel: .damage, consistency: .linearizable, slice: slice))
         }
         if !isInRound, !follower.hasCaughtUp, let slice = follower.question(at: moment) {
             questions.append(Question(channel: .log, consistency: .linearizable, slice: slice))
@@ -312,6 +317,7 @@ package struct MonitorEngine: Sendable {
             state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
             state.watch.createdAt = min(row.createdAt, row.changedAt)
             state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
+            state.unreadable = damage.periods
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             follower.rewind(to: state.next)
             faults.remove(state.id)

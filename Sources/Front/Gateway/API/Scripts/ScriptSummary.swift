@@ -35,7 +35,10 @@ struct ScriptSummary: Sendable {
     let knowsZone: Bool
 
     /// nil if the history has no run. It is judged by the standard window, however many days it has.
-    init?(_ history: ScriptHistory, _ context: ScriptContext, incidents: [UInt64: [Incident]]) {
+    init?(
+        _ history: ScriptHistory, _ context: ScriptContext, incidents: [UInt64: [Incident]],
+        lastSkipped: ExpiryHorizon?
+    ) {
         let lastRuns: [Run] = history.hosts.compactMap { host in
             host.runs.last.map { Run(hostName: host.hostName, run: $0) }
         }
@@ -45,7 +48,8 @@ struct ScriptSummary: Sendable {
         let zone: ZoneRules? = context.zones[zoneName]
         let assessment = ScriptAssessment(
             HistoryWindow(now: context.now).part(of: history), zone: zone, now: context.now,
-            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents)
+            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents,
+            unreadable: UnjudgedPeriod.unreadable(through: lastSkipped))
         self.history = history
         lastRun = last
         medianMicroseconds = assessment.medianMicroseconds
