@@ -211,7 +211,8 @@ let package = Package(
         module(
             "Delivery",
             imports: [
-                "BugZoo", "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger",
+                "BugZoo", "Bytes", "ClusterClient", "Crypto", "Diagnosis", "HTTPWire", "JSON",
+                "Ledger",
                 "Monitoring", "PeerWire", "Records", "Times",
             ]),
         module("Diagnosis", imports: ["Bytes", "JSON", "Records", "Times"]),
@@ -338,7 +339,8 @@ let package = Package(
         tests(
             of: "Delivery",
             imports: [
-                "Bytes", "ClusterClient", "Crypto", "HTTPWire", "JSON", "Ledger", "Monitoring",
+                "Bytes", "ClusterClient", "Crypto", "Diagnosis", "HTTPWire", "JSON", "Ledger",
+                "Monitoring",
                 "PeerWire", "Records", "Times",
             ]),
         tests(

@@ -20,6 +20,7 @@ SLOWEST = (
     "accidents",
     "model",
     "package",
+    "own_problems",
     "erasing",
     "drill",
     "backup",

@@ -228,6 +228,7 @@ import Testing
         sent.append(step(at: 200) { $0.isEvaluating = true } == .send)
         book.holder = Identifier(high: 2, low: 2)
         sent.append(step(at: 300) == .send)
-        #expect(sent == [false, false, true, true])
+        sent.append(step(at: 400) { $0.hasMonitorProblem = true } == .send)
+        #expect(sent == [false, false, true, true, false])
     }
 }

@@ -170,7 +170,7 @@ enum FrameTarget {
     private static let kinds: [FrameKind] = [
         .hello, .refusal, .voteRequest, .voteResponse, .appendRequest, .appendResponse, .timeoutNow,
         .fetch, .fetched, .compactionReport, .query, .command, .clusterCommand, .commandAnswer,
-        .status, .directory, .directoryChange, .clusterAnswer,
+        .status, .directory, .directoryChange, .clusterAnswer, .mailReports,
     ]
 
     private static func frames(_ pieces: [ArraySlice<UInt8>]) -> String {
@@ -204,6 +204,7 @@ enum FrameTarget {
             case .commandAnswer: _ = try CommandReply(range, span)
             case .clusterCommand: _ = try ClusterCommand(range, span)
             case .clusterAnswer: _ = try ClusterReply(range, span)
+            case .mailReports: _ = try MailReportsFrame.reports(range, span)
             case .status: _ = try NodeStatus(range, span)
             case .directoryChange: _ = try AppliedChange(range, span)
             case .directory:

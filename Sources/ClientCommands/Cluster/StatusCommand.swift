@@ -82,7 +82,7 @@ package enum StatusCommand {
             let sections: [String] = [
                 sentence, findings(examination),
                 StatusSummary.facts(view) + compaction(view)
-                    + StatusSummary.unsentMessages(view),
+                    + StatusSummary.unsentMessages(view) + StatusSummary.alerting(view),
                 view.nodes.count > 1 ? nodes(view, hasPositions: false) : "",
                 "`daybook status --verbose` shows all details.\n",
             ]
@@ -100,7 +100,9 @@ package enum StatusCommand {
             + RetentionLines.text(view) + compaction(view) + trees(view) + mail(view)
             + AccessLines.text(view) + SpaceLines.text(view) + findings(examination)
             + nodes(view, hasPositions: true)
-        return (form == .piped ? text : sentence + "\n" + text, serves)
+        return (
+            form == .piped ? text : sentence + StatusSummary.alerting(view) + "\n" + text, serves
+        )
     }
 
     /// The table of nodes. `hasPositions`: with each one's term and indexes.

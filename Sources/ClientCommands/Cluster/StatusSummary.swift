@@ -34,6 +34,22 @@ enum StatusSummary {
             + "\n"
     }
 
+    /// Two lines on who hears of Daybook's own problems; none for a reader who may not know.
+    static func alerting(_ view: ClusterView) -> String {
+        guard let alerting = view.alerting else { return "" }
+        let told: String =
+            switch alerting.notify {
+            case nil: "nobody before `daybook upgrade finish`"
+            case []?: "nobody (`daybook settings notify=TARGET`)"
+            case let recipients?: recipients.joined(separator: ", ")
+            }
+        let outage =
+            alerting.heartbeat.map { "only the missing heartbeat at \($0) shows it" }
+            ?? "only a --heartbeat shows it, and this server has none"
+        return ["told of Daybook's problems: \(told)", "if all of Daybook stops: \(outage)"]
+            .map { Printable.text($0) + "\n" }.joined()
+    }
+
     /// The version, how long events are kept, and a single server's disk or a cluster's links.
     static func facts(_ view: ClusterView) -> String {
         var lines = ["version: \(view.version)"]

@@ -86,6 +86,14 @@ package struct ChangeEffect {
         case .setMailServer: self = updating("") { $0.mailServer?.settings }
         case .setProvider: self.init(providerOf: directory, to: changed)
         case .signIn(let signIn): self.init(of: signIn, in: directory)
+        case .notify:
+            self = updating("") {
+                [
+                    Setting(
+                        "notify",
+                        $0.findings.notify.map { $0.isEmpty ? ["none"] : $0 } ?? ["default"])
+                ]
+            }
         case .recordReads: self = updating("") { [Setting("record_reads", $0.recordsReads)] }
         case .mail(.rules(let source)):
             let (old, new) = (Self.lines(directory.mail.rules.source), Self.lines(source))

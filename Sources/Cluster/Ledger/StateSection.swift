@@ -22,4 +22,5 @@ enum StateSection: UInt8 {
     case notices = 130
     case signIn = 120
     case mailServer = 140
+    case findings = 150
 }

@@ -110,10 +110,12 @@ package enum DirectoryChange: Equatable, Sendable {
     case signIn(SignIn)
     /// nil removes it. From `LogRules.v6` on.
     case setMailServer(MailServer?)
+    /// The recipients of Daybook's own problems; nil for the default. From `LogRules.v6` on.
+    case notify([String]?)
 
     package var needsSixthRules: Bool {
         switch self {
-        case .setMailServer: true
+        case .notify, .setMailServer: true
         default: false
         }
     }
@@ -185,6 +187,7 @@ package enum DirectoryChange: Equatable, Sendable {
             self = .setProvider(provider, replacing: version)
         case 122: self = .signIn(try SignIn(&cursor, bytes))
         case 140: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
+        case 150: self = .notify(try cursor.flag(bytes) ? cursor.recipients(bytes) : nil)
         default: return nil
         }
     }
@@ -218,6 +221,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .setMailServer(let server):
             bytes += [140, server == nil ? 0 : 1]
             server?.append(to: &bytes)
+        case .notify(let recipients):
+            bytes += [150, recipients == nil ? 0 : 1]
+            if let recipients { bytes.append(texts: recipients) }
         default: appendRest(to: &bytes)
         }
     }

@@ -186,6 +186,9 @@ static const unsigned char outcome_js[] = {
 static const unsigned char overview_js[] = {
 #embed "files/overview.js"
 };
+static const unsigned char own_problems_js[] = {
+#embed "files/own-problems.js"
+};
 static const unsigned char people_css[] = {
 #embed "files/people.css"
 };
@@ -377,6 +380,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(outage_js, "outage.js"),
     FILE_OF(outcome_js, "outcome.js"),
     FILE_OF(overview_js, "overview.js"),
+    FILE_OF(own_problems_js, "own-problems.js"),
     FILE_OF(people_css, "people.css"),
     FILE_OF(people_js, "people.js"),
     FILE_OF(period_js, "period.js"),

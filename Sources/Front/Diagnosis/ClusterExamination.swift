@@ -79,11 +79,13 @@ package struct ClusterExamination {
         }.joined(separator: " ")
         guard words.first != "daybook", command != finding.command else { return finding }
         let byHand: String = command.hasPrefix("journalctl") ? "read its output" : "restart it"
-        return Finding(
+        var adapted = Finding(
             name: finding.name, node: finding.node, problem: finding.problem,
             meaning: finding.meaning
                 + " If you started `daybook serve` by hand, \(byHand) instead of running this command.",
             host: "the server", command: command)
+        adapted.subject = finding.subject
+        return adapted
     }
 
     private var knowsGrowth: Bool {
@@ -104,6 +106,7 @@ package struct ClusterExamination {
         }
         lookAtClocks()
         lookAtCertificates()
+        findings += AlertingFindings.findings(self)
         lookAtCompaction()
         lookAtRetention()
         lookAtErasures()

@@ -65,7 +65,7 @@ extension ClusterExamination {
                 : "These two cannot vote for each other in an election."
             findings.append(
                 Finding(
-                    .linkDown, node: "\(first.id)",
+                    .linkDown, node: "\(first.id)", subject: "\(second.id)",
                     problem: phrases.count == 1
                         ? LinkText.sentence(phrases[0])
                         : "Nodes \(first.id) and \(second.id) do not hear each other.",

@@ -143,7 +143,7 @@ extension ClusterExamination {
                 : "Renew it on the machine that has the CA key."
             findings.append(
                 Finding(
-                    .certificateRunsOut,
+                    .certificateRunsOut, subject: row.holder,
                     problem: "The certificate of \(row.holder)"
                         + (file.isEmpty ? "" : " in \(file)")
                         + (days < 0 ? " has run out, on \(date)." : " runs out on \(date)."),
@@ -270,7 +270,7 @@ extension ClusterExamination {
         guard !names.isEmpty else { return [] }
         return [
             Finding(
-                .targetUnreadable,
+                .targetUnreadable, subject: "key",
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot decrypt "
                     + Self.list(names.prefix(10), of: names.count, "target"),
                 meaning: "It sends nothing there. Each needs the target key or its URL again: give "
@@ -286,7 +286,7 @@ extension ClusterExamination {
         guard let first = names.first else { return [] }
         return [
             Finding(
-                .targetUnreadable,
+                .targetUnreadable, subject: "address",
                 problem:
                     "Daybook\(gateway.map { " at \($0.url)" } ?? "") is not allowed to send to "
                     + Self.list(names.prefix(10), of: names.count, "target"),
@@ -301,7 +301,7 @@ extension ClusterExamination {
         guard view.isClientSecretReadable == false else { return [] }
         return [
             Finding(
-                .targetUnreadable,
+                .targetUnreadable, subject: "sign-in",
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot decrypt the "
                     + "client secret of sign-in.",
                 meaning: "Nobody can sign in there. Give the gateway genesis.target-key with "
@@ -331,7 +331,7 @@ extension ClusterExamination {
         guard let name = view.missingHeartbeatTarget else { return [] }
         return [
             Finding(
-                .targetUnreadable,
+                .targetUnreadable, subject: "heartbeat",
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") sends no heartbeat: "
                     + "it has no json target \(name).",
                 meaning:
@@ -389,7 +389,7 @@ extension ClusterExamination {
         if sink.skipped > 0 {
             findings.append(
                 Finding(
-                    .sinkSkipped,
+                    .sinkSkipped, subject: name,
                     problem:
                         "The sink \(name) has skipped \(Counted.text(sink.skipped, "event")).",
                     meaning:
@@ -403,6 +403,7 @@ extension ClusterExamination {
         findings.append(
             Finding(
                 state == "paused" ? .sinkPaused : state == "failing" ? .sinkFailing : .sinkWaiting,
+                subject: name,
                 problem: "The sink \(name) is \(state) and \(behind) events behind"
                     + (sink.reason.isEmpty ? "." : ": \(sink.reason)."),
                 meaning: help.meaning, host: help.host, command: help.command))

@@ -4,6 +4,8 @@ package struct Finding: Equatable, Sendable {
     package private(set) var name: String
     /// The node that it is about.
     package var node: String?
+    /// The name that tells it from others of its kind and node, such as a sink's; may be empty.
+    package var subject: String = ""
     /// What is wrong, in a sentence.
     package private(set) var problem: String
     /// What that means for the events.
@@ -29,12 +31,14 @@ package struct Finding: Equatable, Sendable {
     }
 
     init(
-        _ kind: FindingKind, node: String? = nil, problem: String, meaning: String,
+        _ kind: FindingKind, node: String? = nil, subject: String = "", problem: String,
+        meaning: String,
         host: String? = nil, command: String
     ) {
         self.init(
             name: kind.rawValue, node: node, problem: problem, meaning: meaning, host: host,
             command: command)
+        self.subject = subject
     }
 }
 
@@ -46,6 +50,7 @@ extension Finding: StatusObject {
         var number = node.flatMap { UInt64($0) }
         coder.optional("node", &number)
         node = number.map { "\($0)" }
+        coder.member("subject", &subject, unless: "")
         coder.member("problem", &problem)
         coder.member("meaning", &meaning)
         coder.optional("host", &host)

@@ -1,4 +1,5 @@
 /// The findings that `GET /v1/cluster` can show. `cluster/monitoring/alerts.yml` covers each of them.
+/// One that lasts is also sent as a message, unless it `isAdvice`.
 package enum FindingKind: String, CaseIterable, Sendable {
     case noMajority = "no-majority"
     case noLeader = "no-leader"
@@ -40,6 +41,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case sinkPaused = "sink-paused"
     case sinkFailing = "sink-failing"
     case sinkWaiting = "sink-waiting"
+    case monitorUnevaluated = "monitor-unevaluated"
+    case targetFailing = "target-failing"
     case targetUnreadable = "target-unreadable"
     case tokensOfAbsentUsers = "tokens-of-absent-users"
     case gatewayLacksLibcurl = "gateway-lacks-libcurl"
@@ -78,6 +81,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .mailFailing, .mailStuck: "mail-waits"
         case .notificationsUnread: "unread-notifications"
         case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"
+        case .monitorUnevaluated: "monitors-are-not-evaluated"
+        case .targetFailing: "a-target-fails"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers:

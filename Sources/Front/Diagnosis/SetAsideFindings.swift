@@ -36,7 +36,7 @@ extension ClusterExamination {
 
     private func logSetAside(_ store: ReportedStore) -> Finding {
         Finding(
-            .logSetAside, node: id(store.node),
+            .logSetAside, node: id(store.node), subject: store.path,
             problem: "\(title(store.node)) had a log that differed from the majority's, or was "
                 + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
@@ -46,7 +46,7 @@ extension ClusterExamination {
 
     private func unfinishedErasure(_ store: ReportedStore) -> Finding {
         Finding(
-            .erasureUnfinished, node: id(store.node),
+            .erasureUnfinished, node: id(store.node), subject: store.path,
             problem: "Erasures are not finished: \(store.path) may still have erased events.",
             meaning: "Daybook never changes a store that was set aside. Recover what you need "
                 + "from it first, because it may have events that exist nowhere else. Then delete it.",

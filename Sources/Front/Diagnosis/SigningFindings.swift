@@ -99,7 +99,7 @@ struct SigningFindings {
             let command: String = "journalctl -u daybook-gateway -g witness"
             if let events = witness.conflictEvents {
                 return Finding(
-                    .witnessConflict,
+                    .witnessConflict, subject: witness.name,
                     problem: "\(title) has a checkpoint of "
                         + "\(events) events, which this log does "
                         + "not continue.",
@@ -112,7 +112,7 @@ struct SigningFindings {
             guard failures >= Self.witnessFailures else { return nil }
             let error = witness.error.map { ": \($0)" }
             return Finding(
-                .witnessFailing,
+                .witnessFailing, subject: witness.name,
                 problem: "\(title) has failed \(failures) requests in a row\(error ?? "").",
                 meaning: "Nothing is lost, but new checkpoints and proofs lack its cosignature.",
                 host: gateway?.host, command: command)

@@ -15,6 +15,7 @@ final class Features {
     let sinks: SinkWorkers
     let witnesses: WitnessPost
     let heartbeat: HeartbeatWorker
+    let findings: FindingWorker = .init()
     let provider: ProviderCalls = .init()
     let warnings: OperatorWarnings = .init()
     let refusals: RefusalRecorder = .init()
@@ -53,7 +54,7 @@ final class Features {
         heartbeat = HeartbeatWorker(place == 0 ? configuration.heartbeat : nil, gateway: gateway)
         all = [
             targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings,
-            refusals, trials,
+            refusals, findings, trials,
         ]
     }
 }

@@ -35,6 +35,8 @@ final class GatewayLoops: Sendable {
     let id: Identifier = .init(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     /// The first loop asks witnesses, and all tell what these signed.
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
+    /// The first loop's trouble with monitors, for the status of all.
+    let monitorProblem: Locked<String?> = .init(nil)
     /// The numbers of the messages that a mute holds, by the place of the loop that holds them.
     let heldMail: Locked<[Int: Set<UInt64>]> = Locked([:])
     /// Of the newest directory by which a command was answered.

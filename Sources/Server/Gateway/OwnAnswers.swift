@@ -47,6 +47,10 @@ extension GatewayServer {
         view.libraryError = showsAddresses ? libraryProblem : nil
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = configuration.isOneProcess
+        if tellsAccess {
+            view.alerting = AlertingStatus.view(
+                core.state, ownProblem: loops.monitorProblem.withLock { $0 })
+        }
         return view
     }
 

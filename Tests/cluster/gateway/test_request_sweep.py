@@ -114,6 +114,8 @@ class Sweep:
         elif "/sinks" in operation.path:
             values["address"] = f"http://{self.address}"
             wanted.append("address")
+        elif operation.path == "/v1/cluster/settings":
+            wanted.append("record_reads")
         elif "/targets" in operation.path:
             values |= {"kind": "json", "secret": f"http://{self.address}"}
         elif "/v1/monitor" in operation.path and "cron" in operation.schemas:

@@ -29,6 +29,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var withdrawnRoutes: [String] = []
     package internal(set) var mail = MailBook()
     package internal(set) var monitors: MonitorBook = .init()
+    package internal(set) var findings: FindingBook = .init()
     package internal(set) var targets: TargetBook = .init()
     package internal(set) var mailServer: MailServer?
     package internal(set) var provider: IdentityProvider?
@@ -115,6 +116,7 @@ package struct Directory: Equatable, Sendable {
     /// Forgets mail that is owed.
     mutating func restartMail() {
         mail.restart()
+        findings.forgetProblems()
         version += 1
     }
 

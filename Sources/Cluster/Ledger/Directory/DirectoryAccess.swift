@@ -19,6 +19,7 @@ extension Directory {
         try readLastUses(&cursor, bytes)
         try readSignInSection(&cursor, bytes)
         try readMailServerSection(&cursor, bytes)
+        try findings.readSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -36,6 +37,7 @@ extension Directory {
         appendLastUses(to: &bytes)
         appendSignInSection(to: &bytes)
         appendMailServerSection(to: &bytes)
+        findings.appendSection(to: &bytes)
         return bytes
     }
 

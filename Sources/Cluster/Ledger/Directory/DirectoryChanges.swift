@@ -16,6 +16,9 @@ extension Directory {
                 .setRetention, .addCaseHold, .removeCaseHold:
                 preconditionFailure("no change of the directory: \(change)")
             }
+        if fits, case .directory(let change) = change {
+            FindingMessages.queue(after: change, in: &self, at: time)
+        }
         if fits { version += 1 }
         return fits
     }
@@ -81,6 +84,7 @@ extension Directory {
         case .setProvider(let provider, _): set(provider: provider)
         case .signIn(let signIn): return apply(signIn, at: time)
         case .recordReads(let isOn): recordsReads = isOn
+        case .notify(let recipients): findings.notify = recipients
         case .createSubscription(let row): return create(row, at: time)
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)

@@ -22,6 +22,8 @@ extension Directory {
         switch report {
         case .doubt(let doubt): isNews(doubt)
         case .target: true
+        case .finding(let report):
+            findings.isNews(report, recipients: FindingAudience(self).recipients)
         case .sink(let report): isNews(report)
         case .compactionPassed(let sequences): !readers(passedBy: sequences).isEmpty
         case .monitors(let report): monitors.isNews(report)
@@ -42,6 +44,7 @@ extension Directory {
 
     /// Tells developers of doubts and sinks among the reports; one that is no news by now changes nothing.
     mutating func note(_ reports: [MailReport], at time: Timestamp) {
+        FindingMessages.note(reports, in: &self, at: time)
         for case .sink(let report) in reports { note(report, at: time) }
         for case .target(let outcome) in reports { targets.note(outcome, at: time) }
         for case .monitors(let report) in reports {

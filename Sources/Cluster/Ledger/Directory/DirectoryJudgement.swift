@@ -186,7 +186,7 @@ extension Directory {
         case .mail(.read(let id)):
             guard mail.notification(id) != nil else { throw .unknownNotification }
         case .target(let change): try validate(change)
-        case .recordReads: guard knowsOwners else { throw .permission }
+        case .notify, .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)
@@ -313,7 +313,7 @@ extension DirectoryChange {
         case .mail(.read): ("notifications", "read")
         case .mail, .knowOwners: ("alerts", "update")
         case .target(let change): change.permission
-        case .recordReads, .setProvider, .setMailServer: ("cluster", "settings")
+        case .notify, .recordReads, .setProvider, .setMailServer: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission

@@ -29,6 +29,9 @@ package struct TargetBook: Equatable, Sendable {
         deliveries.last { $0.outcome.name == name }
     }
 
+    /// The last deliveries that failed.
+    package var failures: [TargetOutcome] { deliveries.map(\.outcome).filter { $0.error != nil } }
+
     mutating func apply(_ change: TargetChange) {
         rows.removeAll { $0.name == change.name }
         forgetDelivery(to: change.name)
@@ -105,6 +108,7 @@ extension Directory {
         for row in monitors.monitors {
             add("monitor \(row.name)", to: row.definition.delivery.targets)
         }
+        add("the setting notify", to: findings.notify ?? [])
         add("alert rules", to: mail.rules.alerts.flatMap(\.recipients))
         for row in sinks where row.sink?.kind.hasSecretURL == true {
             uses[row.name, default: []].append("sink \(row.name)")

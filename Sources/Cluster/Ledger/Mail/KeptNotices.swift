@@ -14,11 +14,12 @@ extension MailBook {
         }
     }
 
-    /// Ends the pauses of these messages about incidents.
+    /// Ends the pauses of these messages about incidents or findings.
     mutating func retryNotices(at time: Timestamp, where isIncluded: (OwedMail) -> Bool) {
         guard keepsNotices else { return }
         for offset in owed.indices
-        where owed[offset].dueAt > time && owed[offset].order.isOfIncidents
+        where owed[offset].dueAt > time
+            && (owed[offset].order.isOfIncidents || owed[offset].order.findings != nil)
             && isIncluded(owed[offset])
         {
             owed[offset].dueAt = time

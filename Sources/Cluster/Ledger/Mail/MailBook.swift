@@ -244,7 +244,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.state == .witnessConflict && $0.rule.hasSameBytes(as: witness)
                     && ($0.readAt == nil || $0.reason == Self.conflictReason(size))
             }
-        case .doubt, .sink, .compactionPassed, .monitors, .target: return false
+        case .doubt, .sink, .compactionPassed, .monitors, .target, .finding: return false
         }
     }
 
@@ -346,12 +346,15 @@ package struct MailBook: Equatable, Sendable {
             removeOwed(id)
             update(id, at: time) { $0.state = .delivered }
         case .failed(let id, let attempt, let reason):
-            let limit = isQueuedNotice(id) ? MailRetries.longestNoticePause : .max
+            let isNews = isQueuedNotice(id) || owed(id)?.order.findings != nil
+            let limit = isNews ? MailRetries.longestNoticePause : .max
             let pause = min(MailRetries.pause(after: attempt), limit)
             postpone(id, attempt, reason, by: pause, at: time)
         case .refused(let id, let attempt, let reason) where isQueuedNotice(id):
             postpone(id, attempt, reason, by: MailRetries.refusalPause, at: time)
             setAside(id, at: time)
+        case .refused(let id, let attempt, let reason) where owed(id)?.order.findings != nil:
+            postpone(id, attempt, reason, by: MailRetries.refusalPause, at: time)
         case .unanswered(let id, let attempt, let reason):
             let age = owed(id).map { Int(time.microseconds - $0.owedAt.microseconds) } ?? 0
             postpone(id, attempt, reason, by: MailRetries.pauseUnanswered(age: age), at: time)
@@ -376,7 +379,7 @@ package struct MailBook: Equatable, Sendable {
                 $0.rule = witness
             }
         // The directory knows applications, sinks and monitors.
-        case .doubt, .sink, .compactionPassed, .monitors, .target: break
+        case .doubt, .sink, .compactionPassed, .monitors, .target, .finding: break
         }
     }
 
@@ -483,6 +486,7 @@ extension Notification {
         recipient = order.recipient
         switch order.subject {
         case .welcome(let user): self.user = user
+        case .findings: rule = "Daybook's own problems"
         case .alert(let event):
             rule = event.rule
             sequence = event.sequence

@@ -28,6 +28,7 @@ extension Replica {
         where mailing.reports.count < PendingMail.limit && !mailing.reports.contains(report) {
             if case .witnessConflict = report, log.ledger.rules.version < .v4 { continue }
             if case .targetBusy = report, log.ledger.rules.version < .v4 { continue }
+            if case .finding = report, log.ledger.rules.version < .v6 { continue }
             if case .target = report, log.ledger.rules.version < .v5 { continue }
             if case .monitors(let new) = report {
                 guard new.position <= log.ledger.nextSequence,

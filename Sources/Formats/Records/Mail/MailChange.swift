@@ -6,6 +6,8 @@ package enum MailSubject: Equatable, Sendable {
     case alert(AlertedEvent)
     /// From `LogRules.v4` on.
     case incidents(IncidentNotice)
+    /// From `LogRules.v6` on.
+    case findings(FindingNotice)
 }
 
 /// An event as a mail tells of it. Texts are cut, so that mail that is owed stays small.
@@ -87,6 +89,7 @@ package struct MailOrder: Equatable, Sendable {
 
     /// Whether it ends an incident at PagerDuty.
     package var resolves: Bool {
+        if let findings { return target?.kind == .pagerduty && findings.items[0].endedAt != nil }
         guard case .incidents(let notice) = subject else { return false }
         return target?.kind == .pagerduty && notice.items[0].news == .closed
     }
@@ -97,6 +100,7 @@ package struct MailOrder: Equatable, Sendable {
         switch try cursor.integer(bytes, as: UInt8.self) {
         case 1: subject = .welcome(UserID(try cursor.integer(bytes)))
         case 2: subject = .alert(try AlertedEvent(&cursor, bytes))
+        case 150: subject = .findings(try FindingNotice(&cursor, bytes))
         case 3: subject = .incidents(try IncidentNotice(&cursor, bytes))
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
@@ -112,6 +116,9 @@ package struct MailOrder: Equatable, Sendable {
         case .alert(let event):
             bytes.append(2)
             event.append(to: &bytes)
+        case .findings(let notice):
+            bytes.append(150)
+            notice.append(to: &bytes)
         case .incidents(let notice):
             bytes.append(3)
             notice.append(to: &bytes)
@@ -146,6 +153,8 @@ package enum MailReport: Equatable, Sendable {
     /// An attempt takes longer than whoever waits for it can wait.
     case slow(UInt64)
     case sink(SinkReport)
+    /// From `LogRules.v6` on.
+    case finding(FindingReport)
     /// A compaction is about to remove revisions among these sequences. Only the leader reports it,
     /// from `LogRules.v4` on.
     case compactionPassed(Range<Sequence>)
@@ -183,7 +192,7 @@ package enum MailReport: Equatable, Sendable {
         case .slow(let mail): .overdue(mail)
         case .witnessConflict, .target: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
-        case .doubt, .sink, .compactionPassed: nil
+        case .doubt, .sink, .compactionPassed, .finding: nil
         case .claim, .delivered, .failed, .overdue, .release: self
         }
     }
@@ -215,6 +224,7 @@ package enum MailReport: Equatable, Sendable {
         case 6: self = .doubt(try SettingWarning(&cursor, bytes))
         case 9: self = .slow(try cursor.integer(bytes))
         case 10: self = .sink(try SinkReport(&cursor, bytes))
+        case 150: self = .finding(try FindingReport(&cursor, bytes))
         case 40: self = .compactionPassed(try cursor.sequences(bytes))
         case 30: self = .upgradeAlerts
         case 32: self = .countRuns
@@ -264,6 +274,9 @@ package enum MailReport: Equatable, Sendable {
         case .compactionPassed(let sequences):
             bytes.append(40)
             bytes.append(sequences: sequences)
+        case .finding(let report):
+            bytes.append(150)
+            report.append(to: &bytes)
         case .sink(let report):
             bytes.append(10)
             report.append(to: &bytes)

@@ -4,6 +4,7 @@ import { ask, session, settings } from "./api.js";
 import { find, make, plural, say } from "./dom.js";
 import { copyBlock, withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
+import { ownProblemsSection } from "./own-problems.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
 import { may } from "./session.js";
 import { size, spaceSection } from "./space.js";
@@ -44,6 +45,7 @@ export async function showCluster(signal) {
   document.title = "Status – Daybook";
   const { cluster: publicID } = await settings();
   const space = spaceSection(signal);
+  const ownProblems = ownProblemsSection();
   const [summary, facts] = [make("div", { id: "status" }), make("p", { class: "soft" })];
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     // A command that is being selected stays.
@@ -54,7 +56,8 @@ export async function showCluster(signal) {
       summary.replaceChildren(...summaryParts(cluster));
       facts.replaceChildren(`Version ${cluster.version}. `, upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
       space.update(cluster);
-      if (!summary.isConnected) find("main").replaceChildren(summary, backupSection(), make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
+      ownProblems.update(cluster);
+      if (!summary.isConnected) find("main").replaceChildren(summary, ownProblems.element, backupSection(), make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
       showHealth(cluster);
     }
     await new Promise((done) => { setTimeout(done, 5000); });

@@ -96,17 +96,30 @@ export function furtherFields(monitor, isNew) {
 
 /**
  * A stored target has a kind, and is ticked. A file has none, so its kind is chosen.
- * @param {string[]} chosen @param {Row | null} available the response of /v1/targets @param {() => Promise<void>} add
+ * @param {string[]} chosen @param {Row | null} available the response of /v1/targets
  */
-export function targetFields(chosen, available, add) {
+export function targetChoices(chosen, available) {
   const used = new Map(chosen.filter(isChatTarget).map((target) => /** @type {[string, string]} */ (target.split(":").reverse())));
   const choices = [...new Set([...available?.targets ?? [], ...used.keys()])].map((name) => {
     const kind = available?.details?.find((/** @type {Row} */ target) => target.name === name)?.kind;
     if (kind && (used.get(name) ?? kind) === kind) return checkbox(`${CHAT_PREFIX}${name}`, targetName(kind, name), used.has(name), { value: kind });
     return make("label", null, make("span", { class: "mono" }, name), select(`${CHAT_PREFIX}${name}`, { "": "Not used", ...TARGET_KINDS }, used.get(name) ?? "", `Target ${name}`));
   });
+  return choices.length > 0 && make("div", { class: "chats" }, choices);
+}
+
+/**
+ * The targets that are chosen in the fields of `targetChoices`.
+ * @param {FormData} data
+ */
+export function chosenChats(data) {
+  return [...data].filter(([name, kind]) => name.startsWith(CHAT_PREFIX) && kind).map(([name, kind]) => `${kind}:${name.slice(CHAT_PREFIX.length)}`);
+}
+
+/** @param {string[]} chosen @param {Row | null} available the response of /v1/targets @param {() => Promise<void>} add */
+export function targetFields(chosen, available, add) {
   const hint = !available ? "The targets could not be read." : `${TARGET_MEANING}${available.can_change ? "" : " Somebody with full access can add one."}`;
-  return [choices.length > 0 && make("div", { class: "chats" }, choices),
+  return [targetChoices(chosen, available),
     make("p", { class: "add-target" }, Boolean(available?.can_change) && make("button", { type: "button", "data-key": "add target", onclick: add }, "Add a target"), make("small", null, hint))];
 }
 
@@ -148,7 +161,7 @@ export function readFields(form) {
   const data = new FormData(form);
   const text = (/** @type {string} */ name) => String(data.get(name) ?? "").trim();
   const seconds = (/** @type {string} */ name) => Math.round(Number(text(name)) * Number(text(`${name}_unit`)));
-  const chats = [...data].filter(([name, kind]) => name.startsWith(CHAT_PREFIX) && kind).map(([name, kind]) => `${kind}:${name.slice(CHAT_PREFIX.length)}`);
+  const chats = chosenChats(data);
   const days = text("weekday") || (text("schedule") === "workdays" ? WORKDAYS : EVERY_DAY);
   return {
     name: slugOf(text("name"), "monitor"),

@@ -32,7 +32,7 @@ package enum ChatEncoder {
     static func batch(_ alerts: [OwedMail], kind: Sink.Kind) -> [OwedMail] {
         let limit = kind == .json || kind == .pagerduty ? 1 : ChatEntry.limit
         let singles: ArraySlice<OwedMail> = alerts.prefix(limit)
-            .prefix { ($0.notice?.items.count ?? 1) == 1 }
+            .prefix { $0.order.findings == nil && ($0.notice?.items.count ?? 1) == 1 }
         return Array(singles.isEmpty ? alerts.prefix(1) : singles)
     }
 
@@ -61,6 +61,14 @@ package enum ChatEncoder {
             case .alert(let event): entries.append(ChatEntry(event, console: console))
             case .incidents(let notice):
                 entries += NoticeText(notice, context, console: console).chatEntries
+            case .findings(let notice) where kind == .json:
+                let id = "incidents_\(cluster)_\(alerts[0].id)"
+                let body = FindingNoticeText(notice, console: console).object(
+                    id: id, cluster: cluster)
+                return WebhookEncoder.request(
+                    body, id: id, contentType: contentType, secret, at: time)
+            case .findings(let notice):
+                entries += FindingNoticeText(notice, console: console).chatEntries
             case .welcome: break
             }
         }
@@ -86,6 +94,9 @@ package enum ChatEncoder {
 
     /// All messages about one incident share it. Any other has its own, the same in each attempt.
     private static func dedupKey(of mail: OwedMail, cluster: Identifier) -> String {
+        if let key = mail.order.findings?.items[0].finding.key {
+            return "incident_\(cluster)_\(FindingNoticeText.id(of: key))"
+        }
         guard let item = mail.notice?.items[0], !item.news.isOfMonitor else {
             return "alert_\(cluster)_\(mail.id)"
         }

@@ -17,6 +17,8 @@ package struct Heartbeat: Sendable {
         package var areDisksFull: Bool = false
         /// Whether this gateway evaluates the monitors, and is not behind.
         package var isEvaluating: Bool = false
+        /// Whether this or another gateway has a monitor that it cannot evaluate.
+        package var hasMonitorProblem: Bool = false
 
         package init() {}
     }
@@ -66,6 +68,7 @@ package struct Heartbeat: Sendable {
             now.nanoseconds(since: health.heardAt) <= Self.silenceNanoseconds
         else { return "no leader serves this gateway" }
         guard !health.areDisksFull else { return "the disks are full" }
+        guard !health.hasMonitorProblem else { return "a monitor is not evaluated" }
         let lease: LeaseRecord = monitors.leaseRecord
         let isHeldElsewhere: Bool = lease.until != .absent && lease.holder != gateway
         return monitors.monitors.isEmpty || isHeldElsewhere || health.isEvaluating

@@ -267,7 +267,7 @@ extension MailReport {
         case .delivered(let mail), .failed(let mail, _, _), .unanswered(let mail, _, _),
             .refused(let mail, _, _):
             mail
-        case .witnessConflict, .target: nil
+        case .witnessConflict, .target, .finding: nil
         case .upgradeAlerts, .countRuns, .reserveWatches, .targetBusy, .monitors: nil
         case .keepNotices, .targetTested: nil
         case .claim, .overdue, .release, .slow, .doubt, .sink, .compactionPassed: nil

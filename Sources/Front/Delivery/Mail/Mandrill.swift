@@ -34,6 +34,10 @@ package struct MailText: Equatable, Sendable {
             tag = "daybook-incident"
             subject = MailText.oneLine(text.subject)
             body = text.mailBody
+        case .findings(let notice):
+            let text = FindingNoticeText(notice, console: console)
+            (recipientName, tag) = ("", "daybook-finding")
+            (subject, body) = (MailText.oneLine(text.subject), text.mailBody)
         case .alert(let event):
             recipientName = ""
             tag = "daybook-alert"

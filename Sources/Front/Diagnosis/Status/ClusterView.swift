@@ -39,6 +39,7 @@ package struct ClusterView: StatusObject {
     package var storedTargets: UInt64?
     package var unreadableTargets: [String]?
     package var forbiddenTargets: [String]?
+    package var alerting: AlertingView?
     package var limits: [LimitView] = []
     package var doubtedSettings: [DoubtedSettingView] = []
     package var certificates: [CertificateView] = []
@@ -83,6 +84,7 @@ package struct ClusterView: StatusObject {
         coder.optional("stored_targets", &storedTargets)
         coder.optional("unreadable_targets", &unreadableTargets)
         coder.optional("forbidden_targets", &forbiddenTargets)
+        coder.optional("alerting", &alerting)
         coder.member("limits", &limits, unless: [])
         coder.member("doubted_settings", &doubtedSettings)
         coder.member("certificates", &certificates, unless: [])

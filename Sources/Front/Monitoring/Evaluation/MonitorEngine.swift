@@ -87,6 +87,8 @@ package struct MonitorEngine: Sendable {
     package var loadingCount: Int { loads.count }
     package var position: Sequence { follower.cursor }
 
+    package func faultReason(of id: UInt64) -> String? { faults.reason(of: id) }
+
     /// When `advance` has something to do although nothing arrives.
     package func deadline(now: Instant) -> Instant {
         let hasEvents: Bool = follower.batch != nil || follower.hasCaughtUp || isInRound

@@ -28,6 +28,8 @@ struct MonitorFaults: Sendable {
 
     var ids: [UInt64] { faults.keys.sorted() }
 
+    func reason(of id: UInt64) -> String? { faults[id]?.fault.message }
+
     /// Warns of it unless it is known.
     mutating func note(
         _ fault: MonitorFault, of row: MonitorRow, retryAt: Instant?,

@@ -2,6 +2,7 @@ import ClusterClient
 import Delivery
 import Gateway
 import Ledger
+import Linux
 import Monitoring
 import PeerWire
 import Records
@@ -17,6 +18,7 @@ final class MonitorWorker: BackgroundWork {
     private var version: UInt64?
     /// Whether this gateway holds the lease and has caught up with the log.
     private(set) var isCurrent: Bool = false
+    private(set) var trouble: MonitorTrouble = .init()
     private(set) var metrics: MonitorMetrics = .init()
 
     init(gateway: Identifier) { scheduler = MonitorScheduler(gateway: gateway) }
@@ -61,6 +63,9 @@ final class MonitorWorker: BackgroundWork {
         }
         isCurrent = scheduler.isCurrent(at: time)
         metrics = MonitorMetrics(scheduler, at: time)
+        trouble.observe(scheduler, directory?.monitors, at: time)
+        let problem = trouble.problem
+        loop.loops.monitorProblem.withLock { $0 = problem }
         perform(loop, now: now)
     }
 

@@ -32,13 +32,20 @@ final class ChatWorkers: BackgroundWork {
     }
 
     /// What an attempt needs besides its alerts.
-    private struct Context: Sendable {
+    struct Context: Sendable {
         let client: SecretURLClient
         let cluster: Identifier
         let console: String?
         /// Added to errors that may be this gateway's own.
         let origin: String
         let notices: NoticeContext
+
+        init(_ loop: GatewayServer, notices: NoticeContext) {
+            client = SecretURLClient(
+                delivery: loop.features.targets.delivery, version: loop.configuration.version)
+            (cluster, console) = (loop.core.state.clusterName, loop.core.state.settings.consoleURL)
+            (origin, self.notices) = (loop.features.targets.origin, notices)
+        }
     }
 
     /// `report` is called on the new thread, or at once if there is none.
@@ -49,7 +56,9 @@ final class ChatWorkers: BackgroundWork {
         let outdated: Locked<Set<String>> = outdated
         do throws(SystemError) {
             let thread = try Thread.start(name: "chat") {
-                let outcome: SinkOutcome? = ChatWorkers.send(attempt, context) {
+                let outcome: SinkOutcome? = ChatWorkers.send(
+                    attempt.alerts, to: attempt.target, context
+                ) {
                     outdated.withLock { !$0.contains(attempt.target.name) }
                 }
                 report(Result(attempt: attempt, outcome: outcome))
@@ -60,22 +69,22 @@ final class ChatWorkers: BackgroundWork {
         }
     }
 
-    private static func send(
-        _ attempt: ChatScheduler.Attempt, _ context: Context, shouldSend: () -> Bool
+    /// Makes one request, and blocks until its response.
+    static func send(
+        _ alerts: [OwedMail], to target: ChatTarget, _ context: Context, shouldSend: () -> Bool
     ) -> SinkOutcome? {
-        let target: ChatTarget = attempt.target
         let outcome: SecretURLClient.Outcome = context.client.post(
             to: target.name, kind: target.kind, shouldSend: shouldSend
         ) { (secret: SinkSecret) -> SinkRequest in
             ChatEncoder.request(
-                attempt.alerts, kind: target.kind, secret, cluster: context.cluster,
+                alerts, kind: target.kind, secret, cluster: context.cluster,
                 console: context.console, context: context.notices, at: GatewayServer.wall)
         }
         switch outcome {
         case .response(let response):
             let judged = ChatEncoder.outcome(
                 response.head, response.body, kind: target.kind, at: GatewayServer.wall)
-            guard let reason = judged.reason, ChatEncoder.refuses(attempt.alerts, response.head)
+            guard let reason = judged.reason, ChatEncoder.refuses(alerts, response.head)
             else { return judged }
             return .refused(reason)
         case .failed(let reason):
@@ -111,12 +120,7 @@ final class ChatWorkers: BackgroundWork {
             inbox.put { loop, now in loop.features.chat.note(result, loop, now: now) }
         }
         if notices.hasRuns { readAfter[attempt.target.name] = loop.cluster.erasedThrough }
-        let context = Context(
-            client: SecretURLClient(
-                delivery: loop.features.targets.delivery, version: loop.configuration.version),
-            cluster: loop.core.state.clusterName, console: loop.core.state.settings.consoleURL,
-            origin: loop.features.targets.origin, notices: notices)
-        start(attempt, context, report: report)
+        start(attempt, Context(loop, notices: notices), report: report)
     }
 
     /// An attempt is over.

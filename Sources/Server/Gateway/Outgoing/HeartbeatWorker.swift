@@ -40,6 +40,9 @@ final class HeartbeatWorker: BackgroundWork {
         health.heardAt = loop.core.state.heardAt
         health.areDisksFull = ClusterStatus.disksAreFull(loop.cluster.nodes)
         health.isEvaluating = loop.features.monitors.isCurrent
+        health.hasMonitorProblem =
+            loop.features.monitors.trouble.problem != nil
+            || AlertingStatus.loggedMonitorProblem(loop.core.state) != nil
         let book: MonitorBook? = loop.core.state.directory?.monitors
         switch heartbeat?.advance(health, monitors: book, now: now) ?? .wait {
         case .wait: break

@@ -29,18 +29,14 @@ enum ClusterRoutes {
     static let updateSettings: Route = .init(
         [.post], "/v1/cluster/settings", summary: "Change the cluster's settings",
         permission: ("cluster", "settings"), body: .parameters,
-        parameters: [.required(.recordReads, .flag)], response: .json(ClusterSettingsJSON.schema)
-    ) { request, bytes, _, _ throws(Refusal) in
+        parameters: ClusterSettingRequest.parameters, response: .json(ClusterSettingsJSON.schema)
+    ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        let isOn: Bool = request.parameters.flag(.recordReads) ?? false
-        if request.parameters.set[.recordReads] == .absent {
-            request.parameters.fault(.recordReads, .missing, "true or false")
-        }
-        try request.parameters.validateInDeclaredOrder()
+        let (change, details) = try ClusterSettingRequest.read(&request.parameters, bytes, state)
         return .command(
             request.command(
-                .directory(.recordReads(isOn)), auditedAs: "cluster/settings", subject: "",
-                details: ClusterSettingsJSON.object(recordsReads: isOn), bytes, then: .settings))
+                .directory(change), auditedAs: "cluster/settings", subject: "",
+                details: details, bytes, then: .settings))
     }
 
     static let transfer: Route = .init(

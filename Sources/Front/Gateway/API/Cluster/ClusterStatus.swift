@@ -17,7 +17,7 @@ package enum ClusterStatus {
         .required("serves", .flag), .required("disks_full", .flag), .required("commit", .integer()),
         .required("next_sequence", .integer()), .required("nodes", .array(NodeStatusJSON.schema)),
         .required("upgrade", upgradeSchema), .optional("access", AccessStatus.schema),
-        .optional("limits", LimitStatus.schema),
+        .optional("limits", LimitStatus.schema), .optional("alerting", AlertingStatus.schema),
         .optional("retention", RetentionStatusEncoder.schema),
         .optional("sinks", .array(SinkJSON.schema)),
         .required("doubted_settings", .array(ReportedWarning.schema)),

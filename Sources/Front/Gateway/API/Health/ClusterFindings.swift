@@ -11,6 +11,7 @@ package enum ClusterFindings {
         .required("finding", .text()), .optional("node", .integer()), .required("problem", .text()),
         .required("meaning", .text()), .optional("host", .text()), .required("command", .text()),
         .required("severity", .words(["critical", "warning"])), .optional("runbook", .text()),
+        .optional("subject", .text()),
     ])
 
     package static func appendMetric(_ findings: [Finding], to output: inout [UInt8]) {

@@ -259,7 +259,7 @@ enum MonitorRequest {
             ? []
             : members.reader.texts(.targets, bytes, limit: MonitorLimits.targets)
                 ?? delivery.targets
-        validateTargets(delivery.targets, &members.reader)
+        validateTargets(delivery.targets, as: .targets, &members.reader)
         if let detail = state.targetSite.misspelling(among: delivery.targets, state.directory) {
             members.reader.fault(.targets, .notAllowed, detail)
         }
@@ -289,7 +289,9 @@ enum MonitorRequest {
     }
 
     /// Chat targets of one name share a file, whose URL takes only one format.
-    private static func validateTargets(_ targets: [String], _ reader: inout ParameterReader) {
+    static func validateTargets(
+        _ targets: [String], as name: ParameterName, _ reader: inout ParameterReader
+    ) {
         var receivers: Set<String> = []
         for target in targets {
             let chat: ChatTarget? = ChatTarget(target)
@@ -299,9 +301,9 @@ enum MonitorRequest {
                 let detail: String =
                     "a mail address or KIND:NAME, not \(shown); KIND is one of \(ChatTarget.kindList), "
                     + "and NAME is from `daybook target create`: lower-case letters, digits and hyphens"
-                reader.fault(.targets, .unrecognized, detail)
+                reader.fault(name, .unrecognized, detail)
             } else if !receivers.insert(chat?.name ?? target.lowercased()).inserted {
-                reader.fault(.targets, .conflict, "\(chat?.name ?? target) is named twice")
+                reader.fault(name, .conflict, "\(chat?.name ?? target) is named twice")
             }
         }
     }

@@ -15,7 +15,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
     case valueBuckets, emptyBuckets, filtersInTimeZone
-    case everySeconds, periods, confirm
+    case everySeconds, periods, confirm, notify
     case uniqueIDs, recordedSince, recordedUntil
     case expiresAt, problem, pastOnly, until, durationSeconds
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
@@ -42,7 +42,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
         "value_buckets", "empty_buckets", "filters_in_time_zone",
-        "every_seconds", "periods", "confirm",
+        "every_seconds", "periods", "confirm", "notify",
         "unique_ids", "recorded_since", "recorded_until",
         "expires_at", "problem", "past_only", "until", "duration_seconds",
         "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",

@@ -1,0 +1,155 @@
+import Bytes
+import Crypto
+import Diagnosis
+import JSON
+import Records
+
+/// A message about Daybook's own problems as mail, chat entries or JSON.
+struct FindingNoticeText {
+    /// Bytes of one field of an explanation. The rest of `ChatEntry.valueBytes` is room for escapes.
+    private static let partBytes: Int = 230
+
+    private let items: [FindingNotice.Item]
+    private let statusURL: String?
+
+    /// `console`: where the web console is.
+    init(_ notice: FindingNotice, console: String?) {
+        items = notice.items
+        statusURL = console.map { "\($0)#/cluster" }
+    }
+
+    var subject: String {
+        Self.title(items[0]) + (items.count > 1 ? " (and \(items.count - 1) more)" : "")
+    }
+
+    private static func title(_ item: FindingNotice.Item) -> String {
+        let end = isClearedByRestart(item) ? "no longer seen" : "resolved"
+        return (item.endedAt == nil ? "Daybook: " : "Daybook, \(end): ") + item.finding.problem
+    }
+
+    private static func isClearedByRestart(_ item: FindingNotice.Item) -> Bool {
+        FindingKind(rawValue: item.finding.key.kind)?.isClearedByRestart ?? false
+    }
+
+    /// The remedy or the end comes first, because ntfy lists only one field of each problem.
+    private static func fields(
+        _ item: FindingNotice.Item, split: (String) -> [String] = { [$0] }
+    ) -> [ChatEntry.Field] {
+        let finding = item.finding
+        let since = ChatEntry.Field(name: "Began", value: text(finding.since))
+        let place = finding.host.isEmpty ? "" : " on \(finding.host)"
+        if let end = item.endedAt {
+            let check = ChatEntry.Field(
+                name: "Check",
+                value: "A restart can hide this problem. Run\(place): \(finding.command)")
+            return [.init(name: "Ended", value: text(end)), since]
+                + (isClearedByRestart(item) ? [check] : [])
+        }
+        let parts = split(finding.meaning).enumerated().map { offset, part in
+            ChatEntry.Field(name: offset == 0 ? "Details" : "Details \(offset + 1)", value: part)
+        }
+        return [.init(name: "Next step", value: "Run\(place): \(finding.command)")] + parts + [
+            since
+        ]
+    }
+
+    private static func text(_ time: Timestamp) -> String {
+        let written = RFC3339.text(time)
+        return "\(written.prefix(10)) \(written.dropFirst(11).prefix(8)) UTC"
+    }
+
+    var mailBody: String {
+        let paragraphs: [[String]] = items.map { item in
+            [Self.title(item)] + Self.fields(item).map { "  \($0.name): \($0.value)" }
+        }
+        let link: [[String]] = statusURL.map { [["Open the status: \($0)"]] } ?? []
+        return (paragraphs + link).map { $0.map { MailText.oneLine($0) + "\n" }.joined() }
+            .joined(separator: "\n")
+    }
+
+    // MARK: Chat
+
+    var chatEntries: [ChatEntry] {
+        let link = statusURL.map { ChatEntry.Link(label: "Open the status", url: $0) }
+        let entries = items.map { item in
+            var entry = ChatEntry(
+                title: Self.title(item), fields: Self.fields(item, split: Self.parts), links: [link]
+            )
+            entry.tone = item.endedAt == nil ? .problem : .recovery
+            return entry
+        }
+        guard entries.count > 1 else { return entries }
+        var heading = ChatEntry(title: subject, fields: [], links: [link])
+        (heading.isHeading, heading.tone) = (true, entries[0].tone)
+        return [heading] + entries
+    }
+
+    /// Splits an explanation between words, because a field would cut off the advice at its end.
+    private static func parts(of text: String) -> [String] {
+        var parts: [String] = []
+        for word in text.split(separator: " ") {
+            if let last = parts.last, last.utf8.count + word.utf8.count < partBytes {
+                parts[parts.count - 1] += " \(word)"
+            } else {
+                parts.append(String(word))
+            }
+        }
+        return Array(parts.prefix(5))
+    }
+
+    // MARK: JSON
+
+    /// A problem's number, which gateways agree on without the log. It is above those of incidents,
+    /// and exact in JavaScript.
+    static func id(of key: LastingFinding.Key) -> UInt64 {
+        var bytes: [UInt8] = []
+        key.append(to: &bytes)
+        let digest: [UInt8] = SHA256().hash(bytes)
+        let hash: UInt64 = digest.span.littleEndian(at: 0)
+        return hash >> 12 | 1 << 52
+    }
+
+    /// The members and words are those of `NoticeJSON`, so that its receivers can parse this too.
+    func object(id: String, cluster: Identifier) -> [UInt8] {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("id", id, to: &body)
+        object.member("subject", subject, to: &body)
+        object.name("incidents", to: &body)
+        var array = JSONArrayWriter(to: &body)
+        for item in items {
+            array.element(to: &body)
+            Self.append(item, to: &body)
+        }
+        array.close(to: &body)
+        object.member("further_open", UInt64(0), to: &body)
+        object.member("further_closed", UInt64(0), to: &body)
+        object.member("daybook_log", "\(cluster)", to: &body)
+        if let statusURL { object.member("url", statusURL, to: &body) }
+        object.close(to: &body)
+        return body
+    }
+
+    private static func append(_ item: FindingNotice.Item, to body: inout [UInt8]) {
+        let finding = item.finding
+        let news = item.endedAt == nil ? "opened" : item.wasTold ? "closed" : "opened-and-closed"
+        var object = JSONObjectWriter(to: &body)
+        object.member("news", news, to: &body)
+        object.member("monitor", "", to: &body)
+        object.member("subject", title(item), to: &body)
+        object.member("id", id(of: finding.key), to: &body)
+        object.member("problem", ScriptProblem.failing.slug, to: &body)
+        object.member("state", item.endedAt == nil ? "open" : "closed", to: &body)
+        object.member("opened_at", RFC3339.text(finding.since), to: &body)
+        if let end = item.endedAt {
+            object.member("closed_at", RFC3339.text(end), to: &body)
+            object.member("ending", IncidentEnding.recovered.slug, to: &body)
+        }
+        object.member("finding", finding.key.kind, to: &body)
+        if let node = UInt64(finding.key.node) { object.member("node", node, to: &body) }
+        object.member("meaning", finding.meaning, to: &body)
+        if !finding.host.isEmpty { object.member("host", finding.host, to: &body) }
+        object.member("command", finding.command, to: &body)
+        object.close(to: &body)
+    }
+}

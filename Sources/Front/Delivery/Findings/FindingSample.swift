@@ -1,0 +1,56 @@
+package import Diagnosis
+import Records
+
+/// The findings of one gateway at one moment, and the limits of what it can see.
+package struct FindingSample: Sendable {
+    /// The gravest first.
+    package var findings: [Finding]
+    /// Whether the gateway reaches a leader that serves.
+    package var hasLeader: Bool
+    /// The kinds that the gateway could overlook at present.
+    package var uncertainKinds: Set<FindingKind> = []
+
+    package init(_ findings: [Finding], hasLeader: Bool) {
+        self.findings = findings
+        self.hasLeader = hasLeader
+    }
+
+    /// The findings that deserve a message if they last, one for each key. Without a leader most
+    /// things stand still, so only the causes count.
+    var problems: [Finding] {
+        var keys: Set<LastingFinding.Key> = []
+        return findings.filter { finding in
+            finding.kind?.isAdvice != true && !isExplained(finding.key)
+                && (hasLeader || finding.severity == "critical" || finding.kind == .nodeSilent)
+                && keys.insert(finding.key).inserted
+        }
+    }
+
+    func contains(_ key: LastingFinding.Key) -> Bool { findings.contains { $0.key == key } }
+
+    /// Whether the gateway would find this problem if it existed. A node that is down, for
+    /// example, says nothing about its disk.
+    func wouldShow(_ key: LastingFinding.Key) -> Bool {
+        guard hasLeader, !isExplained(key) else { return false }
+        guard let kind = FindingKind(rawValue: key.kind) else { return true }
+        let needsAllNodes = [.linkDown, .certificateRunsOut, .logKeysDiffer].contains(kind)
+        return !uncertainKinds.contains(kind)
+            && !findings.contains {
+                $0.kind == .nodeSilent && (needsAllNodes || $0.node == key.node)
+            }
+    }
+
+    private func isExplained(_ key: LastingFinding.Key) -> Bool {
+        guard let kind = FindingKind(rawValue: key.kind) else { return false }
+        return findings.contains { $0.explains(kind, node: key.node, subject: key.subject) }
+    }
+}
+
+extension Finding {
+    var key: LastingFinding.Key { .init(kind: name, node: node ?? "", subject: subject) }
+
+    /// A message to the failing target itself would end the finding or renew it, and cause another.
+    var excludedTarget: String {
+        kind == .targetFailing ? subject : kind == .mailFailing ? LastingFinding.allMail : ""
+    }
+}

@@ -1,0 +1,47 @@
+// A finding is sent to the administrator unless this file says otherwise.
+
+extension FindingKind {
+    /// Whether nothing is broken, so that no message is sent. A kind that quotes events, as
+    /// `settingDoubtful` does, must be listed here: no erasure reaches a stored finding.
+    package var isAdvice: Bool {
+        [
+            .notificationsUnread, .tokensOfAbsentUsers, .releaseOlder, .upgradeUnfinished,
+            .addressUnrecorded, .settingDoubtful, .retentionSuspended,
+        ].contains(self)
+    }
+
+    /// Whether servers know of it only in memory, so that its end proves no repair.
+    package var isClearedByRestart: Bool {
+        [
+            .damageUnmended, .damageUnderRepair, .diskDamages, .filesAltered, .eventsDiffered,
+            .diskFills,
+            .witnessConflict,
+        ].contains(self)
+    }
+
+    /// The kinds that cause or replace this one.
+    fileprivate var causes: [FindingKind] {
+        switch self {
+        case .diskFills, .roomNeeded: [.diskFull]
+        case .nodeCutOff: [.diskWentBack, .logDiverged]
+        case .nodeStalled: [.diskFull, .nodeCutOff, .diskWentBack, .logDiverged]
+        case .nodeLags, .nodeTakingOver: [.nodeStalled] + Self.nodeStalled.causes
+        case .damageUnderRepair: [.damageUnmended]
+        case .signingStalled, .erasuresPending: [.diskFull, .damageUnmended]
+        case .mailStuck: [.targetFailing, .mailFailing]
+        case .sinkFailing, .sinkWaiting: [.sinkPaused]
+        case .witnessFailing: [.witnessConflict]
+        default: []
+        }
+    }
+}
+
+extension Finding {
+    package var kind: FindingKind? { FindingKind(rawValue: name) }
+
+    /// Whether a message about this finding covers that one. An empty `node` or `subject` means none.
+    package func explains(_ other: FindingKind, node: String, subject: String) -> Bool {
+        kind.map(other.causes.contains) == true && (node.isEmpty || node == self.node)
+            && (subject.isEmpty || subject == self.subject)
+    }
+}

@@ -1,0 +1,34 @@
+/// The state of Daybook's ways to raise an alarm. Only the cluster's administrators see it.
+package struct AlertingView: StatusObject {
+    package struct FailingTarget: StatusObject {
+        package var name: String = ""
+        package var error: String = ""
+
+        package init() {}
+
+        package mutating func code(_ coder: inout some StatusCoder) {
+            coder.member("name", &name)
+            coder.member("error", &error)
+        }
+    }
+
+    /// The recipients of Daybook's own problems; nil until the upgrade to rules 6 is finished.
+    package var notify: [String]?
+    package var isNotifyDefault: Bool = false
+    /// The target of this gateway's heartbeat.
+    package var heartbeat: String?
+    /// The targets of alerts whose last delivery failed.
+    package var failingTargets: [FailingTarget] = []
+    /// A sentence about monitors that are not evaluated.
+    package var monitorProblem: String?
+
+    package init() {}
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.optional("notify", &notify)
+        coder.member("notify_is_default", &isNotifyDefault)
+        coder.optional("heartbeat", &heartbeat)
+        coder.member("failing_targets", &failingTargets)
+        coder.optional("monitor_problem", &monitorProblem)
+    }
+}

@@ -1,0 +1,88 @@
+import ClusterClient
+import Crypto
+import Delivery
+import Diagnosis
+import Gateway
+import Ledger
+import Linux
+import Records
+
+/// Shows the gateway's findings to a `FindingWatch`, and performs what that decides. Only a
+/// gateway's first loop does so.
+final class FindingWorker: BackgroundWork {
+    private var watch: FindingWatch = .init()
+    private var nextSampleAt: Instant = .zero
+
+    var isDelivering: Bool { watch.isSending }
+
+    func sweep(_ loop: GatewayServer, now: Instant) {
+        guard loop.place == 0, now >= nextSampleAt, !loop.isStopping,
+            loop.core.state.logRules >= .v6, let directory = loop.core.state.directory
+        else { return }
+        nextSampleAt = now.advanced(byNanoseconds: FindingWatch.intervalNanoseconds)
+        // Without monitors and recipients, nothing depends on the findings.
+        guard !directory.monitors.monitors.isEmpty || directory.findings != FindingBook() else {
+            watch = FindingWatch()
+            return
+        }
+        let actions = watch.advance(sample(loop, directory), directory, at: GatewayServer.wall)
+        loop.cluster.report(actions.reports.map(MailReport.finding))
+        for order in actions.direct { send(order, loop, rules: directory.mail.rules) }
+    }
+
+    private func sample(_ loop: GatewayServer, _ directory: Directory) -> FindingSample {
+        var view = loop.status(true, true)
+        // A problem that the status has from the log must not confirm itself.
+        view.alerting?.monitorProblem = loop.features.monitors.trouble.problem
+        var sample = FindingSample(
+            ClusterExamination(view, now: GatewayServer.wall).findings, hasLeader: view.serves)
+        if !loop.features.monitors.isCurrent, !directory.monitors.monitors.isEmpty {
+            sample.uncertainKinds.insert(.monitorUnevaluated)
+        }
+        // After a restart, the gateway times the erasures anew.
+        if view.erasuresWaitSince != nil { sample.uncertainKinds.insert(.erasuresPending) }
+        return sample
+    }
+
+    /// Sends a message without the log, on a thread of its own.
+    private func send(_ order: MailOrder, _ loop: GatewayServer, rules: MailRules) {
+        // The number is above those of the log, and random so that no receiver takes it for a repeat.
+        let mail = OwedMail.unlogged(
+            order, id: RandomBytes.makeSeed() | 1 << 63, at: GatewayServer.wall)
+        let context = ChatWorkers.Context(loop, notices: NoticeContext())
+        let (server, inbox) = (loop.features.mail.delivery, loop.inbox)
+        do throws(SystemError) {
+            let thread = try Thread.start(name: "finding") {
+                let failure = FindingWorker.post(mail, context, server, rules)
+                inbox.put { loop, _ in loop.features.findings.note(failure, of: order, loop) }
+            }
+            _ = consume thread
+        } catch {
+            note("\(error)", of: order, loop)
+        }
+    }
+
+    /// Blocks, and returns the reason of a failure.
+    private static func post(
+        _ mail: OwedMail, _ context: ChatWorkers.Context, _ server: MailDelivery?,
+        _ rules: MailRules
+    ) -> String? {
+        let order = mail.order
+        if let target = order.target {
+            return ChatWorkers.send([mail], to: target, context, shouldSend: { true })?.reason
+        }
+        guard let server else { return "this gateway has no mail server" }
+        return server.send(
+            text: MailText(order, user: nil, console: context.console), to: order.recipient,
+            from: order.findings?.sender, rules: rules,
+            name: Mandrill.name(of: mail.id, cluster: context.cluster))?.reason
+    }
+
+    private func note(_ failure: String?, of order: MailOrder, _ loop: GatewayServer) {
+        watch.finished(order, isDelivered: failure == nil)
+        guard let failure else { return }
+        loop.log.write(
+            .warning, "a message about Daybook's own problem failed",
+            [("target", order.target?.name ?? "mail"), ("why", failure)])
+    }
+}
