@@ -40,6 +40,12 @@ class Pinger:
             response = self.ask(rest, **options)
             assert (response.status, response.body) == (200, b"OK"), rest
 
+    def started(self, slug, seconds_ago):
+        """Stores the run that a start would have opened then."""
+        start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - seconds_ago))
+        names = {"script_name": slug, "file_name": "ping", "host_name": "web1", "application": "planox2"}
+        self.cluster.append([event(slug, start_time=start, updated_in="daybook ping", **names)])
+
     def revisions(self, slug):
         return self.cluster.replay(f"script_name={slug}")
 
@@ -145,25 +151,34 @@ class TestRuns:
         assert run["notes"] == [note]
 
     def test_an_end_closes_the_newest_open_run_and_otherwise_is_a_run(self, pinger):
-        pinger.send("n", "n/start", "n/start", "n/fail", "n/log", "n")
+        pinger.send("n", "n/start", "n/start?rid=1", "n/fail", "n/log", "n")
         pinger.send("n", body=b"fatal error")
         assert pinger.states("n") == [("ok", 1), ("ok", 3), ("failed", 2), ("ok", 1)]
 
     @pytest.mark.parametrize(
         ("hours", "state"), [(11, ("ok", 2)), (13, ("running", 1)), (168, ("running", 1))]
     )
-    def test_a_repeated_end_leaves_a_run_that_crashed_long_ago(self, cluster, pinger, hours, state):
-        slug, start = (
-            f"old{hours}",
-            time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - hours * 3600)),
-        )
-        names = {"script_name": slug, "file_name": "ping", "host_name": "web1", "application": "planox2"}
-        cluster.append([event(slug, start_time=start, updated_in="daybook ping", **names)])
+    def test_a_repeated_end_leaves_a_run_that_crashed_long_ago(self, pinger, hours, state):
+        slug = f"old{hours}"
+        pinger.started(slug, hours * 3600)
         pinger.send(f"{slug}/start", slug, slug)
         assert pinger.states(slug)[:2] == [state, ("ok", 2)]
 
+    def test_a_retried_start_belongs_to_the_open_run_and_keeps_its_output(self, pinger):
+        pinger.started("retried", 11)
+        pinger.send("retried/start")
+        pinger.send("retried/start", body=b"again")
+        pinger.send("retried/0", "retried/start", "retried/start")
+        assert pinger.states("retried") == [("ok", 3), ("running", 1)]
+        assert pinger.runs("retried")[0]["notes"][0]["output"] == "again"
+
+    def test_the_start_of_the_next_minute_is_no_retry(self, pinger):
+        pinger.started("minutely", 55)
+        pinger.send("minutely/start", "minutely/0", "minutely/start")
+        assert pinger.states("minutely") == [("running", 1), ("ok", 2), ("running", 1)]
+
     def test_the_newest_run_is_the_one_that_began_last(self, pinger):
-        pinger.send("mixed/start?rid=1", "mixed/start", "mixed?rid=1", "mixed/fail")
+        pinger.send("mixed/start?rid=1", "mixed/start?rid=2", "mixed?rid=1", "mixed/fail")
         assert pinger.states("mixed") == [("ok", 2), ("failed", 2)]
 
     def test_a_rid_joins_overlapping_runs_and_repeats_store_nothing(self, pinger):
@@ -362,7 +377,7 @@ class TestCluster:
         assert sorted(int(note["output"]) for note in pinger.runs("race")[0]["notes"][1:-1]) == [*range(12)]
 
     def test_an_open_run_is_found_behind_many_segments_and_a_compaction(self, cluster, pinger):
-        pinger.send("far/start", "far/start", "far/log", "farther/start?rid=1")
+        pinger.send("far/start", "far/start?rid=1", "far/log", "farther/start?rid=1")
         for batch in range(20):
             cluster.append(event(f"{batch}-{number}", application="planox2") for number in range(1_000))
         cluster.seal()

@@ -54,8 +54,9 @@ struct PingedRun: Sendable {
         var run: PingedRun
         switch ping.path.signal {
         case .start:
-            guard !isKnown else { return nil }
-            run = new
+            // Without `rid`, a start finds only a run of the last seconds, and is then a retry.
+            guard !isKnown, open == nil || ping.note != nil else { return nil }
+            run = open ?? new
         case .log:
             run = open ?? PingedRun(ping.randomID, startedAt: ping.time)
             if open == nil { (run.file, run.stoppedAt) = (LooseNote.fileName, ping.time) }
