@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import PHONE
 from support.filemaker_guide import scripts, steps
+from support.guides import guide
 from support.nginx import nginx
 from support.paste_addresses import ACCEPTED, REFUSED
 from support.ports import allocate
@@ -111,6 +112,8 @@ def test_the_example_has_the_steps_of_the_guide(scene):
     shown = steps(scene.page.locator("#example-script").inner_text())
     expected = [step for step in scripts()["Import Orders"] if step[0] != "#"]
     assert [step for step in shown if step[0] != "#"] == expected
+    guard = scene.page.locator("#transaction-guard").text_content()
+    assert guard == guide("JSONListKeys", "filemaker").strip()
 
 
 def test_a_token_of_the_preset_for_the_collector_may_record_without_alerts(scene):

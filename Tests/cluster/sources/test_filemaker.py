@@ -15,6 +15,7 @@ from support.filemaker_guide import scripts, steps
 from support.filemaker_network import Response, forward, milliseconds
 from support.filemaker_records import BROWSE, FIND, UNAVAILABLE_COMMAND
 from support.filemaker_site import MINUTE, PASSWORD, REGIONS, WORK_MILLISECONDS, Site, prepare
+from support.guides import guide
 from support.smtp_alerts import alerting
 
 NAMES = {"US": 'Import "Orders"', "German": "Aufträge übernehmen", "Japanese": "受注取込"}
@@ -259,6 +260,19 @@ class TestCallers:
         del site.layouts["DaybookWaiting"]
         session.run("Daybook Send Waiting")
         assert session.window.state() == before, "the window, without the table's layout"
+
+    @pytest.mark.parametrize("tables", [["Orders"], ["DaybookWaiting", "Orders"]])
+    def test_an_audited_transaction_trigger_does_not_set_itself_off(self, site, tables):
+        """A server runs the trigger for each commit after all scripts have ended, in the caller's window."""
+        guard = steps(guide("JSONListKeys", "filemaker"))
+        site.scripts["Trigger"] = [*guard, *site.scripts["Import Orders"]]
+        session, commits = site.session(), [tables]
+        with site.failing(TimeoutError()):
+            while commits and (before := len(site.waiting)) < 10:
+                changes = {table: [["New", 1, ""]] for table in commits.pop(0)}
+                session.run("Trigger", json.dumps({"Orders 2.1": changes}))
+                commits += [["DaybookWaiting"]] * (len(site.waiting) - before)
+        assert len(site.waiting) == 2, "the start and the stop for the user's commit"
 
 
 class TestSenders:

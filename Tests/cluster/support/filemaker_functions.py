@@ -84,6 +84,15 @@ def json_delete(region: Region, text: Value, name: str) -> str:
     return written(document)
 
 
+def json_list_keys(region: Region, text: Value, path: Value) -> str:
+    return "\r".join(parsed(region, json_get(region, text, path)))
+
+
+def json_list_values(region: Region, text: Value, path: Value) -> str:
+    """Supports only an object whose members are objects or arrays."""
+    return "\r".join(map(written, parsed(region, json_get(region, text, path)).values()))
+
+
 def json_format(region: Region, text: Value) -> str:
     try:
         return json.dumps(json.loads(region.text(text)), ensure_ascii=False, indent="\t", sort_keys=True)
@@ -124,6 +133,8 @@ FUNCTIONS: dict[str, Callable[..., Any]] = {
     "JSONDeleteElement": json_delete,
     "JSONFormatElements": json_format,
     "JSONGetElement": json_get,
+    "JSONListKeys": json_list_keys,
+    "JSONListValues": json_list_values,
     "JSONSetElement": json_set,
     "Left": lambda region, value, count: region.text(value)[:count],
     "Length": lambda region, value: len(region.text(value)),

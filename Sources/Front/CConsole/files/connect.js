@@ -123,5 +123,8 @@ function pasteSteps(files, address) {
     make("details", null, make("summary", null, "If your file uses the script triggers OnWindowOpen or OnWindowClose"),
       make("p", null, "Daybook's scripts briefly open a window, which sets off these triggers. To make your triggers ignore that window, begin each of their scripts with these steps:"),
       make("pre", null, 'If [ Get ( LayoutTableName ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: True ]\nEnd If')),
+    make("details", null, make("summary", null, "If your file uses the script trigger OnWindowTransaction"),
+      make("p", null, "Saving an event for later sets off this trigger. If its script is recorded too, that never ends. Begin the script with these steps:"),
+      make("pre", { id: "transaction-guard" }, 'If [ JSONListKeys ( JSONListValues ( Get ( ScriptParameter ) ; "" ) ; "" ) = "DaybookWaiting" ]\n  Exit Script [ Text Result: 1 ]\nEnd If')),
     make("details", null, make("summary", null, "If you prefer to paste with a tool such as SharpFM"), make("div", { class: "actions" }, xml))];
 }
