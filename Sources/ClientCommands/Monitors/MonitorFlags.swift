@@ -52,7 +52,7 @@ enum MonitorFlags {
             )),
         Setting(
             "failed_query", .query,
-            .value("failed-query", "QUERY", "which runs have failed (default: outcome:failed)")),
+            .value("failed-query", "QUERY", "which runs have failed, instead of outcome:failed")),
         Setting(
             "max_duration_seconds", .duration,
             .value("max-duration", "DURATION", "how long a run may take")),

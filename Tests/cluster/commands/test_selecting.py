@@ -80,6 +80,7 @@ class TestSelecting:
     def test_other_errors_end_with_their_status(self, box):
         assert box.run("history", "absent").expect(1).output.endswith("this text: daybook search absent\n")
         box.run("search", "--sort", "size").expect(1, "--sort is not valid: expected sequence")
+        box.run("monitor", "create", "m", "--cron", "0 2").expect(1, "not valid: cron expressions have 5")
         box.run("verify", "absent.tar").expect(4, "there is no file or directory absent.tar")
         box.run("search", "--to", f"http://127.0.0.1:{box.port + 2}").expect(3, "cannot reach Daybook")
 

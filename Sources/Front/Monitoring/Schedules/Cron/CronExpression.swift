@@ -57,11 +57,11 @@ package struct CronExpression: Equatable, Sendable {
     private static func fields(of text: String) throws(ScheduleError) -> [Substring] {
         guard text.utf8.count <= MonitorLimits.textBytes else {
             throw ScheduleError(
-                message: "a cron expression has at most \(MonitorLimits.textBytes) bytes")
+                message: "cron expressions have at most \(MonitorLimits.textBytes) bytes")
         }
         guard text.utf8.allSatisfy({ (0x20...0x7E).contains($0) || (0x09...0x0D).contains($0) })
         else {
-            throw ScheduleError(message: "a cron expression has only printable ASCII characters")
+            throw ScheduleError(message: "cron expressions have only printable ASCII characters")
         }
         let fields: [Substring] = text.uppercased().split(whereSeparator: \.isWhitespace)
         if fields.count == 1, fields[0].first == "@" {
@@ -74,7 +74,7 @@ package struct CronExpression: Equatable, Sendable {
         }
         guard fields.count == 5 else {
             throw ScheduleError(
-                message: "a cron expression has 5 fields (minute, hour, day of the month, month, "
+                message: "cron expressions have 5 fields (minute, hour, day of the month, month, "
                     + "day of the week), not \(fields.count)"
                     + (fields.count > 5 ? "; seconds, years and commands are not supported" : ""))
         }
