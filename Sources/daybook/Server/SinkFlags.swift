@@ -19,7 +19,7 @@ enum SinkFlags {
             "allow delivery to this host even if it is private or has no TLS; may be repeated"),
         .value(
             "sink-ca", "FILE",
-            "CA certificate for forwarding and alerts (default: the system's CAs)"),
+            "CA certificate for forwarding, alerts and sign-in, beside the system's CAs"),
         .value("sink-certificate", "FILE", "a client certificate for receivers that ask for one"),
         .credential("sink-key", "the private key of that certificate"),
         .repeated(

@@ -259,10 +259,10 @@ class TestBareSystem:
     def test_the_debian_package_delivers_with_only_its_dependencies(self, root, scratch):
         fresh_roots.check_delivery(root, scratch)
 
-    def test_sink_ca_replaces_the_authorities_of_the_system_and_of_its_directory(self, root, scratch):
+    def test_sink_ca_keeps_the_authorities_of_the_system(self, root, scratch):
         shutil.copy(Certificate.make(scratch, "other").pem, root / "other.pem")
         with fresh_roots.delivering(root, scratch, {}, "--sink-ca", "/other.pem") as (sender, _):
-            assert "its issuer is not in /other.pem" in sender.failure("hook")
+            sender.succeed("sink", "test", "hook")
 
 
 def test_the_archive_asks_for_libcurl_and_delivers_once_it_is_installed(as_root, packages, scratch):

@@ -20,16 +20,21 @@ def libraries(request):
 def test_a_sink_gets_events_by_https_only_with_a_trusted_certificate(scratch, libraries):
     root, stranger = Certificate.make(scratch, "root"), Certificate.make(scratch, "stranger")
     flags = ("--sink-allow", "127.0.0.1", "--sink-ca", root.pem)
+    system = Certificate.make(scratch, "system")
+    variables = {"LD_LIBRARY_PATH": libraries, "SSL_CERT_FILE": str(system.pem)}
     with (
         Endpoint(Certificate.make(scratch, "good", root, "IP:127.0.0.1").context()) as trusted,
         Endpoint(Certificate.make(scratch, "bad", stranger, "IP:127.0.0.1").context()) as untrusted,
-        sending(scratch, *flags, sinks=["a", "b"], LD_LIBRARY_PATH=libraries) as sender,
+        Endpoint(Certificate.make(scratch, "public", system, "IP:127.0.0.1").context()) as public,
+        sending(scratch, *flags, sinks=["a", "b", "c"], **variables) as sender,
     ):
         sender.create("a", trusted.url())
         trusted.wait_for(sender.append("sent", 3))
         sender.create("b", untrusted.url())
         assert "certificate verify failed" in sender.failure("b")
         assert untrusted.requests == []
+        sender.create("c", public.url())
+        sender.succeed("sink", "test", "c")
 
 
 def test_mail_is_sent_with_tls_and_a_login(start_cluster, scratch, libraries):

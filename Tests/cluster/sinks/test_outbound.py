@@ -172,19 +172,40 @@ def expect_failure(sender, name, url, *expected):
         assert text in said
 
 
-def test_sink_ca_may_be_an_issuing_authority_and_is_the_only_one_trusted(
-    scratch, root, certificate, issuing, issued
+def test_sink_ca_may_be_an_issuing_authority_and_adds_to_those_of_the_system(
+    scratch, certificate, issuing, issued
 ):
+    system = Certificate.make(scratch, "system")
+    public = Certificate.make(scratch, "public", system, "IP:127.0.0.1")
+    flags = (*ALLOW, "--sink-ca", issuing.pem)
     with (
         Endpoint(certificate.context()) as by_root,
         Endpoint(issued.context()) as by_issuing,
-        sending(
-            scratch, *ALLOW, "--sink-ca", issuing.pem, sinks=["a"], SSL_CERT_FILE=str(root.pem)
-        ) as sender,
+        Endpoint(public.context()) as by_system,
+        sending(scratch, *flags, sinks=["a", "c"], SSL_CERT_FILE=str(system.pem)) as sender,
     ):
         sender.create("a", by_issuing.url())
-        sender.succeed("sink", "test", "a")
+        sender.create("c", by_system.url())
+        names = sender.append("trusted", 3)
+        for endpoint in (by_issuing, by_system):
+            endpoint.wait_for(names)
         expect_failure(sender, "b", by_root.url(), "certificate verify failed", "issuing.pem", "--sink-ca")
+        assert by_root.requests == []
+
+
+def test_syslog_trusts_the_system_beside_sink_ca(scratch, root, certificate):
+    flags = (*ALLOW, "--sink-ca", Certificate.make(scratch, "private").pem)
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        sending(scratch, *flags, sinks=["a"], SSL_CERT_FILE=str(root.pem)) as sender,
+    ):
+        listener.settimeout(60)
+        sender.create("a", f"tls://127.0.0.1:{listener.getsockname()[1]}", kind="syslog")
+        [name] = sender.append("logged")
+        plain = listener.accept()[0]
+        plain.settimeout(60)
+        with certificate.context().wrap_socket(plain, server_side=True) as connection:
+            assert name.encode() in connection.recv(65_536)
 
 
 def test_failures_name_their_cause_and_the_flag_that_helps(scratch, root, certificate, issued, stock):

@@ -13,7 +13,7 @@ final class OutboundClient {
 
     private struct KnownRoute {
         let address: ServiceAddress
-        let route: CurlRoute
+        var route: CurlRoute
         let expiry: UInt64
     }
 
@@ -38,8 +38,10 @@ final class OutboundClient {
         var timeouts: CurlTimeouts = timeouts
         do throws(CurlError) {
             let route: CurlRoute = try route(to: address, requiresTLS: address.isSecure, &timeouts)
-            let response: CurlResponse = try session.post(
-                request, on: route, timeouts: timeouts, shouldSend: shouldSend)
+            let response = try withEitherAuthority(route, timeouts) {
+                route, timeouts throws(CurlError) in
+                try session.post(request, on: route, timeouts: timeouts, shouldSend: shouldSend)
+            }
             var head = HTTPResponseHead(status: response.status)
             head.headers = response.headers
             return Response(head: head, body: response.body, bodyEnd: response.bodyEnd)
@@ -60,9 +62,39 @@ final class OutboundClient {
         let requiresTLS: Bool = address.isSecure || mail.startTLS == .required
         let route: CurlRoute = try route(to: address, requiresTLS: requiresTLS, &timeouts)
         do throws(CurlError) {
-            try session.send(mail, on: route, timeouts: timeouts, acceptsReply: acceptsReply)
+            try withEitherAuthority(route, timeouts) { route, timeouts throws(CurlError) in
+                try session.send(mail, on: route, timeouts: timeouts, acceptsReply: acceptsReply)
+            }
         } catch {
             throw settings.advised(error)
+        }
+    }
+
+    /// libcurl takes one file of authorities, and before 7.84 does not say which is the system's. So
+    /// a server that the route's authorities do not know is tried again with the others. A failed
+    /// handshake has sent no request.
+    private func withEitherAuthority<Value>(
+        _ route: CurlRoute, _ timeouts: CurlTimeouts,
+        _ transfer: (CurlRoute, CurlTimeouts) throws(CurlError) -> Value
+    ) throws(CurlError) -> Value {
+        let start = Clock.monotonicNanoseconds()
+        do throws(CurlError) {
+            return try transfer(route, timeouts)
+        } catch let first {
+            guard first.kind == .untrustedCertificate, settings.keepsSystemAuthorities,
+                let file = settings.authorityFile
+            else { throw first }
+            var (other, rest) = (route, timeouts)
+            other.authorityFile = route.authorityFile == nil ? file : nil
+            rest.sendNanoseconds -= min(rest.sendNanoseconds, Clock.monotonicNanoseconds() - start)
+            known?.route = other
+            do throws(CurlError) {
+                return try transfer(other, rest)
+            } catch {
+                // The message that names the file is the one that helps.
+                throw error.kind == .untrustedCertificate && other.authorityFile == nil
+                    ? first : error
+            }
         }
     }
 
@@ -72,8 +104,9 @@ final class OutboundClient {
     ) throws(CurlError) -> CurlRoute {
         let start: UInt64 = Clock.monotonicNanoseconds()
         if let known, known.address == address, start < known.expiry { return known.route }
-        let route: CurlRoute = try settings.route(
+        var route = try settings.route(
             to: address, requiresTLS: requiresTLS, timeoutNanoseconds: timeouts.sendNanoseconds)
+        if let known, known.address == address { route.authorityFile = known.route.authorityFile }
         let now: UInt64 = Clock.monotonicNanoseconds()
         timeouts.sendNanoseconds -= min(timeouts.sendNanoseconds, now - start)
         known = KnownRoute(address: address, route: route, expiry: now + Self.routeNanoseconds)

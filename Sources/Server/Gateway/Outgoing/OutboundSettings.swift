@@ -30,8 +30,10 @@ package struct OutboundProxy: Sendable {
 /// How a gateway reaches one kind of service: sinks, witnesses, Mandrill or an SMTP server.
 package struct OutboundSettings: Sendable {
     package var proxy: OutboundProxy?
-    /// A PEM file with the only authorities that are trusted; nil for those of the system.
+    /// A PEM file with the authorities that are trusted; nil for those of the system.
     package var authorityFile: String?
+    /// Whether the system's authorities count beside the file, as they must if services share it.
+    var keepsSystemAuthorities: Bool = false
     package var identity: TLSIdentity?
     /// The name that a host's certificate must have instead of its own, by host in lower case.
     package var certificateNames: [String: String] = [:]

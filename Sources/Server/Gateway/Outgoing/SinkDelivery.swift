@@ -34,12 +34,15 @@ package struct SinkDelivery: Sendable {
     {
         var checked: OutboundSettings = outbound
         checked.reach = reach
+        checked.keepsSystemAuthorities = true
         self.secrets = secrets
         self.reach = reach
         self.outbound = checked
         security =
             secrets == nil && outbound.identity == nil
-            ? nil : try .client(authority: outbound.authorityFile, identity: outbound.identity)
+            ? nil
+            : try .client(
+                authority: outbound.authorityFile, besideSystem: true, identity: outbound.identity)
     }
 
     var names: AddressBook { outbound.names }

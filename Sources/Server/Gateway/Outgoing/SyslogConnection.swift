@@ -63,7 +63,8 @@ struct SyslogConnection: ~Copyable {
         let socket: StreamSocket = try StreamSocket.connect(to: address)
         guard service.isSecure else { return socket }
         return try socket.connecting(
-            by: delivery.security ?? .client(authority: delivery.outbound.authorityFile),
+            by: delivery.security
+                ?? .client(authority: delivery.outbound.authorityFile, besideSystem: true),
             to: delivery.certificateName(of: service.host))
     }
 

@@ -77,17 +77,19 @@ package struct TLSFiles: Equatable, Sendable {
     }
 
     /// For clients of HTTPS: who answers must be certified by `authority`, or else by one that the
-    /// system knows. `identity` is presented to servers that ask for a certificate.
+    /// system knows; with `besideSystem`, by either. `identity` is presented to servers
+    /// that ask for a certificate.
     package static func client(
-        authority: String?, identity: TLSIdentity? = nil
+        authority: String?, besideSystem: Bool = false, identity: TLSIdentity? = nil
     ) throws(TLSFailure) -> TLSContext {
         let context = try TLSContext()
         if let identity {
             try context.present(TLSFiles(certificate: identity.certificate, key: identity.key))
         }
-        if let authority {
-            try context.trust(authority)
-        } else if unsafe SSL_CTX_set_default_verify_paths(context.pointer) != 1 {
+        if let authority { try context.trust(authority) }
+        if authority == nil || besideSystem,
+            unsafe SSL_CTX_set_default_verify_paths(context.pointer) != 1
+        {
             throw TLSFailure("the system's authorities cannot be read")
         }
         unsafe daybook_tls_require_peer(context.pointer)
