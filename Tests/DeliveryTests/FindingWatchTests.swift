@@ -40,6 +40,14 @@ import Testing
         #expect(bench.messages().isEmpty)
     }
 
+    @Test mutating func `a failing sign-in at one gateway is told`() {
+        var view = ClusterView()
+        (view.serves, view.signInError) = (true, "invalid_client")
+        bench.local = ClusterExamination(view, now: bench.time).findings
+        bench.run(minutes: 2)
+        #expect(bench.messages() == ["+sign-in-failing"])
+    }
+
     @Test mutating func `a node that keeps crashing is told once`() {
         for sample in 0..<120 {
             bench.shared = sample % 5 == 0 ? [] : [silent]

@@ -303,6 +303,7 @@ struct GatewayVisit {
             + examination.unreadableTargets(at: gateway) + examination.missingHeartbeat(at: gateway)
             + examination.unusableMail(at: gateway)
             + examination.unreadableClientSecret(at: gateway)
+            + examination.failingSignIn(at: gateway)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
     }
 

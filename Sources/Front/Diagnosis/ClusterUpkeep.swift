@@ -255,7 +255,7 @@ extension ClusterExamination {
         for sink in view.sinks ?? [] { look(atSink: sink) }
         findings += missingLibrary(at: nil) + unreadableTargets(at: nil) + missingHeartbeat(at: nil)
         findings += forbiddenTargets(at: nil)
-        findings += unreadableClientSecret(at: nil) + tokensOfAbsentUsers
+        findings += unreadableClientSecret(at: nil) + failingSignIn(at: nil) + tokensOfAbsentUsers
     }
 
     /// The end of a sentence that counts things and names the first.
@@ -307,6 +307,20 @@ extension ClusterExamination {
                 meaning: "Nobody can sign in there. Give the gateway genesis.target-key with "
                     + "--target-key. If the key is lost, run `daybook sso set --new-secret`.",
                 command: daybook("sso show"))
+        ]
+    }
+
+    package func failingSignIn(at gateway: (url: String, host: String)?) -> [Finding] {
+        guard let error = view.signInError else { return [] }
+        return [
+            Finding(
+                .signInFailing,
+                problem:
+                    "Sign-in with the company's account fails\(gateway.map { " at \($0.url)" } ?? "").",
+                meaning: "\(error) If the client secret has expired, enter a new one with "
+                    + "`daybook sso set --new-secret`. Sessions and tokens go on working. This "
+                    + "warning ends when somebody signs in.",
+                command: daybook("sso test"))
         ]
     }
 

@@ -44,6 +44,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case monitorUnevaluated = "monitor-unevaluated"
     case targetFailing = "target-failing"
     case targetUnreadable = "target-unreadable"
+    case signInFailing = "sign-in-failing"
     case tokensOfAbsentUsers = "tokens-of-absent-users"
     case gatewayLacksLibcurl = "gateway-lacks-libcurl"
     case releaseOlder = "release-older"
@@ -85,7 +86,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetFailing: "a-target-fails"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
-            .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers:
+            .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing:
             nil
         }
     }

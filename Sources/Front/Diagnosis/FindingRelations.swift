@@ -14,8 +14,7 @@ extension FindingKind {
     package var isClearedByRestart: Bool {
         [
             .damageUnmended, .damageUnderRepair, .diskDamages, .filesAltered, .eventsDiffered,
-            .diskFills,
-            .witnessConflict,
+            .diskFills, .witnessConflict, .signInFailing,
         ].contains(self)
     }
 

@@ -39,6 +39,8 @@ final class GatewayLoops: Sendable {
     let monitorProblem: Locked<String?> = .init(nil)
     /// The numbers of the messages that a mute holds, by the place of the loop that holds them.
     let heldMail: Locked<[Int: Set<UInt64>]> = Locked([:])
+    /// Any loop may see sign-in fail, and all report it.
+    let signInFailure: Locked<SignInFailure?> = .init(nil)
     /// Of the newest directory by which a command was answered.
     private let directoryVersion = Atomic<UInt64>(0)
     /// The newest erasure that any loop knows of.

@@ -44,6 +44,7 @@ extension GatewayServer {
         view.sendsMail = core.state.sendsMail
         view.mailProblem = showsAddresses ? core.state.mailSite.problem : nil
         view.mailError = showsAddresses ? core.state.lastMailError : nil
+        view.signInError = tellsAccess ? features.provider.failureReason(self) : nil
         view.libraryError = showsAddresses ? libraryProblem : nil
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = configuration.isOneProcess

@@ -115,6 +115,57 @@ def test_doctor_and_the_trail_show_a_provider_that_is_down(site, provider):
     assert refusal(site, "provider-unavailable")["details"]["count"] == 1
 
 
+def is_failing(site, **where):
+    return "sign-in-failing" in {row["finding"] for row in site.call("GET", "/v1/cluster", **where)["findings"]}
+
+
+def test_a_refused_secret_is_a_finding_until_a_sign_in_succeeds(site, provider):
+    session = sign_in(site, provider).json["data"]["token"]
+    site.call("PUT", "/v1/sso", {"client_secret": "an-expired-one"})
+    assert sign_in(site, provider).status != 200
+    said = site.run("doctor", code=1).stdout
+    assert "invalid_client" in said and "sso set --new-secret" in said
+    until(lambda: "invalid_client" in site.log(), 60, "the log says why")
+    assert "an-expired-one" not in site.log() + said
+    assert not is_failing(site, token=session)
+    site.call("PUT", "/v1/sso", {"client_secret": CLIENT_SECRET})
+    assert sign_in(site, provider, code="made-up").status != 200
+    assert is_failing(site)
+    assert sign_in(site, provider).status == 200
+    assert not is_failing(site)
+
+
+def test_only_a_failure_that_affects_everybody_is_a_finding(site, provider):
+    assert sign_in(site, provider, code="made-up").status != 200
+    assert not is_failing(site)
+    for claims in ({"nonce": "other"}, {"email": None}):
+        provider.id_token = provider.user_info = claims
+        assert sign_in(site, provider).status != 200
+        assert not is_failing(site)
+    tested = lambda: site.call("POST", "/v1/sso/test", visit(site, provider))
+    for end in (tested, lambda: site.run("sso", "delete", "--confirm")):
+        provider.reset()
+        provider.skew = 420
+        assert sign_in(site, provider).status != 200
+        assert is_failing(site)
+        provider.reset()
+        end()
+        assert not is_failing(site)
+
+
+def test_a_sign_in_at_another_gateway_ends_the_finding(start_cluster, provider):
+    cluster = start_cluster(nodes=1, gateway_flags=provider.flags)
+    cluster.offline("target", "create-key", "--genesis", cluster.genesis)
+    cluster.call("PUT", "/v1/sso", provider.settings(mapping=MAPPING))
+    cluster.restart("b")
+    provider.answers["/token"] = (400, {}, b'{"error":"unauthorized_client"}')
+    assert sign_in(cluster, provider, to="b").status != 200
+    assert is_failing(cluster, to="b")
+    provider.reset()
+    assert sign_in(cluster, provider).status == 200
+    until(lambda: not is_failing(cluster, to="b"), 60, "the other gateway hears of the sign-in")
+
+
 def test_an_internal_provider_is_refused_with_both_flags(start_cluster, provider):
     server = start_cluster(serve=True)
     flags = ("--issuer", provider.issuer, "--client-id", CLIENT_ID)

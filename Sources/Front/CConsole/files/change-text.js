@@ -45,7 +45,7 @@ const REFUSALS = {
   "unknown-user": "no user has that e-mail address", "no-password": "the user has no password", "wrong-password": "the password was wrong",
   "no-role": "the user has no access to this application", "wrong-secret": "the token was wrong", suspended: "the user was set to No access",
   throttled: "there were too many failed attempts", unknown: "the token was not valid", expired: "the token had expired", revoked: "the token was revoked",
-  "email-registered": "another user has that e-mail address", "rejected-answer": "the sign-in provider's response was not valid",
+  "email-registered": "another user has that e-mail address", "rejected-answer": "the sign-in provider refused, or its response was not valid",
   "provider-unavailable": "the sign-in provider could not be reached", "passwords-off": "passwords are turned off",
   "last-administrator": "the last administrator with a password cannot switch to single sign-on",
   "user-limit": "Daybook cannot hold more users", "wrong-route": "a ping key was used as a token, or a token as a ping key", others: "of various other faults",

@@ -35,6 +35,7 @@ package struct ClusterView: StatusObject {
     package var sinks: [SinkView]?
     package var missingHeartbeatTarget: String?
     package var isClientSecretReadable: Bool?
+    package var signInError: String?
     package var tokensOfAbsentUsers: NameList?
     package var storedTargets: UInt64?
     package var unreadableTargets: [String]?
@@ -80,6 +81,7 @@ package struct ClusterView: StatusObject {
         coder.optional("sinks", &sinks)
         coder.optional("missing_heartbeat_target", &missingHeartbeatTarget)
         coder.optional("client_secret_readable", &isClientSecretReadable)
+        coder.optional("sign_in_error", &signInError)
         coder.optional("tokens_of_absent_users", &tokensOfAbsentUsers)
         coder.optional("stored_targets", &storedTargets)
         coder.optional("unreadable_targets", &unreadableTargets)

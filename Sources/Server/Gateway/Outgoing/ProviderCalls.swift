@@ -2,6 +2,7 @@ import ClusterClient
 import Delivery
 import Gateway
 import HTTPWire
+import Ledger
 import Linux
 import Records
 
@@ -42,6 +43,8 @@ final class ProviderCalls {
                     inbox.put { loop, _ in
                         loop.log.write(.warning, "cannot reach the provider", [("why", why)])
                     }
+                } onRedemption: { failure in
+                    inbox.put { loop, _ in loop.features.provider.note(failure, loop) }
                 }
                 let next = work.run(client)
                 inbox.put { loop, now in
@@ -52,6 +55,22 @@ final class ProviderCalls {
             sources[exchange] = source
         } catch {
             refuse()
+        }
+    }
+
+    private func note(_ problem: ProviderProblem?, _ loop: GatewayServer) {
+        guard let directory = loop.core.state.directory else { return }
+        let failure = problem.map { SignInFailure($0, in: directory) }
+        loop.loops.signInFailure.withLock { $0 = failure }
+        if let problem { loop.log.write(.warning, "sign-in fails", [("why", problem.text)]) }
+    }
+
+    /// The reason why sign-in fails for everybody, if this gateway has seen that and no success since.
+    func failureReason(_ loop: GatewayServer) -> String? {
+        guard let directory = loop.core.state.directory else { return nil }
+        return loop.loops.signInFailure.withLock { failure in
+            if failure?.isOver(in: directory) == true { failure = nil }
+            return failure?.reason
         }
     }
 
@@ -92,6 +111,9 @@ private struct HTTPSProviderClient: ProviderClient {
     /// Such a caller is not told why a connection failed, because that may name private addresses.
     let isAnonymous: Bool
     let logFailure: (String) -> Void
+    let onRedemption: (ProviderProblem?) -> Void
+
+    func noteRedemption(failure: ProviderProblem?) { onRedemption(failure) }
 
     func send(
         to address: ServiceAddress, headers: [String], form: [UInt8]?

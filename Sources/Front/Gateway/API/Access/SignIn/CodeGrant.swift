@@ -49,6 +49,17 @@ struct CodeGrant: Sendable {
 
     /// Blocks. The provider's tokens do not outlive this call.
     func redeem(_ client: any ProviderClient) throws(ProviderProblem) -> ProviderClaims {
+        do throws(ProviderProblem) {
+            let claims = try claims(client)
+            client.noteRedemption(failure: nil)
+            return claims
+        } catch {
+            if error.affectsEverybody { client.noteRedemption(failure: error) }
+            throw error
+        }
+    }
+
+    private func claims(_ client: any ProviderClient) throws(ProviderProblem) -> ProviderClaims {
         guard verifier.isOf(issuer: provider.issuer) else {
             throw ProviderProblem("The sign-in was not begun with this provider. Sign in again.")
         }

@@ -18,8 +18,13 @@ package struct IDToken: Sendable {
         _ text: String, issuer: String, clientID: String, nonce: String, at time: Timestamp
     ) throws(ProviderProblem) {
         let claims = try Self.payload(text)
-        func require(_ holds: Bool, _ otherwise: String) throws(ProviderProblem) {
-            guard holds else { throw ProviderProblem("The provider's ID token \(otherwise).") }
+        func require(_ holds: Bool, _ otherwise: String, isPersonal: Bool = false)
+            throws(ProviderProblem)
+        {
+            guard holds else {
+                throw ProviderProblem(
+                    "The provider's ID token \(otherwise).", affectsEverybody: !isPersonal)
+            }
         }
         func equals(_ name: String, _ value: String) -> Bool {
             claims.text(name)?.utf8.elementsEqual(value.utf8) ?? false
@@ -32,7 +37,7 @@ package struct IDToken: Sendable {
             "is not for this client alone (aud)")
         try require(
             !claims.has("azp") || equals("azp", clientID), "was given to another client (azp)")
-        try require(equals("nonce", nonce), "is not of this sign-in (nonce)")
+        try require(equals("nonce", nonce), "is not of this sign-in (nonce)", isPersonal: true)
         let now = Double(time.microseconds) / 1_000_000
         let advice = ": compare the clocks of provider and gateway"
         try require(
@@ -49,7 +54,8 @@ package struct IDToken: Sendable {
         try require(
             (1...ProviderIdentity.subjectBytes).contains(subject.utf8.count)
                 && subject.utf8.allSatisfy { (0x20...0x7E).contains($0) },
-            "names nobody in 1 to \(ProviderIdentity.subjectBytes) ASCII characters (sub)")
+            "names nobody in 1 to \(ProviderIdentity.subjectBytes) ASCII characters (sub)",
+            isPersonal: true)
     }
 
     static func isIssuer(_ named: String, _ issuer: String) -> Bool {

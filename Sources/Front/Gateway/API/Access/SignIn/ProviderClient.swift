@@ -5,10 +5,13 @@ package struct ProviderProblem: Error, Equatable, Sendable {
     package let text: String
     /// No usable answer came, as opposed to one that was rejected.
     package let isUnreachable: Bool
+    /// The set-up is at fault, so nobody can sign in. A caller's bad code never counts as that.
+    let affectsEverybody: Bool
 
-    package init(_ text: String, isUnreachable: Bool = false) {
+    package init(_ text: String, isUnreachable: Bool = false, affectsEverybody: Bool = false) {
         self.text = text
         self.isUnreachable = isUnreachable
+        self.affectsEverybody = affectsEverybody
     }
 
     /// The text for an administrator, who is to learn of both flags before restarting for one.
@@ -33,6 +36,9 @@ package protocol ProviderClient {
     func send(
         to address: ServiceAddress, headers: [String], form: [UInt8]?
     ) throws(ProviderProblem) -> (status: Int, body: [UInt8])
+
+    /// Takes note of a problem that affects everybody, or with nil that a code was redeemed.
+    func noteRedemption(failure: ProviderProblem?)
 }
 
 extension ProviderClient {
@@ -50,6 +56,7 @@ extension ProviderClient {
         }
         throw ProviderProblem(
             "The provider's \(name) answered HTTP \(status)\(explanation ?? "").",
-            isUnreachable: status >= 500 || status == 429)
+            isUnreachable: status >= 500 || status == 429,
+            affectsEverybody: code.map(ProviderJSON.clientErrors.contains) ?? false)
     }
 }

@@ -17,6 +17,11 @@ package struct ProviderJSON: Sendable {
         "unsupported_grant_type": "it does not offer the code flow",
     ]
 
+    /// The errors that refuse Daybook as a client, whichever code it brings.
+    static let clientErrors: Set<String> = [
+        "invalid_client", "unauthorized_client", "unsupported_grant_type",
+    ]
+
     private let bytes: [UInt8]
     private let document: JSONDocument
     private let members: [String: Int]
