@@ -4,6 +4,7 @@ import shutil
 
 import pytest
 from support.harness import until
+from support.outbound import Certificate
 from support.releases import BY_VERSION
 from support.restoring import restore
 from support.smtp_alerts import owed
@@ -129,6 +130,16 @@ def test_a_gateway_that_may_reach_the_server_sends_for_one_that_may_not(start_cl
     until(exim.arrivals, 60, "the other gateway sends the mail")
     cluster.run("mail", "set", "--smtp-server", f"smtp://localhost:{exim.port}", input=PASSWORD)
     assert "is no public address" in failure(cluster)
+
+
+def test_a_server_that_the_system_trusts_works_beside_sink_ca(start_cluster, scratch, tls, exim):
+    flags = (*ALLOW, "--sink-ca", Certificate.make(scratch, "private").pem)
+    server = start_cluster(serve=True, gateway_flags=flags, environment={"SSL_CERT_FILE": str(tls.authority)})
+    set_up(server, exim, "wrong")
+    assert REFUSED in failure(server)
+    set_up(server, exim)
+    server.run("mail", "test", PAT)
+    until(exim.arrivals, 60, "the mail arrives")
 
 
 def test_settings_need_a_finished_upgrade(start_cluster, exim):

@@ -29,8 +29,7 @@ enum SMTPExchange {
         var transferError: String?
         do throws(CurlError) {
             try OutboundClient(delivery.outbound).send(
-                mail, to: delivery.endpoint, timeouts: timeouts
-            ) { (line: [UInt8]) in dialogue.receive(line) }
+                mail, to: delivery.endpoint, timeouts: timeouts, dialogue: &dialogue)
         } catch {
             transferError = error.description
         }

@@ -51,19 +51,22 @@ final class OutboundClient {
         }
     }
 
-    /// Sends one mail on a connection of its own. `acceptsReply` gets each line of the server, and
-    /// ends the transfer by returning false.
+    /// Sends one mail on a connection of its own. `dialogue` gets each line of the server, and
+    /// may end the transfer.
     func send(
         _ mail: CurlMail, to address: ServiceAddress, timeouts: CurlTimeouts,
-        acceptsReply: @escaping ([UInt8]) -> Bool
+        dialogue: inout SMTPDialogue
     ) throws(CurlError) {
         var timeouts: CurlTimeouts = timeouts
         known = nil
         let requiresTLS: Bool = address.isSecure || mail.startTLS == .required
         let route: CurlRoute = try route(to: address, requiresTLS: requiresTLS, &timeouts)
+        let fresh = dialogue
         do throws(CurlError) {
             try withEitherAuthority(route, timeouts) { route, timeouts throws(CurlError) in
-                try session.send(mail, on: route, timeouts: timeouts, acceptsReply: acceptsReply)
+                var attempt = fresh
+                defer { dialogue = attempt }
+                try session.send(mail, on: route, timeouts: timeouts) { attempt.receive($0) }
             }
         } catch {
             throw settings.advised(error)
