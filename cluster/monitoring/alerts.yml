@@ -398,7 +398,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Mail has waited for {{ humanizeDuration $value }}.
-          description: No event is lost. Mail is given up after a day.
+          description: No event is lost. Alerts of rules are given up after a day.
           runbook_url: docs/guides/runbooks.md#mail-waits
 
       - alert: DaybookMonitorsNotEvaluated

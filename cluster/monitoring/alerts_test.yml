@@ -244,7 +244,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: Mail has waited for 15m 15s.
-              description: No event is lost. Mail is given up after a day.
+              description: No event is lost. Alerts of rules are given up after a day.
               runbook_url: docs/guides/runbooks.md#mail-waits
 
   - name: a certificate that ends in eleven days

@@ -380,7 +380,7 @@ extension ClusterExamination {
                         "\(Counted.text(mail.owed, "email or chat message has", "email or chat messages have")) "
                         + "not been sent. The oldest has been waiting since \(RFC3339.text(oldest)).",
                     meaning:
-                        "They are dropped after 24 hours. Daybook's log says why they wait. For "
+                        "Alerts of rules are dropped after 24 hours. Daybook's log says why they wait. For "
                         + "mail, run `daybook mail set` if no mail server is set up; "
                         + "a chat target needs `daybook target create`.",
                     host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")

@@ -87,6 +87,10 @@ extension Notification {
         case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
         case .dropped where recipient.isEmpty && reason.hasSuffix("incidents are open already"):
             "Too many incidents are open: further problems open none until there is room."
+        case .retrying where rule.hasPrefix("monitor "):
+            "A monitor's message could not be sent. Daybook keeps trying."
+        case .givenUp where rule.hasPrefix("monitor "):
+            "A monitor's message could not be sent, and Daybook gave up."
         case .retrying where isOfChat:
             "An alert could not be sent. Daybook keeps trying for 24 hours."
         case .delivered where isOfChat: "An alert was delivered late."

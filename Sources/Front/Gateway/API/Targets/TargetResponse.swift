@@ -61,7 +61,7 @@ package enum TargetResponse {
     static func hasResolves(_ count: Int, _ requestID: String) -> Response {
         let detail =
             "It is used by waiting resolves (\(count)), without which incidents stay open at PagerDuty. "
-            + "Try again once they are delivered, or given up after a day."
+            + "Try again once they are delivered, or a day after no monitor uses it."
         return .problem(409, "target-in-use", detail, requestID)
     }
 
