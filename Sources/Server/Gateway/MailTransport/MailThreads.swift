@@ -30,7 +30,8 @@ final class MailThreads: Sendable {
     ) {
         threads.perform(number: thread) { [report] in
             let failure = delivery.send(
-                text: text, to: attempt.mail.order.recipient, from: attempt.mail.notice?.sender,
+                text: text, to: attempt.mail.order.recipient,
+                from: attempt.mail.notice?.sender ?? attempt.mail.order.findings?.sender,
                 rules: rules, name: name)
             report(Result(attempt: attempt, failure: failure, thread: thread))
         }

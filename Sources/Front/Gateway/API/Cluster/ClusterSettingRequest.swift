@@ -54,7 +54,7 @@ enum ClusterSettingRequest {
                 .notify, .unrecognized, TargetSite.missingReason(target.name, kind: target.kind))
         }
         if reader.faults.isEmpty, targets.count < recipients.count,
-            !MailAddress.isValid(state.mailSender),
+            !MailAddress.isSender(state.mailSender),
             directory.map({ FindingAudience($0).sender }) == ""
         {
             reader.fault(.notify, .notAllowed, "mail needs a sender: run `daybook mail set`")
