@@ -103,6 +103,14 @@ def lost_majority(site):
     assert [message["priority"] for message in site.messages()].count(4) == 1
 
 
+def gateway_that_starts_without_a_majority(site):
+    site.cluster.stop_all()
+    site.cluster.restart("a")
+    time.sleep(SILENT_SECONDS)
+    site.cluster.start_all()
+    until_told(site, "resolved: No events are accepted")
+
+
 def full_disks(site):
     cluster = site.cluster
     for node in cluster.founders:
@@ -192,6 +200,7 @@ SCENARIOS = {
     dead_follower: {},
     dead_leader_and_gateway: {},
     lost_majority: {},
+    gateway_that_starts_without_a_majority: {"nodes": 1},
     full_disks: SMALL_DISKS,
     damage_without_a_good_copy: {},
     rolling_restart: {},

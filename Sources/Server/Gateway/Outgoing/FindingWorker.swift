@@ -16,12 +16,16 @@ final class FindingWorker: BackgroundWork {
     var isDelivering: Bool { watch.isSending }
 
     func sweep(_ loop: GatewayServer, now: Instant) {
-        guard loop.place == 0, now >= nextSampleAt, !loop.isStopping,
-            loop.core.state.logRules >= .v6, let directory = loop.core.state.directory
-        else { return }
+        guard loop.place == 0, now >= nextSampleAt, !loop.isStopping else { return }
         nextSampleAt = now.advanced(byNanoseconds: FindingWatch.intervalNanoseconds)
+        guard let directory = loop.core.state.directory else {
+            // A gateway that starts during an outage knows no recipients, but reports it afterwards.
+            _ = watch.advance(sample(loop, Directory()), Directory(), at: GatewayServer.wall)
+            return
+        }
         // Without monitors and recipients, nothing depends on the findings.
-        guard !directory.monitors.monitors.isEmpty || directory.findings != FindingBook() else {
+        let isNeeded = !directory.monitors.monitors.isEmpty || directory.findings != FindingBook()
+        guard isNeeded, loop.core.state.logRules >= .v6 else {
             watch = FindingWatch()
             return
         }
