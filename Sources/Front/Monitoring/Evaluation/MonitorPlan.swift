@@ -129,10 +129,12 @@ package final class MonitorPlan: Sendable {
     }
     /// Whether a host is due from its first run on, whatever the other hosts do.
     var expectsEveryHost: Bool { rule.grouping == .host && statedSchedule != nil }
+    /// Whether the grace of its stated schedule follows each job's delays.
+    var learnsGrace: Bool { statedSchedule != nil && rule.graceSeconds == 0 }
     var watchesOpenRuns: Bool { rule.maxDurationSeconds > 0 || learnsLimits }
     /// Whether it learns what is usual, or which hosts have a schedule.
     var keepsHistory: Bool {
-        learnsLimits || !rule.checks.isEmpty || rule.grouping == .script
+        learnsLimits || learnsGrace || !rule.checks.isEmpty || rule.grouping == .script
             || rule.grouping == .host && rule.schedule != .none
     }
     var maxMicroseconds: UInt64 { UInt64(rule.maxDurationSeconds) * 1_000_000 }

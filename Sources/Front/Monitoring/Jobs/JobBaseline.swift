@@ -17,6 +17,8 @@ struct JobBaseline: Sendable {
 
     /// Learned from the runs, or a monitor's schedule that they have kept.
     var schedule: JobSchedule?
+    /// `JobSchedule.learnedGrace` under the monitor's schedule.
+    var learnedGrace: Int = 0
     private(set) var durations: UsualDurations?
     private(set) var trend: Trend?
     /// Revisions since it was learned.

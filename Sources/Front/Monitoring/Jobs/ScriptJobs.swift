@@ -165,7 +165,7 @@ struct ScriptJobs: Sendable {
 
     private func expectedRuns(of place: Int, _ criteria: JobCriteria) -> ExpectedRuns? {
         let learned: JobSchedule? = jobs[place].baseline.schedule
-        guard let stated = criteria.plan.statedSchedule else {
+        guard var stated = criteria.plan.statedSchedule else {
             return ExpectedRuns(jobs[place].runs, learned: learned, criteria)
         }
         let newest: TrackedRun? = criteria.newestRun(of: jobs[place].runs)
@@ -180,6 +180,7 @@ struct ScriptJobs: Sendable {
                 } ?? false
             guard isActive != isStandIn else { return nil }
         }
+        stated.learnedGrace = jobs[place].baseline.learnedGrace
         return ExpectedRuns(stated: stated, jobs[place].runs, criteria)
     }
 
@@ -226,6 +227,9 @@ struct ScriptJobs: Sendable {
         var baseline = JobBaseline([runs], looksForTrend: looksForTrend, now: criteria.now)
         if let stated = plan.statedSchedule {
             if hasSeveralHosts, stated.isKept(by: runs) { baseline.schedule = stated }
+            if plan.learnsGrace {
+                baseline.learnedGrace = UsualDelay.grace(for: runs, under: stated)
+            }
         } else if let zone,
             plan.rule.schedule == .observed || hasSeveralHosts && plan.rule.grouping == .script
                 || plan.learnsLimits && baseline.durations?.hungAfter == nil
@@ -241,6 +245,10 @@ struct ScriptJobs: Sendable {
         let looksForTrend: Bool = plan.rule.checks.contains(.slower) && plan.rule.grouping != .host
         jobs[0].baseline = JobBaseline(all, looksForTrend: looksForTrend, now: criteria.now)
         hasLearnedWhole = isExpectedAsAWhole
+        if hasLearnedWhole, plan.learnsGrace, let stated = plan.statedSchedule {
+            let runs = all.flatMap { $0.suffix(UsualDelay.runLimit) }.sorted { $0.precedes($1) }
+            jobs[0].baseline.learnedGrace = UsualDelay.grace(for: runs[...], under: stated)
+        }
         guard hasLearnedWhole, plan.rule.schedule == .observed, let zone else { return }
         let pooled = zip(hosts, all).filter { !jobs[$0.0].hasExpectation }.flatMap(\.1)
         jobs[0].baseline.schedule = JobSchedule(

@@ -26,8 +26,16 @@ struct JobSchedule: Sendable {
     private static let leastEarliness: Int = 60 * MonitorPeriod.second
 
     let times: DueTimes
-    /// In microseconds.
-    var grace: Int
+    /// The stated or default grace. It alone decides how early a run may be.
+    private var baseGrace: Int
+    /// The grace that the job's own delays need (`UsualDelay`).
+    var learnedGrace: Int = 0
+
+    /// In microseconds. A grace that is set replaces the learned one too.
+    var grace: Int {
+        get { max(baseGrace, learnedGrace) }
+        set { (baseGrace, learnedGrace) = (newValue, 0) }
+    }
 
     /// With the default grace.
     init(_ times: DueTimes) {
@@ -39,7 +47,7 @@ struct JobSchedule: Sendable {
             case .observed(let schedule): schedule.graceSeconds
             case .loose: PatternFit.leastGraceSeconds
             }
-        grace = seconds * MonitorPeriod.second
+        baseGrace = seconds * MonitorPeriod.second
     }
 
     init(cron: CronExpression, zone: ZoneRules) {
@@ -60,6 +68,15 @@ struct JobSchedule: Sendable {
         case .cron, .every: .stated
         case .observed: .observed
         case .loose: .loose
+        }
+    }
+
+    /// The time between two due times, in microseconds; at most a day for an observed schedule.
+    var period: Int {
+        switch times {
+        case .cron(_, _, let period), .every(let period): period
+        case .observed(let schedule): schedule.periodSeconds * MonitorPeriod.second
+        case .loose(let schedule): schedule.gapSeconds * MonitorPeriod.second
         }
     }
 
@@ -95,7 +112,7 @@ struct JobSchedule: Sendable {
 
     private var earliness: Int {
         guard case .cron(_, _, let period) = times else { return 0 }
-        return min(max(grace, Self.leastEarliness), period / 4)
+        return min(max(baseGrace, Self.leastEarliness), period / 4)
     }
 
     /// Whether some of a host's runs, which are in ascending order, have met two due times in a row.

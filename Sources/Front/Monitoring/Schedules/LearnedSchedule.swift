@@ -10,13 +10,14 @@ extension JobSchedule {
             self.init(.observed(schedule))
         } else if runs.count >= 3, let times = RunTimes(runs),
             let found = FormerSchedule(times, zone: zone)?.dueTimes
-                ?? (LooseSchedule(guessFrom: times, zone: zone)
+                ?? (LooseSchedule(rhythmOf: times) ?? LooseSchedule(guessFrom: times, zone: zone)
                 ?? LooseSchedule(missedGuessIn: times, zone: zone)).map(DueTimes.loose)
         {
             self.init(found)
         } else {
             return nil
         }
+        if expectation == .observed { learnedGrace = UsualDelay.grace(for: runs, under: self) }
     }
 }
 
@@ -52,6 +53,7 @@ private struct FormerSchedule {
         {
             return .observed(schedule)
         }
+        if let rhythm = LooseSchedule(rhythmOf: times) { return .loose(rhythm) }
         if let longest = gaps.last, longest <= LooseSchedule.longestOutage,
             outage.map(later.contains) != true
         {

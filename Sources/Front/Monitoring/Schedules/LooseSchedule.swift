@@ -2,19 +2,50 @@ import PeerWire
 import Records
 import Times
 
-/// Expects a job's next run within twice its longest usual gap.
+/// Expects a job's next run within twice its longest usual gap, or sooner if its runs have a rhythm.
 struct LooseSchedule: Sendable {
     /// A longer pause is a season, as between two month ends, and not an outage.
     static let longestOutage: Int = 2 * Seconds.week
+    /// Gaps of about the same length that a rhythm needs.
+    private static let leastSteadyGaps: Int = 6
 
     /// At least 1.
     private(set) var gapSeconds: Int
+    /// The time that may pass beyond the gap.
+    private var toleranceSeconds: Int
     /// It rests on evenly spaced runs alone, and ends with the second one that does not fit.
     var isGuess: Bool = false
     /// Set if the job is so new that it may rest on this zone's weekends.
     private var weekendZone: ZoneRules?
 
-    init(gapSeconds: Int) { self.gapSeconds = min(max(gapSeconds, 1), 3_660 * Seconds.day) }
+    init(gapSeconds: Int) {
+        self.gapSeconds = min(max(gapSeconds, 1), 3_660 * Seconds.day)
+        toleranceSeconds = self.gapSeconds
+    }
+
+    /// nil unless most gaps, and three weeks of them, are within an eighth of the median. That allows for
+    /// the lengths of months and for an unknown zone's clock changes.
+    init?(rhythmOf times: RunTimes) {
+        var gaps = (1..<times.count).map(times.gap)
+        // Two long gaps in a row may be a new schedule.
+        let latest = gaps.suffix(2).min() ?? 0
+        guard let period = gaps.percentile(50) else { return nil }
+        let steady = gaps.count { abs($0 - period) <= period / 8 }
+        guard steady >= Self.leastSteadyGaps, 2 * steady > gaps.count,
+            steady * period >= 3 * Seconds.week
+        else { return nil }
+        let isFrequent = period <= 4 * Seconds.day
+        let outliers = isFrequent ? 2 : gaps.count / 4
+        let usual = max(gaps.select(rank: gaps.count - 1 - outliers), latest)
+        if isFrequent {
+            // Nights, weekends and seasons can explain its pauses, so it may have only two short ones.
+            guard 10 * steady >= 9 * gaps.count, 2 * usual <= 3 * period,
+                gaps.allSatisfy({ $0 <= Self.longestOutage })
+            else { return nil }
+        }
+        self.init(gapSeconds: usual)
+        toleranceSeconds = min(period, gapSeconds) / 4
+    }
 
     /// nil unless there are three runs over more than a day, and all are evenly spaced. From five runs
     /// on, one may be out of step: people test a new job by hand.
@@ -70,7 +101,7 @@ struct LooseSchedule: Sendable {
 
     func due(afterRunAt start: Timestamp) -> Timestamp? {
         guard TimeBuckets.keys.contains(start.seconds) else { return nil }
-        let due: Int = start.seconds + 2 * gapSeconds
+        let due: Int = start.seconds + gapSeconds + toleranceSeconds
         guard let days = weekendZone.map({ Self.daysToWorkday(due, $0) }), days > 0 else {
             return Timestamp(seconds: due)
         }

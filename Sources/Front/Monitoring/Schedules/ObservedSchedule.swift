@@ -19,6 +19,7 @@ package struct ObservedSchedule: Equatable, Sendable {
     package var cron: String? { pattern.wording.cron }
     package var intervalSeconds: Int? { pattern.wording.intervalSeconds }
     package let graceSeconds: Int
+    var periodSeconds: Int { pattern.usualPeriod }
     /// The runs ignore the zone's clock changes. Then `cron` and the times in `summary` are in UTC.
     package var followsUTC: Bool {
         switch pattern {

@@ -39,6 +39,14 @@ enum DuePattern: Equatable, Sendable {
         }
     }
 
+    /// Like `period`, but the median, which two close times among many do not shorten.
+    var usualPeriod: Int {
+        guard case .weekly(let pattern) = self else { return period }
+        let times = pattern.slots.map(\.time)
+        var gaps = zip(times, times.dropFirst() + [times[0] + Seconds.day]).map { $1 - $0 }
+        return gaps.percentile(50) ?? period
+    }
+
     var wording: ScheduleWording {
         switch self {
         case .weekly(let pattern): ScheduleWording(pattern)

@@ -68,7 +68,10 @@ struct SlotTable {
         let first: Int = firsts.select(rank: all.count / 2)
         let even: [Int] = all.indices.map { first + $0 * step }
         let limit: Int = min(clusters.radius + 50, step)
-        return zip(all, even).allSatisfy { abs($0.center - $1) < limit } ? even : separate
+        // A time must not move so far behind its usual runs that they no longer satisfy it.
+        let lead = min(limit, PatternFit.grace(period: step))
+        let fits = zip(all, even).allSatisfy { $0.center - $1 < limit && $1 - $0.center < lead }
+        return fits ? even : separate
     }
 
     private func row(

@@ -64,8 +64,9 @@ struct WeeklySearch {
             let closest = Self.closestGap(rows.map(\.time)),
             !isShortened || jitter <= max(45, closest / 10)
         else { return nil }
+        let lead = rows.reduce(0) { max($0, -$1.delay) }
         let earliness: Int = max(
-            PatternFit.grace(jitter: jitter), PatternFit.grace(period: closest))
+            PatternFit.grace(jitter: jitter, delay: lead), PatternFit.grace(period: closest))
         let pattern = WeeklyPattern(
             slots: rows.map { WeeklyPattern.Slot(time: $0.time, days: $0.due) }, clock: clock,
             rival: rival, earliness: min(earliness, closest / 3),
