@@ -129,7 +129,7 @@ package enum DirectoryChange: Equatable, Sendable {
         }
     }
 
-    /// Reads the change of this kind; nil when no change has it.
+    /// Reads the change of this kind; nil when no change has it. Kinds are below 128, the `accessMark`.
     init?(
         kind: UInt8, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
@@ -186,8 +186,8 @@ package enum DirectoryChange: Equatable, Sendable {
             let version: UInt64? = try cursor.flag(bytes) ? cursor.integer(bytes) : nil
             self = .setProvider(provider, replacing: version)
         case 122: self = .signIn(try SignIn(&cursor, bytes))
-        case 140: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
-        case 150: self = .notify(try cursor.flag(bytes) ? cursor.recipients(bytes) : nil)
+        case 123: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
+        case 124: self = .notify(try cursor.flag(bytes) ? cursor.recipients(bytes) : nil)
         default: return nil
         }
     }
@@ -219,10 +219,10 @@ package enum DirectoryChange: Equatable, Sendable {
             bytes.append(122)
             signIn.append(to: &bytes)
         case .setMailServer(let server):
-            bytes += [140, server == nil ? 0 : 1]
+            bytes += [123, server == nil ? 0 : 1]
             server?.append(to: &bytes)
         case .notify(let recipients):
-            bytes += [150, recipients == nil ? 0 : 1]
+            bytes += [124, recipients == nil ? 0 : 1]
             if let recipients { bytes.append(texts: recipients) }
         default: appendRest(to: &bytes)
         }
