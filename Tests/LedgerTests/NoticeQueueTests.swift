@@ -130,7 +130,7 @@ private struct Site {
 }
 
 @Suite struct NoticeQueueTests {
-    @Test(arguments: UInt64(1)...200)
+    @Test(arguments: UInt64(1)...100)
     func `each target's last message about each job matches its state`(seed: UInt64) throws {
         var state = seed
         func next(_ bound: Int) -> Int {

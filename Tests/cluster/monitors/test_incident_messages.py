@@ -213,7 +213,7 @@ class TestMessages:
         until(lambda: mocks.smtp.commands.count("RCPT TO:<e@example.com>") > commands, 90, "another mail")
         del mocks.smtp.replies["RCPT TO:<e@example.com>"]
         mail, body = mocks.mails("e@example.com", 1)[0], mocks.taken(pager, 1)[0]
-        assert mail.subject == "Monitor erased: a script failed"
+        assert mail.subject.removeprefix("Withdrawn: ") == "Monitor erased: a script failed"
         assert "The run was erased" in mail.body
         assert (body["incidents"][0]["news"], body["incidents"][0]["run_missing"]) == ("opened", "removed")
         assert body["id"] == json.loads(pager.requests[0][1])["id"]

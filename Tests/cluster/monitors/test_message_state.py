@@ -6,11 +6,16 @@ from support.harness import until
 from support.monitored_runs import create_monitor, incidents, run
 from support.ports import allocate
 from support.releases import BY_VERSION, program
-from support.smtp_alerts import notification, owed
+from support.smtp_alerts import make_certificate, notification, owed
 from support.smtp_mock import server_context
 
 ALLOW = ("--sink-allow", "127.0.0.1")
 DOWN = (503, "", 0)
+
+
+@pytest.fixture(scope="class")
+def tls(scratch):
+    return make_certificate(scratch / "tls")
 
 
 @pytest.fixture(scope="class")
