@@ -148,3 +148,15 @@ def test_settings_need_a_finished_upgrade(start_cluster, exim):
     assert "upgrade finish" in store.run(*words, code=3).stderr
     store.run("upgrade", "finish")
     until(lambda: store.run(*words, code=None).returncode == 0, 60, "the gateway knows the rules")
+
+
+@pytest.mark.long
+def test_the_last_known_settings_work_without_a_majority(start_cluster, tls, exim):
+    cluster = start_cluster(nodes=1, gateway_flags=(*ALLOW, "--sink-ca", tls.authority))
+    cluster.offline("target", "create-key", "--genesis", cluster.genesis)
+    set_up(cluster, exim)
+    cluster.run("mail", "set", "--from", f"Audit <{SENDER}>")
+    cluster.run("settings", f"notify={PAT}")
+    cluster.kill(1)
+    message = exim.message(until(exim.arrivals, 180, "the gateway reports the outage", 1)[0])
+    assert (message["From"], message["To"]) == (f"Audit <{SENDER}>", PAT)

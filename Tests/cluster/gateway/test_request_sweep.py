@@ -116,6 +116,9 @@ class Sweep:
             wanted.append("address")
         elif operation.path == "/v1/cluster/settings":
             wanted.append("record_reads")
+        elif operation.path == "/v1/mail":
+            values |= {"server": f"smtp://{self.address}", "from": LOGIN["email"], "user": "ada"}
+            wanted += ["server", "from", "user", "password"]
         elif "/targets" in operation.path:
             values |= {"kind": "json", "secret": f"http://{self.address}"}
         elif "/v1/monitor" in operation.path and "cron" in operation.schemas:
