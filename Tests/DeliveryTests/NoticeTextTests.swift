@@ -61,6 +61,17 @@ import Testing
         #expect(body.contains("own disks are full") == (problem != .failing))
     }
 
+    @Test(arguments: [ScriptProblem.overdue, .hung, .failing], [false, true])
+    func `a message names damage that may hide a run`(_ problem: ScriptProblem, hasDamage: Bool)
+        throws
+    {
+        var context = try Samples.context([Samples.record()])
+        context.hasDamage = hasDamage
+        let order = Samples.order([Samples.item(problem)])
+        let body = MailText(order, user: nil, console: nil, context: context).body
+        #expect(body.contains("events are damaged") == hasDamage)
+    }
+
     @Test func `subjects differ by problem and news`() throws {
         let cases: [(item: IncidentNotice.Item, subject: String)] = [
             (Samples.item(.overdue), "Nightly import did not run"),

@@ -233,7 +233,7 @@ package struct RowsHead: Equatable, Sendable {
     /// Milliseconds since this node last heard a leader; 0 for reads that are not stale.
     package var staleMilliseconds: UInt32
     /// nil unless events that the query asks for may have expired. That takes rules 4, so every
-    /// gateway that gets it speaks `PeerVersion.v6`. A gap sends `Slice.lastSkipped` in its place.
+    /// gateway that gets it speaks `PeerVersion.v6`.
     package var horizon: ExpiryHorizon?
     /// In the form `export`: expired events that have no row. Sent only with `horizon`.
     package var expiredCount: UInt64 = 0

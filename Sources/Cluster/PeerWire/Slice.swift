@@ -216,8 +216,6 @@ package struct Slice: Equatable, Sendable {
     /// Whether it stands for damaged events and no match, so that a reader may continue at `head.next`.
     /// The receiver sets it, because only nodes of `PeerVersion.v8` say where damage ends.
     package var isGap: Bool = false
-    /// The newest event of a gap; nil before `LogRules.v6`. The receiver moves it here from the head.
-    package var lastSkipped: ExpiryHorizon?
 
     package init(head: RowsHead) { self.head = head }
 

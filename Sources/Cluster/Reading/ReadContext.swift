@@ -83,7 +83,6 @@ package struct ReadContext {
             request, layout: layout, for: client, head: head, hidden: hidden, pieces: pieces,
             archive: catalogue.archive, tables: tables,
             indexed: min(ledger.index.firstSequence, tables.nextSequence))
-        job.datesGaps = ledger.rules.version >= .v6
         job.includesOutcome = !olderClients.contains(client)
         return job
     }

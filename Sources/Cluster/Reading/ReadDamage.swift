@@ -26,23 +26,6 @@ struct ReadDamage: Error {
         return all.clamped(to: header.firstSequence..<header.nextSequence)
     }
 
-    /// The newest event of the gap that ends at `end`, with a time that is no earlier than its own.
-    func horizon(
-        in piece: ReadJob.Piece, end: Sequence, _ source: any EntrySource
-    ) -> ExpiryHorizon? {
-        guard let lost = sequences(in: piece), !lost.isEmpty else { return nil }
-        let before = max(end, lost.upperBound)
-        var header = place?.header
-        if case .archived(let segment, let manifest) = piece.location {
-            header = manifest.segments[segment].seal
-            if let places = try? source.places(of: segment, in: manifest) {
-                let index = places.index(holding: before.advanced(by: -1))
-                header = places.place(of: index, term: manifest.term(at: index)).header
-            }
-        }
-        return header.map { ExpiryHorizon(before: before, recordedThrough: $0.timestamp) }
-    }
-
     /// Where a reader can continue. It also passes up to `ReadJob.placedEntries` further unreadable
     /// entries of an archived segment, so that a lost file does not cost a round trip for each.
     func end(in piece: ReadJob.Piece, of job: ReadJob, _ source: any EntrySource) -> Sequence? {

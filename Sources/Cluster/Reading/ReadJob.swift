@@ -81,8 +81,6 @@ package struct ReadJob: Sendable {
     var showsCompacted = false
     /// False for gateways before `PeerVersion.v6`, which get the rows of their release.
     var includesOutcome: Bool = true
-    /// Whether a gap names its newest event. Only gateways of `LogRules.v6` expect that.
-    var datesGaps: Bool = false
     /// Bytes of entries after which it ends.
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]
@@ -104,8 +102,6 @@ package struct ReadJob: Sendable {
     private var hasIntactMatches: Bool = false
     /// Where a reader can continue after the damage that the last run met, without missing a match.
     private var damageEnd: Sequence?
-    /// The newest event that such a reader skips.
-    private var damageHorizon: ExpiryHorizon?
     /// Of the query that it answers.
     package internal(set) var fingerprint: ReadFingerprint?
 
@@ -155,9 +151,6 @@ package struct ReadJob: Sendable {
                 var job = self
                 job.hasIntactMatches = !reading.found.matches.isEmpty
                 job.damageEnd = job.hasIntactMatches ? nil : damage.end(in: piece, of: self, source)
-                job.damageHorizon = job.damageEnd.flatMap {
-                    damage.horizon(in: piece, end: $0, source)
-                }
                 return .failed(job.failed(at: piece, damage.reason))
             case .index:
                 // The node's loop looks into the tables itself, and sees to what is wrong there.
@@ -215,7 +208,6 @@ package struct ReadJob: Sendable {
         var head = head
         head.outcome = .damaged
         head.next = isLost ? damageEnd ?? .greatest : .greatest
-        if isLost, datesGaps { head.horizon = damageHorizon }
         Frame.append(.rows, to: &output) { payload in
             head.append(to: &payload)
             payload.append(contentsOf: reason.utf8)

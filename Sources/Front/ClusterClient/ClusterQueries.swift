@@ -90,7 +90,6 @@ extension ClusterClient {
                 ? Slice(head, page: bytes.copy(rows)) : Slice(head: head, rows, bytes)
             if head.outcome == .damaged, head.next < .greatest, let versions = sender?.versions {
                 slice.isGap = PeerVersion(common: versions).map { $0 >= .v8 } ?? false
-                slice.lastSkipped = slice.head.horizon.take()
             }
             queries.remove(head.id)
             deliveries.append(.slice(pending.exchange, slice))

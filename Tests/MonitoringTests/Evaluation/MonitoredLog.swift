@@ -101,8 +101,6 @@ struct MonitoredLog {
         if part.from < min(part.until ?? end, end) { return intactSlice(for: part) }
         var gap = Slice(head: RowsHead(id: 0, outcome: .damaged))
         (gap.head.end, gap.head.next, gap.isGap) = (end, request.isFalling ? lost : after, true)
-        gap.lastSkipped = ExpiryHorizon(
-            before: after, recordedThrough: events[unreadable].recordedAt)
         return gap
     }
 

@@ -7,12 +7,12 @@ import Testing
 struct SkippedDamageTests {
     /// An hourly job whose second run has a damaged stop. `loads`: the monitor meets it in the
     /// history, and not while it follows the log.
-    private func bench(loads: Bool, hasStart: Bool = false, notes: String? = nil) -> MonitorBench {
+    private func bench(loads: Bool, notes: String? = nil) -> MonitorBench {
         var bench = MonitorBench()
         bench.create { ($0.schedule, $0.maxDurationSeconds) = (.interval(seconds: 3_600), 60) }
         bench.post("first")
         bench.wait(3_600)
-        if hasStart { bench.post("second", lasting: nil) }
+        bench.post("second", lasting: nil)
         bench.wait(10)
         bench.post("second", lasting: 10, notes: notes)
         bench.log.unreadable = bench.log.events.count - 1
@@ -26,15 +26,14 @@ struct SkippedDamageTests {
         return bench
     }
 
-    @Test(arguments: [false, true], [false, true])
-    func `a damaged run is no miss and no hang, and the next miss counts`(
-        loads: Bool, hasStart: Bool
-    ) {
-        var bench = bench(loads: loads, hasStart: hasStart)
-        #expect(bench.incidents == [])
+    @Test(arguments: [false, true])
+    func `damage hides no hang, and its repair ends a false one`(loads: Bool) {
+        var bench = bench(loads: loads)
+        #expect(bench.incidents == ["hung"])
         #expect(bench.warnings.count { $0.kind == .skipped } == 1)
-        bench.wait(3_600)
-        #expect(bench.incidents == ["overdue"])
+        bench.log.unreadable = nil
+        for _ in 0..<3 { bench.wait(40) }
+        #expect(bench.book.incidents.open == [])
     }
 
     @Test(arguments: [false, true])
@@ -42,9 +41,9 @@ struct SkippedDamageTests {
         var bench = bench(loads: loads, notes: MonitorBench.failure)
         let reads = bench.historyReadCount
         for _ in 0..<3 { bench.wait(40) }
-        #expect(bench.incidents == [] && bench.historyReadCount == reads)
+        #expect(bench.incidents == ["hung"] && bench.historyReadCount == reads)
         bench.log.unreadable = nil
         for _ in 0..<3 { bench.wait(40) }
-        #expect(bench.incidents == ["failing"])
+        #expect(bench.incidents.last == "failing")
     }
 }

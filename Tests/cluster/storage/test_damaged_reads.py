@@ -1,7 +1,6 @@
 """One `daybook serve` with a damaged archived segment: what reading commands, `doctor` and `status` say."""
 
-import json
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
 from support.cluster import TIMEOUT
@@ -145,17 +144,3 @@ class TestBesideDamage:
         monitored.start_all(*RESTART_FLAGS)
         assert listed_scripts(monitored) & {"Before", "After", "Later"} == {"Later"}
         assert_failure_is_noticed(monitored, f"Without-{suffix}")
-
-
-def test_a_damaged_run_is_not_taken_for_a_missed_one(start_cluster):
-    server = start_cluster(serve=True, flags=("--columns", "off"))
-    starts = [(datetime.now(UTC) - timedelta(hours=hours + 0.8)).isoformat() for hours in range(48, 1, -1)]
-    server.append([event(start, script_name="Hourly", start_time=start, stop_time=start) for start in starts])
-    assert '"overdue"' in json.dumps(server.run("scripts", "--json").json["scripts"])
-    post_run(server, "Hourly", notes=[MARK.decode()])
-    for _ in range(3):
-        server.seal()
-        post_run(server, "Later")
-    flip_mark(server)
-    assert listed_scripts(server) == {"Hourly", "Later"}
-    assert '"overdue"' not in json.dumps(server.run("scripts", "--json").json["scripts"])

@@ -10,8 +10,6 @@ package struct UnjudgedPeriod: Equatable, Sendable {
         case quiet = 2
         /// The monitor's runs may have expired. The period ends at the start of the last one.
         case expired = 3
-        /// The events of that time are damaged.
-        case unreadable = 4
     }
 
     package let cause: Cause

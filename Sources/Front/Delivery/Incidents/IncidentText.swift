@@ -182,7 +182,7 @@ struct IncidentText: Sendable {
             item.news.isOfMonitor
             ? [("What", whatOfMonitor), ("Monitor", monitor.isEmpty ? nil : monitor)]
             : [
-                ("What", what + fullDisks + outage), since, ("Last run", lastRun),
+                ("What", what + fullDisks + outage + damage), since, ("Last run", lastRun),
                 ("Schedule", schedule),
                 ("Ended", ended), ("Where", location), ("Usual", usual),
                 ("Failure", failure),
@@ -206,6 +206,13 @@ struct IncidentText: Sendable {
         let isMissing = item.news == .opened && (problem == .overdue || problem == .hung)
         return context.areDisksFull && isMissing && !endsWatch
             ? " Daybook's own disks are full, and it refuses events." : ""
+    }
+
+    /// A warning if an unreadable event could change what the message says; otherwise empty.
+    private var damage: String {
+        context.hasDamage && incident.closure?.ending != .recovered
+            ? " Some of Daybook's stored events are damaged, so it may have overlooked a run of this job."
+            : ""
     }
 
     /// A warning if the event that is missing was due during an outage; otherwise empty.

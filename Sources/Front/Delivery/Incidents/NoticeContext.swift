@@ -18,6 +18,8 @@ package struct NoticeContext: Sendable {
     package internal(set) var isComplete: Bool = false
     /// Whether the cluster refuses events for want of room when the message is sent.
     package var areDisksFull: Bool = false
+    /// Whether some stored events have no intact copy when the message is sent.
+    package var hasDamage: Bool = false
     private(set) var monitors: [UInt64: MonitorRow] = [:]
     /// Incidents of the notices that are no longer open.
     private(set) var closedIncidents: Set<UInt64> = []

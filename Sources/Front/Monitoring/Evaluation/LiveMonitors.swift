@@ -75,11 +75,6 @@ struct LiveMonitors: Sendable {
         if states.removeValue(forKey: id) != nil { index.remove(id: Int(truncatingIfNeeded: id)) }
     }
 
-    /// Notes that all have missed damaged events.
-    mutating func skip(_ periods: [UnjudgedPeriod]) {
-        for id in Array(states.keys) { states[id]?.unreadable = periods }
-    }
-
     /// Notes that all have had the events before `cursor`, which is about to go back.
     mutating func hold(at cursor: Sequence) {
         var index = states.startIndex

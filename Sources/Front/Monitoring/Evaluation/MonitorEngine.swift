@@ -103,9 +103,7 @@ package struct MonitorEngine: Sendable {
             if damage.take(slice) { reloads.requireReload() }
             return
         }
-        if let slice, slice.isGap, slice.lastSkipped.map({ damage.add($0) }) ?? true {
-            // Monitors that are loaded already have read the history before it was damaged.
-            if channel == .log { live.skip(damage.periods) }
+        if let slice, slice.isGap, damage.add(slice) {
             let location = String(decoding: slice.rows, as: UTF8.self)
             warnings.append(MonitorWarning(.skipped, monitor: nil, location))
         }
@@ -319,7 +317,6 @@ package struct MonitorEngine: Sendable {
             state.isNew = !isReplaced && row.checkedThrough <= row.changedAt
             state.watch.createdAt = min(row.createdAt, row.changedAt)
             state.watch.scheduledAt = book.unjudged.scheduledAt(of: row)
-            state.unreadable = damage.periods
             state.adopt(incidents[state.id] ?? [], replacing: live.states[state.id])
             follower.rewind(to: state.next)
             faults.remove(state.id)

@@ -21,14 +21,6 @@ struct MonitorState: Sendable {
     let id: UInt64
     let plan: MonitorPlan
     var watch: WatchTimes
-    /// The times whose events are damaged.
-    var unreadable: [UnjudgedPeriod] {
-        get { watch.unreadable }
-        set {
-            (watch.unreadable, wakeAt) = (newValue, .absent)
-            for offset in scripts.indices { scripts[offset].wake() }
-        }
-    }
     private var backdatedAt: Timestamp = .absent
     /// The first event that it has not had.
     var next: Sequence

@@ -131,12 +131,6 @@ struct MonitoredScript: Sendable {
 
     // MARK: Judging
 
-    /// Has the next round judge all its jobs.
-    mutating func wake() {
-        for place in memories.indices { memories[place].wakeAt = .absent }
-        wakeAt = .absent
-    }
-
     /// Judges the jobs that are due, or all. False if `work` ran out; then the next call continues.
     mutating func judge(
         all: Bool, _ moment: JobMoment, _ journal: inout IncidentJournal, work: inout Int

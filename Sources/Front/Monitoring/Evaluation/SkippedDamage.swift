@@ -1,55 +1,54 @@
-package import PeerWire
-package import Records
+import PeerWire
+import Records
 
 /// The damaged ranges that monitors have skipped. It reads them again, to notice their repair.
 struct SkippedDamage: Sendable {
-    /// Only the newest ranges are kept. The reload after their repair meets the others again.
+    /// Further ranges get no warning, and are read again only by the reload after another's repair.
     private static let rangeLimit: Int = 256
     private static let retryNanoseconds: UInt64 = 30_000_000_000
 
-    /// The newest event of each range, in ascending order.
-    private var ranges: [ExpiryHorizon] = []
-    /// The ranges that this round has yet to read.
-    private var unread: [ExpiryHorizon] = []
-    private var asked: ExpiryHorizon?
+    /// The two events around each place where a reader continued. One of them is damaged.
+    private var edges: [Range<Sequence>] = []
+    /// The parts of `edges` that this round has yet to read, last first.
+    private var unread: [Range<Sequence>] = []
+    private var isAsking: Bool = false
     private var retryAt: Instant?
 
-    var periods: [UnjudgedPeriod] { UnjudgedPeriod.unreadable(through: ranges.last) }
-
-    /// Returns whether the range is new.
-    mutating func add(_ range: ExpiryHorizon) -> Bool {
-        guard range.before > .zero, !ranges.contains(range) else { return false }
-        ranges = Array((ranges + [range]).sorted().suffix(Self.rangeLimit))
-        return ranges.contains(range)
+    /// Returns whether the gap is new.
+    mutating func add(_ gap: Slice) -> Bool {
+        let next = gap.head.next
+        let edge = (next > .zero ? next.advanced(by: -1) : next)..<next.advanced(by: 1)
+        guard edges.count < Self.rangeLimit, !edges.contains(edge) else { return false }
+        edges.append(edge)
+        return true
     }
 
     mutating func question(now: Instant) -> SliceRequest? {
-        guard asked == nil, !ranges.isEmpty else { return nil }
+        guard !isAsking, !edges.isEmpty else { return nil }
         if unread.isEmpty {
             let due = retryAt ?? now.advanced(byNanoseconds: Self.retryNanoseconds)
-            (retryAt, unread) = due <= now ? (nil, ranges) : (due, [])
+            (retryAt, unread) = due <= now ? (nil, edges) : (due, [])
         }
-        asked = unread.popLast()
-        guard let end = asked?.before else { return nil }
+        guard let edge = unread.last else { return nil }
+        isAsking = true
         var filter = EventFilter()
         filter.resources = .all
         return SliceRequest(
-            from: end.advanced(by: -1), until: end, form: .records, byteLimit: 4_096, filter: filter
-        )
+            from: edge.lowerBound, until: edge.upperBound, form: .records, byteLimit: 4_096,
+            filter: filter)
     }
 
-    /// Takes the response to `question`, and returns whether that range can be read again.
+    /// Takes the response to `question`, and returns whether a range has become readable.
     mutating func take(_ slice: Slice?) -> Bool {
-        guard let range = asked.take(), slice?.head.outcome == .found else { return false }
-        ranges.removeAll { $0 == range }
+        isAsking = false
+        guard let edge = unread.popLast(), let head = slice?.head, head.outcome == .found else {
+            return false
+        }
+        guard head.next >= min(edge.upperBound, head.end) else {
+            if head.next > edge.lowerBound { unread.append(head.next..<edge.upperBound) }
+            return false
+        }
+        edges.removeAll { $0.upperBound == edge.upperBound }
         return true
-    }
-}
-
-extension UnjudgedPeriod {
-    /// The time up to a damaged event. That event may have ended any earlier miss or hang.
-    package static func unreadable(through event: ExpiryHorizon?) -> [UnjudgedPeriod] {
-        guard let end = event?.recordedThrough.advanced(byMicroseconds: 1) else { return [] }
-        return [UnjudgedPeriod(.unreadable, from: .absent, until: end)]
     }
 }

@@ -10,14 +10,13 @@ package enum DismissalScope: String, CaseIterable, Sendable {
     case retirement
 }
 
-/// The times that limit a monitor's view of the past. The Scripts page has only `unreadable`.
+/// The times that limit a monitor's view of the past. The Scripts page has none.
 struct WatchTimes: Sendable {
     var monitor: UInt64 = 0
     var createdAt: Timestamp = .absent
     /// When the rule last changed, and when its schedule did.
     var changedAt: Timestamp = .absent
     var scheduledAt: Timestamp = .absent
-    var unreadable: [UnjudgedPeriod] = []
 
     /// Whether a problem of this run belongs to the history that the monitor found, and never watched.
     func isHistory(_ run: TrackedRun, brokenAt time: Timestamp) -> Bool {

@@ -54,10 +54,7 @@ struct JobState {
             }
             guard let limit else { continue }
             let candidate = OpenRun(run: run, limit: limit)
-            let mayHaveLostStop = criteria.watch.unreadable.contains {
-                $0.from <= candidate.deadline && run.recordedAt < $0.until
-            }
-            if isWatched(candidate), !mayHaveLostStop { open.append(candidate) }
+            if isWatched(candidate) { open.append(candidate) }
         }
     }
 

@@ -2,7 +2,7 @@ import Ledger
 import Records
 import Times
 
-/// The periods that excuse a job's due times: mutes, quiet times, and history that is gone or unreadable.
+/// The periods that excuse a job's due times: mutes, quiet times, and history that is gone.
 struct UnjudgedPeriods {
     /// Recurring windows in a row that may excuse a job. A job whose due times all lie in them is meant to
     /// run then, so beyond this they excuse nothing and only hold its messages.
@@ -18,7 +18,6 @@ struct UnjudgedPeriods {
         periods =
             (book.unjudged.periods[monitor] ?? []).filter { $0.cause == .quiet }
             + book.quietTimes.rows.filter { $0.monitor == monitor }.map(\.period)
-            + criteria.watch.unreadable
         let known = periods.isEmpty ? [] : runs.ofLastDay.map(\.origin)
         origins = Set(known.isEmpty ? [RunOrigin(machine: 0, name: 0)] : known)
         zones = criteria.plan.zones

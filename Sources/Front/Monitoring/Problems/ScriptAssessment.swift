@@ -41,12 +41,11 @@ package struct ScriptAssessment: Sendable {
     /// `zone`: nil if it is unknown. `incidents`: open and dismissed ones, by the marks of scripts and hosts.
     package init(
         _ history: ScriptHistory, zone: ZoneRules?, now: Timestamp, book: MonitorBook = .init(),
-        incidents: [UInt64: [Incident]] = [:], unreadable: [UnjudgedPeriod] = []
+        incidents: [UInt64: [Incident]] = [:]
     ) {
         self.history = history
         script = Self.jobs(of: history, zone: zone, now: now)
-        let criteria = JobCriteria(
-            plan: .allScripts, watch: WatchTimes(unreadable: unreadable), now: now, book: book)
+        let criteria = JobCriteria(plan: .allScripts, watch: WatchTimes(), now: now, book: book)
         for place in script.jobs.indices.reversed() {
             _ = script.update(place, needsFreshBaseline: true, criteria)
         }

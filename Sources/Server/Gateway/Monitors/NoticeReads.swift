@@ -1,5 +1,6 @@
 import ClusterClient
 import Delivery
+import Diagnosis
 import Gateway
 import Ledger
 import Linux
@@ -74,6 +75,7 @@ final class NoticeReads: BackgroundWork {
         var context: NoticeContext = read
         context.add(from: directory, zones: loop.core.state.zones, for: attempt.mails)
         context.areDisksFull = ClusterStatus.disksAreFull(loop.cluster.nodes)
+        context.hasDamage = !loop.status().lostEntries.isEmpty
         dispatch(attempt, context, loop)
     }
 

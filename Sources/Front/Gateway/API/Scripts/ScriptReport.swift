@@ -44,7 +44,6 @@ struct ScriptReport<View: ScriptView>: SliceReport {
     private var lookup: RunLookup?
     private var isJudged: Bool = false
     private var hasGaps: Bool = false
-    private var lastSkipped: ExpiryHorizon?
 
     init(_ view: View, _ context: ScriptContext) {
         self.view = view
@@ -66,7 +65,6 @@ struct ScriptReport<View: ScriptView>: SliceReport {
 
     mutating func take(_ slice: Slice, end: Sequence) {
         if slice.isGap { hasGaps = true }
-        lastSkipped = ExpiryHorizon.later(lastSkipped, slice.lastSkipped)
         if lookup == nil { reader.take(slice, end: end) } else { lookup?.take(slice) }
         advance()
     }
@@ -86,7 +84,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         guard records.isOver, records.failure == nil else { return }
         found.place(by: records)
         let scripts = reader.histories.filter(view.shows).compactMap {
-            ScriptSummary($0, context, incidents: found.byMark, lastSkipped: lastSkipped)
+            ScriptSummary($0, context, incidents: found.byMark)
         }
         (lookup, isJudged) = (RunLookup(view.take(scripts, context)), true)
     }

@@ -35,10 +35,7 @@ struct ScriptSummary: Sendable {
     let knowsZone: Bool
 
     /// nil if the history has no run. It is judged by the standard window, however many days it has.
-    init?(
-        _ history: ScriptHistory, _ context: ScriptContext, incidents: [UInt64: [Incident]],
-        lastSkipped: ExpiryHorizon?
-    ) {
+    init?(_ history: ScriptHistory, _ context: ScriptContext, incidents: [UInt64: [Incident]]) {
         let lastRuns: [Run] = history.hosts.compactMap { host in
             host.runs.last.map { Run(hostName: host.hostName, run: $0) }
         }
@@ -48,8 +45,7 @@ struct ScriptSummary: Sendable {
         let zone: ZoneRules? = context.zones[zoneName]
         let assessment = ScriptAssessment(
             HistoryWindow(now: context.now).part(of: history), zone: zone, now: context.now,
-            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents,
-            unreadable: UnjudgedPeriod.unreadable(through: lastSkipped))
+            book: context.directory?.monitors ?? MonitorBook(), incidents: incidents)
         self.history = history
         lastRun = last
         medianMicroseconds = assessment.medianMicroseconds
