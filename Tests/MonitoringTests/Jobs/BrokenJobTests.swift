@@ -98,8 +98,8 @@ struct BrokenJobTests {
     }
 
     @Test func `a restart delays a miss by 15 minutes at most`() {
-        var bench = watching(cron("0 0 * * 2"), grace: 2 * day, nights: 1)
-        (bench.engine, bench.seconds) = (nil, 3 * day)
+        var bench = watching(cron("0 0 * * 4"), grace: 2 * day, nights: 1)
+        (bench.engine, bench.seconds) = (nil, 5 * day)
         bench.resumedAt = bench.wall
         bench.wait(900)
         #expect(bench.incidents == ["overdue"])

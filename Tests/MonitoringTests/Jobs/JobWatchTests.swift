@@ -120,9 +120,9 @@ struct JobWatchTests {
         bench.wait(110)
         let start = bench.seconds
         bench.post("2", lasting: nil)
-        bench.wait(5)
+        bench.wait(4)
         #expect(bench.incidents == ["failing", "overdue"])
-        bench.post("2", start: start, lasting: 5, notes: failure)
+        bench.post("2", start: start, lasting: 4, notes: failure)
         bench.wait()
         #expect(bench.incidents == ["failing", "overdue withdrawn"])
     }
