@@ -30,6 +30,8 @@ class Site:
 
     def __init__(self, cluster, ntfy):
         self.cluster, self.ntfy = cluster, ntfy
+        if not cluster.is_serve:
+            cluster.offline("target", "create-key", "--genesis", cluster.genesis)
         self.add_target("phone")
         cluster.run("monitor", "create", "everything", "--all-scripts", "--notify", "ntfy:phone")
 

@@ -16,6 +16,9 @@ from support.wire import Closed, ask
 CONFIGURATION = """
 listen-http: 127.0.0.1:{port}
 auth-file: {directory}/users.db
+# The default cache in memory fails a request that meets another.
+cache-file: {directory}/cache.db
+cache-startup-queries: pragma journal_mode = WAL;
 auth-access: ["everyone:private*:read-only"]
 visitor-request-limit-exempt-hosts: 127.0.0.1
 """
