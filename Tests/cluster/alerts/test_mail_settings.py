@@ -150,7 +150,7 @@ def test_settings_need_a_finished_upgrade(start_cluster, exim):
     until(lambda: store.run(*words, code=None).returncode == 0, 60, "the gateway knows the rules")
 
 
-@pytest.mark.long
+@pytest.mark.long_only
 def test_the_last_known_settings_work_without_a_majority(start_cluster, tls, exim):
     cluster = start_cluster(nodes=1, gateway_flags=(*ALLOW, "--sink-ca", tls.authority))
     cluster.offline("target", "create-key", "--genesis", cluster.genesis)
