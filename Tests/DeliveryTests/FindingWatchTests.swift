@@ -106,6 +106,9 @@ import Testing
         run([FindingBench.finding(.targetFailing, subject: "phone")], minutes: 2)
         bench.apply(.notify(["ntfy:phone", "ops@example.com"]))
         run([], minutes: 1)
+        #expect(bench.messages(to: "ops@example.com") == ["+target-failing"])
+        bench.apply(.mail(.reports([.target(TargetOutcome(name: "phone", error: nil))])))
+        bench.run(minutes: 1)
         #expect(bench.messages().isEmpty)
         #expect(bench.messages(to: "ops@example.com") == ["+target-failing", "-target-failing"])
     }
@@ -116,6 +119,42 @@ import Testing
                 Finding(name: "new", node: "\($0)", problem: "", meaning: "", command: "")
             }, minutes: 2)
         #expect(bench.received.map { $0.findings?.items.count } == [9, 1])
+    }
+
+    @Test mutating func `the longest message fits ntfy, and explains its first problem`() throws {
+        let long = String(repeating: "word ", count: 400)
+        let findings = (1...9).map {
+            Finding(
+                name: "new", node: "\($0)", problem: long, meaning: "Free some space. " + long,
+                command: long)
+        }
+        run(findings, minutes: 2)
+        let text = FindingNoticeText(try #require(bench.received[0].findings), console: nil)
+        let secret = try SinkSecret("https://ntfy.example.com/topic", of: .ntfy)
+        let body = NtfyEncoder.request(text.chatEntries(for: .ntfy), secret).body
+        #expect(body.count < 4_096)
+        #expect(String(decoding: body, as: UTF8.self).contains("Details: Free some space."))
+        #expect(text.mailBody.contains("  Details: Free some space."))
+    }
+
+    @Test mutating func `stuck mail is not over while a message about it waits`() {
+        bench = FindingBench(notify: ["ntfy:phone", "typo@example.com"])
+        bench.failing = ["typo@example.com"]
+        run([FindingBench.finding(.mailStuck)], minutes: 2)
+        run([], minutes: 3)
+        #expect(bench.messages() == ["+mail-stuck"])
+        bench.apply(.notify(["ntfy:phone"]))
+        bench.run(minutes: 1)
+        #expect(bench.messages() == ["+mail-stuck", "-mail-stuck"])
+    }
+
+    @Test mutating func `a changed target is told again, and a restored cluster tells the end`() {
+        run([silent], minutes: 2)
+        bench.apply(.target(.delete(name: "phone")))
+        bench.step()
+        bench.directory.restartMail()
+        run([], minutes: 1)
+        #expect(bench.messages() == ["+node-silent", "+node-silent", "-node-silent"])
     }
 
     // MARK: Generated histories

@@ -10,11 +10,12 @@ extension FindingKind {
         ].contains(self)
     }
 
-    /// Whether servers know of it only in memory, so that its end proves no repair.
+    /// Whether it can vanish when one server stops or restarts, so that its end proves no repair.
     package var isClearedByRestart: Bool {
         [
             .damageUnmended, .damageUnderRepair, .diskDamages, .filesAltered, .eventsDiffered,
-            .diskFills, .witnessConflict, .signInFailing,
+            .diskFills, .witnessConflict, .signInFailing, .witnessFailing, .certificateRunsOut,
+            .gatewayLacksLibcurl, .targetUnreadable, .mailFailing,
         ].contains(self)
     }
 

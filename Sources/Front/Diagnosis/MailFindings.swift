@@ -4,7 +4,7 @@ extension ClusterExamination {
         guard let problem = view.mailProblem else { return [] }
         return [
             Finding(
-                .mailFailing,
+                .mailFailing, subject: "settings",
                 problem:
                     "Daybook\(gateway.map { " at \($0.url)" } ?? "") cannot use the mail settings: \(problem).",
                 meaning: "Mail waits, unless another gateway can send it.",

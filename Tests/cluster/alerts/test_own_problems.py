@@ -171,11 +171,12 @@ def failing_target(site):
     assert (start["news"], start["state"], start["finding"]) == ("opened", "open", "target-failing")
     assert start["command"] == "daybook target test locked"
     server.run("target", "update", "locked", input=site.ntfy.url(site.topic("locked")))
+    server.run("target", "test", "locked")
     message = json.loads(site.message(2, "hook"))
     assert set(message) == {"id", "subject", "incidents", "further_open", "further_closed", "daybook_log"}
     (end,) = message["incidents"]
     assert (end["id"], end["news"], end["ending"]) == (start["id"], "closed", "recovered")
-    assert site.messages() == site.messages("locked") == []
+    assert (len(site.messages()), len(site.messages("locked"))) == (0, 1)
 
 
 def monitor_that_cannot_work(site):
@@ -254,6 +255,8 @@ def test_the_setting_is_checked_shown_and_kept(server):
         done = server.run("settings", f"notify={value}", code=1)
         assert reason in " ".join(done.stderr.split())
     assert server.ask("POST", "/v1/cluster/settings", {"notify": [], "record_reads": True}).status == 400
+    limited = server.call("POST", "/api/v1/tokens/create", {"kind": "admin", "permissions": ["cluster/settings"]})
+    assert server.ask("POST", "/v1/cluster/settings", {"notify": []}, limited["data"]["token"]).status == 403
     assert setting("notify=other") == "notify=ntfy:other"
     assert "notify" in server.run("target", "delete", "other", code=1).stderr
     server.seal()

@@ -116,7 +116,6 @@ package struct Directory: Equatable, Sendable {
     /// Forgets mail that is owed.
     mutating func restartMail() {
         mail.restart()
-        findings.forgetProblems()
         version += 1
     }
 

@@ -186,7 +186,8 @@ extension Directory {
         case .mail(.read(let id)):
             guard mail.notification(id) != nil else { throw .unknownNotification }
         case .target(let change): try validate(change)
-        case .notify, .recordReads: guard knowsOwners else { throw .permission }
+        case .notify: guard author.administersCluster else { throw .permission }
+        case .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)

@@ -114,8 +114,12 @@ package struct FindingBook: Equatable, Sendable {
         rows.removeAll { $0.endedAt != nil && $0.awaitingEnd.isEmpty }
     }
 
-    /// A restored cluster keeps the setting. The problems were those of other servers.
-    mutating func forgetProblems() { rows = [] }
+    /// A target with a new secret may reach other people, so it is told of the open problems again.
+    mutating func forgetDeliveries(to target: String) {
+        for offset in rows.indices {
+            rows[offset].told.removeAll { ChatTarget($0)?.name == target }
+        }
+    }
 
     // MARK: The state table and the way to gateways
 

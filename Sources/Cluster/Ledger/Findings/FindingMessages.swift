@@ -28,7 +28,8 @@ enum FindingMessages {
     ) {
         guard !directory.findings.rows.isEmpty else { return }
         switch change {
-        case .mail(.reports), .monitor, .notify, .target, .deleteApplication: break
+        case .mail(.reports), .monitor, .notify, .deleteApplication: break
+        case .target(let change): directory.findings.forgetDeliveries(to: change.name)
         default: return
         }
         let audience = FindingAudience(directory)

@@ -68,7 +68,7 @@ package enum ChatEncoder {
                 return WebhookEncoder.request(
                     body, id: id, contentType: contentType, secret, at: time)
             case .findings(let notice):
-                entries += FindingNoticeText(notice, console: console).chatEntries
+                entries += FindingNoticeText(notice, console: console).chatEntries(for: kind)
             case .welcome: break
             }
         }

@@ -8,6 +8,8 @@ import Records
 struct FindingNoticeText {
     /// Bytes of one field of an explanation. The rest of `ChatEntry.valueBytes` is room for escapes.
     private static let partBytes: Int = 230
+    /// The same below a list at ntfy.
+    private static let listedPartBytes: Int = 135
 
     private let items: [FindingNotice.Item]
     private let statusURL: String?
@@ -41,7 +43,8 @@ struct FindingNoticeText {
         if let end = item.endedAt {
             let check = ChatEntry.Field(
                 name: "Check",
-                value: "A restart can hide this problem. Run\(place): \(finding.command)")
+                value:
+                    "A stop or restart can hide this. If in doubt, run\(place): \(finding.command)")
             return [.init(name: "Ended", value: text(end)), since]
                 + (isClearedByRestart(item) ? [check] : [])
         }
@@ -69,26 +72,31 @@ struct FindingNoticeText {
 
     // MARK: Chat
 
-    var chatEntries: [ChatEntry] {
+    func chatEntries(for kind: Sink.Kind) -> [ChatEntry] {
         let link = statusURL.map { ChatEntry.Link(label: "Open the status", url: $0) }
         let entries = items.map { item in
             var entry = ChatEntry(
-                title: Self.title(item), fields: Self.fields(item, split: Self.parts), links: [link]
+                title: Self.title(item),
+                fields: Self.fields(item, split: { Self.parts(of: $0, bytes: Self.partBytes) }),
+                links: [link]
             )
             entry.tone = item.endedAt == nil ? .problem : .recovery
             return entry
         }
         guard entries.count > 1 else { return entries }
-        var heading = ChatEntry(title: subject, fields: [], links: [link])
+        // ntfy shows the heading's fields below its list, so they explain the first problem.
+        let rest = Self.fields(items[0]) { Self.parts(of: $0, bytes: Self.listedPartBytes) }
+        var heading = ChatEntry(
+            title: subject, fields: kind == .ntfy ? Array(rest.dropFirst()) : [], links: [link])
         (heading.isHeading, heading.tone) = (true, entries[0].tone)
         return [heading] + entries
     }
 
     /// Splits an explanation between words, because a field would cut off the advice at its end.
-    private static func parts(of text: String) -> [String] {
+    private static func parts(of text: String, bytes: Int) -> [String] {
         var parts: [String] = []
         for word in text.split(separator: " ") {
-            if let last = parts.last, last.utf8.count + word.utf8.count < partBytes {
+            if let last = parts.last, last.utf8.count + word.utf8.count < bytes {
                 parts[parts.count - 1] += " \(word)"
             } else {
                 parts.append(String(word))

@@ -1,4 +1,5 @@
 package import Diagnosis
+import Ledger
 import Records
 
 /// The findings of one gateway at one moment, and the limits of what it can see.
@@ -30,14 +31,30 @@ package struct FindingSample: Sendable {
 
     /// Whether the gateway would find this problem if it existed. A node that is down, for
     /// example, says nothing about its disk.
-    func wouldShow(_ key: LastingFinding.Key) -> Bool {
+    func wouldShow(_ key: LastingFinding.Key, _ directory: Directory) -> Bool {
         guard hasLeader, !isExplained(key) else { return false }
         guard let kind = FindingKind(rawValue: key.kind) else { return true }
         let needsAllNodes = [.linkDown, .certificateRunsOut, .logKeysDiffer].contains(kind)
-        return !uncertainKinds.contains(kind)
+        return !uncertainKinds.contains(kind) && !Self.awaitsDelivery(kind, key.subject, directory)
             && !findings.contains {
                 $0.kind == .nodeSilent && (needsAllNodes || $0.node == key.node)
             }
+    }
+
+    /// New settings clear a failure, and a replaced message looks young. Only a delivery is proof.
+    private static func awaitsDelivery(
+        _ kind: FindingKind, _ subject: String, _ directory: Directory
+    ) -> Bool {
+        switch kind {
+        case .targetFailing:
+            directory.targets.lastDelivery(to: subject) == nil
+                && directory.targetUses[subject] != nil
+        case .mailFailing:
+            subject.isEmpty && directory.mailServer != nil
+                && directory.targets.lastDelivery(to: TargetOutcome.mailServerName) == nil
+        case .mailStuck: directory.mail.owed.contains { $0.order.findings != nil }
+        default: false
+        }
     }
 
     private func isExplained(_ key: LastingFinding.Key) -> Bool {
@@ -51,6 +68,7 @@ extension Finding {
 
     /// A message to the failing target itself would end the finding or renew it, and cause another.
     var excludedTarget: String {
-        kind == .targetFailing ? subject : kind == .mailFailing ? LastingFinding.allMail : ""
+        if kind == .mailFailing, subject.isEmpty { return LastingFinding.allMail }
+        return kind == .targetFailing ? subject : ""
     }
 }

@@ -79,7 +79,7 @@ package struct FindingWatch: Sendable {
             FindingReport.opened($0.finding, told: audience.recipients.filter($0.told.contains))
         }
         return Actions(
-            reports: Array((starts + review(book, sample)).prefix(MailReport.limit)),
+            reports: Array((starts + review(directory, sample)).prefix(MailReport.limit)),
             direct: directMessages(to: audience, sample))
     }
 
@@ -124,19 +124,22 @@ package struct FindingWatch: Sendable {
 
     // MARK: Ends
 
-    private mutating func review(_ book: FindingBook, _ sample: FindingSample) -> [FindingReport] {
+    private mutating func review(_ directory: Directory, _ sample: FindingSample) -> [FindingReport]
+    {
         var reports: [FindingReport] = []
         var ends: [(report: FindingReport, age: Int)] = []
         let earlier = questions
         questions = [:]
-        for row in book.open {
+        for row in directory.findings.open {
             let key = row.finding.key
             guard !sample.contains(key) else {
                 if row.questionedAt != nil { reports.append(.confirmed(key)) }
                 continue
             }
             // A gateway that has just started has yet to meet some problems.
-            guard sampleCount >= Self.lastingSamples, sample.wouldShow(key) else { continue }
+            guard sampleCount >= Self.lastingSamples, sample.wouldShow(key, directory) else {
+                continue
+            }
             var question = earlier[key]
             if let time = row.questionedAt, time != question?.time {
                 question = (time, sampleCount)
