@@ -167,6 +167,14 @@ struct BrokenJobTests {
         #expect(bench.all.map(\.cause.dueAt) == [MonitorBench.time(35 * day)])
     }
 
+    @Test func `a mute excuses no miss of a loose schedule`() {
+        var bench = watching(.observed, nights: 3)
+        bench.wait(2 * day - hour)
+        bench.command(.mute(name: "m", until: MonitorBench.time(2 * day + hour)))
+        bench.wait(3 * hour)
+        #expect(bench.incidents == ["overdue"] && bench.messageCount == 1)
+    }
+
     private func dismissal(_ bench: MonitorBench, isPastOnly: Bool) -> MonitorChange {
         var dismissal = Dismissal(
             script: MonitorBench.key("job").mark(), problem: .overdue,

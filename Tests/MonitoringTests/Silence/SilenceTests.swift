@@ -27,6 +27,7 @@ struct SilenceTests {
     }
 
     private static func firstFault(of play: SitePlay, _ models: [JobModel]) -> String? {
+        guard play.falseRecoveryCount == 0 else { return "a recovery without a good run" }
         let marks = SiteHistory.jobs.map(SitePlay.mark)
         for target in play.targets {
             let told = play.told[target] ?? []

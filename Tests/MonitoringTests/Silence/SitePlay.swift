@@ -15,6 +15,9 @@ struct SitePlay {
     private var downTargets: Set<String> = []
     /// The problems whose last message to each target said that they are open.
     private(set) var told: [String: Set<IncidentKey>] = [:]
+    /// Counts the messages that said "Recovered" without a good run after the problem's own.
+    private(set) var falseRecoveryCount: Int = 0
+    private var goodRuns: Set<Sequence> = []
 
     var targets: [String] { definition.delivery.targets }
 
@@ -73,6 +76,7 @@ struct SitePlay {
     }
 
     private mutating func post(_ run: SiteHistory.Run) {
+        if run.hasFailed == false { goodRuns.insert(bench.log.end) }
         bench.post(
             "\(run.job) \(run.start)", script: "job\(run.job)", start: run.start,
             lasting: run.hasFailed == nil ? nil : SiteHistory.runSeconds,
@@ -127,6 +131,12 @@ struct SitePlay {
             return report(.failed(mail.id, attempt: mail.attempts + 1, reason: "down"))
         }
         let incidents = notice.items.map(\.incident)
+        for incident in incidents where incident.closure?.ending == .recovered {
+            let run = incident.closure?.run ?? .zero
+            if !goodRuns.contains(run) || run <= incident.cause.run ?? .zero {
+                falseRecoveryCount += 1
+            }
+        }
         told[target, default: []].subtract(incidents.map(\.key))
         told[target, default: []].formUnion(incidents.filter { $0.closure == nil }.map(\.key))
         report(.delivered(mail.id))

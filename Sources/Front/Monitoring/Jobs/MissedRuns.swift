@@ -33,7 +33,8 @@ struct MissedRuns: Sendable {
         excusing periods: @autoclosure () -> UnjudgedPeriods? = nil
     ) {
         guard deadline ?? .never <= now else { return }
-        let excused = periods()
+        // A loose due time includes its tolerance, so it does not say when the run should have come.
+        let excused = schedule.expectation == .loose ? nil : periods()
         while let due = last, let deadline, deadline <= now {
             if let excused { last = excused.firstDue(from: due, schedule) }
             if count == 1 { first = last ?? first }
