@@ -151,6 +151,13 @@ import Testing
         #expect(requests == [[1, 2, 3], [1], [2], [3]])
     }
 
+    @Test func `a refused message is retried until the upgrade is finished`() {
+        let requests = Self.requests(Self.book(to: "slack:ops"), seconds: 300) { _ in
+            .refused("HTTP 400")
+        }
+        #expect(requests.count > 3 && requests.allSatisfy { $0 == [1, 2, 3] })
+    }
+
     @Test func `ntfy gets a batched failure and its recovery as one quiet entry`() throws {
         let request = ChatEncoder.request(
             [Samples.mail(1, [Self.opened]), Samples.mail(2, [Self.closed])], kind: .ntfy,

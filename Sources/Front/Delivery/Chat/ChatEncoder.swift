@@ -25,9 +25,6 @@ extension Sink.Kind {
 package enum ChatEncoder {
     private static let contentType: String = "Content-Type: application/json"
 
-    /// After so many attempts, about an hour, HTTP 500 is blamed on the message and not on the target.
-    private static let serverErrorAttempts: UInt32 = 32
-
     /// The first of `alerts` that fit into one request: at least one. A summary of incidents goes alone.
     static func batch(_ alerts: [OwedMail], kind: Sink.Kind) -> [OwedMail] {
         let limit = kind == .json || kind == .pagerduty ? 1 : ChatEntry.limit
@@ -140,9 +137,8 @@ package enum ChatEncoder {
     }
 
     /// Whether the response blames the messages of the request, so that others may succeed.
-    package static func refuses(_ alerts: [OwedMail], _ head: HTTPResponseHead) -> Bool {
-        if case .refused = SinkOutcome(head) { return true }
-        return head.status == 500 && alerts.contains { $0.attempts >= serverErrorAttempts }
+    package static func isRefusal(_ head: HTTPResponseHead) -> Bool {
+        if case .refused = SinkOutcome(head) { true } else { false }
     }
 
     static func outcome(

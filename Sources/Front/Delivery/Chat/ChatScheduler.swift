@@ -70,6 +70,8 @@ package struct ChatScheduler: Sendable {
     private var nextReportAt: Instant = .zero
     private var seenVersion: UInt64?
     private var isDue: Bool = true
+    /// Whether the log sets a refused message aside. Otherwise it would give it up.
+    private var keepsNotices: Bool = false
     private var isClosed: Bool = false
 
     /// To be made now.
@@ -97,6 +99,7 @@ package struct ChatScheduler: Sendable {
         guard isDue || version != seenVersion || deadline.map({ $0 <= moment.now }) ?? false
         else { return }
         (isDue, seenVersion, deadline, outdated) = (false, version, nil, [])
+        keepsNotices = book.keepsNotices
         var owed: [String: [OwedMail]] = [:]
         for mail in book.owed {
             if let target = mail.order.target { owed[target.name, default: []].append(mail) }
@@ -257,7 +260,7 @@ package struct ChatScheduler: Sendable {
                     .targetBusy(name, until: moment.wall.advanced(byMicroseconds: microseconds)),
                     at: 0)
             }
-            if case .refused = outcome {
+            if keepsNotices, case .refused = outcome {
                 noteRefusal(of: attempt, reason)
             } else {
                 backOff(from: name, reason, now: moment.now)
