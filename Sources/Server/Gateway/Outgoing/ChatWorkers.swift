@@ -84,7 +84,7 @@ final class ChatWorkers: BackgroundWork {
         case .response(let response):
             let judged = ChatEncoder.outcome(
                 response.head, response.body, kind: target.kind, at: GatewayServer.wall)
-            guard let reason = judged.reason, ChatEncoder.refuses(alerts, response.head)
+            guard let reason = judged.reason, ChatEncoder.isRefusal(response.head)
             else { return judged }
             return .refused(reason)
         case .failed(let reason):
