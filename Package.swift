@@ -94,8 +94,9 @@ func program(_ name: String, path: String? = nil, imports: [String]) -> Target {
 let fuzzProgram: Target = program(
     "fuzz", path: "tools/fuzzer",
     imports: [
-        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "Delivery", "EventFiles",
-        "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire", "JSON",
+        "Bytes", "Columns", "Compression", "Consensus", "Crypto", "Delivery", "Diagnosis",
+        "EventFiles", "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire",
+        "JSON",
         "Ledger",
         "Maintenance", "Monitoring", "PeerWire", "Queries", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Times", "Transparency",

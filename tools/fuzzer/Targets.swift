@@ -1,5 +1,6 @@
 import Bytes
 import Consensus
+import Diagnosis
 import HTTPWire
 import JSON
 import Ledger
@@ -13,7 +14,7 @@ enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns
     case export, tar, proof, line, removal
     case table, logs, state
-    case discovery, token
+    case discovery, token, status
 
     @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -22,6 +23,7 @@ enum Target: String, CaseIterable {
         switch self {
         case .http: HTTPTarget.run(input, &random)
         case .json: Self.json(input)
+        case .status: Self.status(input)
         case .base64: Self.base64(input)
         case .time: Self.time(input)
         case .cron: Self.cron(input, &random)
@@ -55,6 +57,15 @@ enum Target: String, CaseIterable {
         }
         guard let first = canonical(input) else { return }
         precondition(canonical(first) == first, "the canonical form is not its own")
+    }
+
+    /// Any JSON can be examined as a cluster's status, and the response reads back as it was written.
+    private static func status(_ input: [UInt8]) {
+        guard let json = try? JSONAnswer(parsing: input) else { return }
+        let now = Timestamp(microseconds: 1_800_000_000_000_000)
+        let response = ClusterExamination(ClusterView(json), now: now).response.json
+        let again = (try? JSONAnswer(parsing: response)).map { ClusterView($0).json }
+        precondition(again == response, "the status changes when it is read")
     }
 
     /// What is decoded is encoded to a text that decodes to the same, in both alphabets.
