@@ -28,8 +28,8 @@ private struct RandomCoder: StatusCoder {
             value.code(&self)
             return value
         case is Bool.Type: return random.below(2) == 0
-        case is UInt64.Type: return pick([0, 1, 2, 3, random.next(), UInt64.max])
-        case is Int64.Type: return pick([0, -1, 5_000, Int64.min, Int64.max])
+        case is UInt64.Type: return pick([0, 1, 2, 3, random.next(), .max] as [UInt64])
+        case is Int64.Type: return pick([0, -1, 5_000, .min, .max] as [Int64])
         case is Timestamp.Type: return Timestamp(microseconds: random.below(1 << 57))
         default:
             return pick([
