@@ -22,7 +22,10 @@ struct FindingBench {
     private(set) var received: [MailOrder] = []
     private(set) var time: Timestamp = .init(microseconds: 1_800_000_000_000_000)
 
-    init(notify: [String]? = ["ntfy:phone"]) { apply(.notify(notify)) }
+    init(notify: [String]? = ["ntfy:phone"]) {
+        apply(.knowOwners)
+        apply(.notify(notify))
+    }
 
     static func finding(_ kind: FindingKind, node: Int? = nil, subject: String = "") -> Finding {
         var finding = Finding(

@@ -41,9 +41,12 @@ enum FindingMessages {
             .map { MailOrder(recipient: recipient, subject: .findings($0)) }
         }
         for mail in directory.mail.owed where mail.order.findings != nil {
+            let endsOpenProblem = mail.order.findings?.items.contains {
+                $0.endedAt != nil && directory.findings.openRow($0.finding.key) != nil
+            }
             // An outdated message that is not late is probably on its way, and the news follows it.
             if let next = due.firstIndex(where: { $0.recipient == mail.order.recipient }),
-                due[next] == mail.order || !mail.isReported
+                due[next] == mail.order || !mail.isReported && endsOpenProblem == false
             {
                 due.remove(at: next)
             } else {
