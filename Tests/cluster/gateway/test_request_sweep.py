@@ -116,9 +116,6 @@ class Sweep:
             wanted.append("address")
         elif operation.path == "/v1/cluster/settings":
             wanted.append("record_reads")
-        elif operation.path == "/v1/mail":
-            values |= {"server": f"smtp://{self.address}", "from": LOGIN["email"], "user": "ada"}
-            wanted += ["server", "from", "user", "password"]
         elif "/targets" in operation.path:
             values |= {"kind": "json", "secret": f"http://{self.address}"}
         elif "/v1/monitor" in operation.path and "cron" in operation.schemas:
@@ -280,6 +277,10 @@ class TestSweep:
     @pytest.mark.parametrize("route", ROUTES)
     def test_edge_values_in_each_parameter(self, sweep, route):
         sweep.route(route)
+
+    def test_complete_mail_settings(self, sweep):
+        settings = {"server": f"smtp://{sweep.address}", "from": LOGIN["email"]}
+        sweep.route("PUT /v1/mail", **settings, user="ada", password="a password")
 
     def test_acknowledgements_of_a_subscription_that_nobody_has_read(self, sweep):
         sweep.route("POST /v1/subscriptions/{name}/acknowledge", name="unread")
