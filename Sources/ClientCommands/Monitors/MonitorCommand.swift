@@ -68,7 +68,7 @@ package enum MonitorCommand {
         Command(
             words: ["monitor", "test"], operands: "NAME", operandCount: 1,
             summary: "send a test message to each of a monitor's targets",
-            details: "Waits up to 20 seconds, and exits with 1 unless all are delivered.",
+            details: "Waits up to 20 seconds, and exits with 1 if a delivery fails.",
             flags: Flag.connection + [.toggle("no-wait", "only queue the messages"), .json],
             examples: ["daybook monitor test nightly", "daybook monitor test nightly --json"],
             run: test),
@@ -154,11 +154,13 @@ package enum MonitorCommand {
         StandardStream.output.write(
             arguments.isSet("json")
                 ? answer.raw(root) + "\n" : lines.map { Printable.text($0) + "\n" }.joined())
-        let missing = results.count { answer.text("state", $0) != "delivered" }
-        guard missing > 0 else { return .done }
-        throw CommandFailure(
-            .refused,
-            "\(Counted.text(missing, "test message has", "test messages have")) not been delivered")
+        let states = results.map { answer.text("state", $0) }
+        if states.contains("waiting") {
+            StandardStream.error.write("warning: not all test messages have been delivered yet\n")
+        }
+        let failed = states.count { $0 == "failed" }
+        guard failed > 0 else { return .done }
+        throw CommandFailure(.refused, "\(Counted.text(failed, "test message")) failed")
     }
 
     private static func delete(_ arguments: Arguments) throws -> ExitCode {
