@@ -20,7 +20,7 @@ enum MailServerRoutes {
         [.put], "/v1/mail",
         summary: "Set up the mail server, or change the settings that are given",
         permission: permission, body: .parameters, parameters: MailServerRequest.parameters,
-        response: .json(MailServerResponse.schema), extraStatuses: [409]
+        options: .destructive, response: .json(MailServerResponse.schema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
         try requireChangeable(request, state)
         try request.readKnownMembers(bytes)
