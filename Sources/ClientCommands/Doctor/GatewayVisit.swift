@@ -236,8 +236,8 @@ struct GatewayVisit {
         return Finding(
             name: "gateway-silent",
             problem: "Daybook does not answer at \(endpoint.url): \(reason).",
-            meaning: "No events can be sent there, and nothing else can be checked. Events that "
-                + "it has accepted are safe." + restart.advice,
+            meaning: "No events can be sent there, and nothing else can be checked."
+                + restart.advice,
             host: endpoint.host, command: restart.command)
     }
 

@@ -101,6 +101,7 @@ package enum MonitorCommand {
         let request: HTTPRequest = IdempotentRequest.post(try path(arguments) + "/update", body)
         let warnings = try MonitorWarnings(arguments)
         let replaced = warnings.replacedTargets(ofMonitorAt: try path(arguments))
+        let told = warnings.tellsOwnProblems
         var isUpdated = false
         let code = try HTTPClient.show(request, arguments) { response throws(CommandFailure) in
             let monitor = try JSONAnswer(response)
@@ -108,6 +109,7 @@ package enum MonitorCommand {
             return "updated " + MonitorText(monitor).lines
         }
         if isUpdated { warnings.print(ofUpdateReplacing: replaced) }
+        warnings.printLostRecipients(toldBefore: told)
         return code
     }
 
@@ -166,7 +168,11 @@ package enum MonitorCommand {
     private static func delete(_ arguments: Arguments) throws -> ExitCode {
         let request = HTTPRequest(
             method: "DELETE", target: try path(arguments), headers: [IdempotentRequest.key])
-        return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+        let warnings = try MonitorWarnings(arguments)
+        let told = warnings.tellsOwnProblems
+        let code = try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+        warnings.printLostRecipients(toldBefore: told)
+        return code
     }
 
     static func path(_ arguments: Arguments) throws(UsageError) -> String {

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import JSON
 import Linux
 import Records
@@ -50,6 +51,19 @@ struct MonitorWarnings {
         let names = Printable.text(targets.joined(separator: ", "))
         Warnings.print(
             "warning: the monitor no longer notifies \(names): give --notify once for each target to keep"
+        )
+    }
+
+    /// Whether anybody hears of Daybook's own problems; nil if the caller may not know.
+    var tellsOwnProblems: Bool? {
+        (try? ClusterView(asking: client))?.alerting?.notify.map { !$0.isEmpty }
+    }
+
+    /// `toldBefore`: the value of `tellsOwnProblems` before the monitor was changed or deleted.
+    func printLostRecipients(toldBefore: Bool?) {
+        guard toldBefore == true, tellsOwnProblems == false else { return }
+        Warnings.print(
+            "warning: nobody hears of Daybook's own problems any more: run `daybook settings notify=TARGET`"
         )
     }
 

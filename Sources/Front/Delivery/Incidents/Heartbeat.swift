@@ -19,6 +19,8 @@ package struct Heartbeat: Sendable {
         package var isEvaluating: Bool = false
         /// Whether this or another gateway has a monitor that it cannot evaluate.
         package var hasMonitorProblem: Bool = false
+        /// Whether messages fail to every recipient of Daybook's own problems.
+        package var reachesNobody: Bool = false
 
         package init() {}
     }
@@ -69,10 +71,22 @@ package struct Heartbeat: Sendable {
         else { return "no leader serves this gateway" }
         guard !health.areDisksFull else { return "the disks are full" }
         guard !health.hasMonitorProblem else { return "a monitor is not evaluated" }
+        guard !health.reachesNobody else { return "messages to the administrators fail" }
         let lease: LeaseRecord = monitors.leaseRecord
         let isHeldElsewhere: Bool = lease.until != .absent && lease.holder != gateway
         return monitors.monitors.isEmpty || isHeldElsewhere || health.isEvaluating
             ? nil : "the monitors are not being evaluated"
+    }
+
+    /// Computes `Health.reachesNobody`. A failure counts only while a message waits, whose retry can end it.
+    package static func reachesNobody(_ directory: Directory) -> Bool {
+        let recipients = FindingAudience(directory).recipients
+        return !recipients.isEmpty
+            && recipients.allSatisfy { recipient in
+                let name = ChatTarget(recipient)?.name ?? TargetOutcome.name(ofMailTo: recipient)
+                return directory.targets.lastDelivery(to: name)?.outcome.error != nil
+                    && directory.mail.owed.contains { $0.order.recipient == recipient }
+            }
     }
 
     package mutating func finished() { isSending = false }

@@ -43,6 +43,7 @@ final class HeartbeatWorker: BackgroundWork {
         health.hasMonitorProblem =
             loop.features.monitors.trouble.problem != nil
             || AlertingStatus.loggedMonitorProblem(loop.core.state) != nil
+        health.reachesNobody = loop.core.state.directory.map(Heartbeat.reachesNobody) ?? false
         let book: MonitorBook? = loop.core.state.directory?.monitors
         switch heartbeat?.advance(health, monitors: book, now: now) ?? .wait {
         case .wait: break
