@@ -121,3 +121,27 @@ def test_an_upgrade_from_0_4_0_loses_no_message_and_repeats_none(start_cluster, 
     assert titles(steady) == titles(hook) == [*common, "D failed on d", "Recovered: D on d"]
     assert titles(slack) == [*common, "D failed on d, and has recovered"]
     server.assert_healthy()
+
+
+class TestNobodyHears:
+    def test_the_heartbeat_stops_while_all_recipients_fail(self, server, chat, tls):
+        pulse = chat.hooks["/pulse"] = Hook("heartbeat")
+        url = f"https://127.0.0.1:{chat.port}/pulse"
+        server.run("target", "create", "pulse", "--kind", "json", input=url)
+        phone = add_target(server, chat, "phone")
+        server.run("monitor", "create", "all", "--all-scripts", "--notify", "json:phone")
+        server.stop()
+        server.start_all("--sink-ca", str(tls.authority), *ALLOW, "--heartbeat", "pulse", "--heartbeat-every-s", "1")
+        until(lambda: pulse.requests, 60, "the heartbeat begins", 0.2)
+        phone.script = [DOWN] * 100
+        change(server, "all", "Backup")
+        until(lambda: "messages to the administrators fail" in server.log(), 60, "the heartbeat stops", 0.2)
+        count = len(pulse.requests)
+        phone.script = []
+        until(lambda: len(pulse.requests) > count, 150, "the heartbeat resumes", 0.2)
+
+    @pytest.mark.parametrize("words", [("update", "all", "--query", "script:one"), ("delete", "all")])
+    def test_removing_the_last_recipient_warns(self, server, words):
+        warning = "nobody hears of Daybook's own problems"
+        assert warning not in server.run("monitor", "update", "all", "--clear", "query").stderr
+        assert warning in server.run("monitor", *words).stderr

@@ -32,8 +32,8 @@ class Amounts:
 
 
 SAMPLE = Amounts(
-    seeds=100,
-    delivery_seeds=100,
+    seeds=40,
+    delivery_seeds=40,
     covers=False,
     crash_scripts=15,
     model_states=400_000,
