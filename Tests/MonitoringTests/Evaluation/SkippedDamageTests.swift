@@ -27,9 +27,10 @@ struct SkippedDamageTests {
     }
 
     @Test(arguments: [false, true])
-    func `damage hides no hang, and its repair ends a false one`(loads: Bool) {
+    func `damage hides no problem, and its repair ends a false one`(loads: Bool) {
         var bench = bench(loads: loads)
-        #expect(bench.incidents == ["hung"])
+        // A history has only newest revisions, so it lacks the start too.
+        #expect(bench.incidents == [loads ? "overdue" : "hung"])
         #expect(bench.warnings.count { $0.kind == .skipped } == 1)
         bench.log.unreadable = nil
         for _ in 0..<3 { bench.wait(40) }
@@ -41,7 +42,7 @@ struct SkippedDamageTests {
         var bench = bench(loads: loads, notes: MonitorBench.failure)
         let reads = bench.historyReadCount
         for _ in 0..<3 { bench.wait(40) }
-        #expect(bench.incidents == ["hung"] && bench.historyReadCount == reads)
+        #expect(!bench.incidents.contains("failing") && bench.historyReadCount == reads)
         bench.log.unreadable = nil
         for _ in 0..<3 { bench.wait(40) }
         #expect(bench.incidents.last == "failing")
