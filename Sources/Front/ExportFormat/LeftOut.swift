@@ -26,7 +26,7 @@ package struct LeftOut: Equatable, Sendable {
     package var warning: String {
         "INCOMPLETE: removed revisions that may belong here have no row: "
             + "\(compacted) compacted, \(erased) erased"
-            + (expired > 0 ? ", \(expired) expired or dropped as damaged" : "")
+            + (expired > 0 ? ", \(expired) expired" : "")
     }
 
     /// For people; nil unless events may have expired.
