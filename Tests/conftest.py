@@ -1,5 +1,6 @@
 """What all Python tests share: options, and which tests run in which order (docs/testing.md)."""
 
+import collections
 import contextlib
 import os
 import signal
@@ -10,7 +11,7 @@ import pytest
 
 pytest.register_assert_rewrite("support")
 
-from support.amounts import LONG, SAMPLE
+from support.amounts import LONG, ROUND, SAMPLE
 from support.harness import ROOT
 
 # The files that take longest start first, so that none of them runs alone at the end.
@@ -111,8 +112,20 @@ def with_earlier_steps(session, items):
     return list(chosen.values())
 
 
+def mark_samples(items):
+    """Leaves the cases of `one_in` tests to the long checks, except those whose turn it is in this round."""
+    counts = collections.Counter()
+    for item in items:
+        if marker := item.get_closest_marker("one_in"):
+            item.add_marker("long")
+            counts[item.function] += 1
+            if (counts[item.function] + ROUND) % marker.args[0]:
+                item.add_marker("long_only")
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(session, config, items):
+    mark_samples(items)
     if not config.getoption("long"):
         config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("long_only")])
         items[:] = [item for item in items if not item.get_closest_marker("long_only")]

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from support.harness import ROOT
 from support.ports import allocate
 from support.program import daybook
@@ -17,6 +18,8 @@ def rows(*options, code):
     return found
 
 
+@pytest.mark.long
+@pytest.mark.long_only
 def test_every_default_row_finishes_at_a_small_scale_and_reaches_the_lowest_limits():
     found = rows("--scale", "0.001", "--row-seconds", "600", code=0)
     assert [name for name, row in found.items() if not row["verdicts"]] == []

@@ -213,6 +213,7 @@ def click_bar(site, page, zone, script, day):
 
 
 @pytest.mark.parametrize("zone", ZONES)
+@pytest.mark.one_in(2)
 def test_every_number_equals_an_independent_count(site, zone):
     with site.page(zone) as page:
         compare_overview(site, page, zone)
@@ -220,6 +221,7 @@ def test_every_number_equals_an_independent_count(site, zone):
 
 
 @pytest.mark.parametrize("zone", ZONES)
+@pytest.mark.one_in(2)
 def test_bars_on_both_sides_of_a_midnight_open_exactly_their_events(site, now, zone):
     with site.page(zone) as page:
         for ago in (4, 5):

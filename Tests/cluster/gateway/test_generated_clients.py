@@ -82,6 +82,7 @@ def lines(text):
 
 
 @pytest.mark.parametrize("client", [openapi_generator_go, openapi_generator_python, openapi_python_client])
+@pytest.mark.one_in(3)
 def test_a_generated_client_works(cluster, scratch, client):
     if not TOOLS.exists():
         pytest.skip("the generators are not installed: tools/setup --checks")

@@ -186,6 +186,8 @@ class TestLongTable:
             assert command.wait() == 0, command.said()
         compare(table(path)[0], cluster.run("replay", *where, token=cluster.token).rows)
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_libreoffice_gives_back_the_same_100000_events(self, scratch):
         source, out = scratch / "long.csv", scratch / "office"
         # Commas, quotes, UTF-8, quoted cells as texts, other ones as what they look like.

@@ -1,4 +1,4 @@
-"""Ten erasures in a row while the index is merged, segments are compacted and backed up, and a client
+"""Erasures in a row while the index is merged, segments are compacted and backed up, and a client
 posts: every node goes on, and every event answers.
 
 The events are so many that a merge of their index tables takes several steps, and the first erasure
@@ -57,23 +57,22 @@ def busy(cluster, scratch):
         yield SimpleNamespace(count=count, pids=pids, load=load, backup=backup)
 
 
+@pytest.mark.long
 @pytest.mark.cluster(flags=("--segment-bytes", str(SEGMENT_BYTES)))
 class TestErasuresInARow:
-    @pytest.mark.parametrize("secret", SECRETS)
-    def test_an_id_is_erased_beside_a_compaction(self, cluster, busy, secret):
-        # The erasure would wait long for nodes that an earlier one has ended.
-        assert [cluster.pid(node) for node in NODES] == busy.pids
-        busy.load.until_more(1)
-        # One that is under way from the round before is as good.
-        with cluster.spawn("compact") as compaction:
-            cluster.run("erase", secret, "--reason", "request 12", "--wait", timeout=COMPACTION_SECONDS)
-            compaction.wait(COMPACTION_SECONDS)
-        assert [cluster.pid(node) for node in NODES] == busy.pids
+    def test_ids_are_erased_beside_compactions(self, cluster, busy, amounts):
+        for secret in SECRETS[: amounts.erasures]:
+            busy.load.until_more(1)
+            # One that is under way from the round before is as good.
+            with cluster.spawn("compact") as compaction:
+                cluster.run("erase", secret, "--reason", "request 12", "--wait", timeout=COMPACTION_SECONDS)
+                compaction.wait(COMPACTION_SECONDS)
+            assert [cluster.pid(node) for node in NODES] == busy.pids
 
     def test_the_backup_beside_them_is_whole_or_says_that_files_changed(self, busy):
         assert busy.backup.wait() == 0 or "try again" in busy.backup.said(), busy.backup.said()
 
-    def test_every_event_responds_and_erased_ones_only_as_erased(self, cluster, busy):
+    def test_every_event_responds_and_erased_ones_only_as_erased(self, cluster, busy, amounts):
         load, count = busy.load, busy.count
         load.stop()
         assert load.errors == []
@@ -82,7 +81,7 @@ class TestErasuresInARow:
             assert [row["unique_id"] for row in history(cluster, name)] == [name]
         for sent in load.acknowledged[:: max(1, len(load.acknowledged) // 50)]:
             assert [row["sequence"] for row in history(cluster, sent.unique_id)] == [sent.sequence]
-        for secret in SECRETS:
+        for secret in SECRETS[: amounts.erasures]:
             assert all(row.get("erased") for row in history(cluster, secret)), secret
         until(
             lambda: len({node["archived_through"] for node in cluster.view().values()}) == 1,

@@ -137,6 +137,7 @@ def follow_and_kill(case):
         case.stop_and_verify(collector)
 
 
+@pytest.mark.one_in(2)
 def test_logs_are_followed_by_collectors_that_are_killed(case):
     follow_and_kill(case)
 

@@ -144,6 +144,7 @@ def recipe(request, scratch):
 
 
 @pytest.mark.parametrize("recipe", FOLDERS, indirect=True)
+@pytest.mark.one_in(2)
 def test_each_run_is_recorded_once_through_rotations_and_interrupted_copies(recipe, scratch, rng):
     lines, runs = simulate(Plan(rng.randrange(10**6), HOST, duration=4 * HOUR, schedules=10, odd_names=()))
     is_windows = "C:" in str(recipe.remote)

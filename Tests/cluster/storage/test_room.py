@@ -144,6 +144,7 @@ def until_erased_on(cluster, node):
 
 @pytest.mark.cluster(**SMALL_DISKS, small=(3,))
 @pytest.mark.parametrize("posts", [0, 1_500], ids=["outputs", "takeover"])
+@pytest.mark.one_in(2)
 def test_a_node_that_missed_an_erasure_needs_no_room_for_a_second_archive(cluster, rng, posts):
     post_history(cluster, rng, 14_000)
     until_compressed(cluster)

@@ -98,6 +98,7 @@ def recover(cluster, scratch, finding, is_damaged=False):
         pytest.param(True, 30, 6, False, id="takeover of archived events"),
     ],
 )
+@pytest.mark.one_in(2)
 def test_the_only_copy_is_set_aside_and_the_advice_brings_it_back(
     cluster, scratch, is_archived, new_events, seals, has_new_term
 ):

@@ -131,6 +131,7 @@ def test_growth_is_that_of_the_last_week_also_after_a_restart(cluster):
 @pytest.mark.parametrize(
     ("count", "batch", "noise"), [(6_000, 250, 64), (1_200, 1, 1_000)], ids=["bulk-posts", "single-posts"]
 )
+@pytest.mark.one_in(2)
 def test_expiring_everything_frees_90_percent_as_previewed_and_leaves_no_id(cluster, count, batch, noise):
     """An empty store takes about 100 KB in blocks, so this one needs well over 1 MB."""
     post(cluster, range(count), batch, noise)

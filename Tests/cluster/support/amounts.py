@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 # Raise it with each change. The seeds, the crash scripts, the drills and the attacks follow it, so
 # every change is tried on others than the one before, and whoever made it has run what everybody else will.
-ROUND = 29
+ROUND = 30
 
 
 @dataclass(frozen=True)
@@ -29,13 +29,15 @@ class Amounts:
     forgeries: int
     # Forged backups and nodes' directories.
     store_mutants: int
+    # Erasures in a row, beside compactions.
+    erasures: int
 
 
 SAMPLE = Amounts(
-    seeds=40,
-    delivery_seeds=40,
+    seeds=25,
+    delivery_seeds=25,
     covers=False,
-    crash_scripts=15,
+    crash_scripts=10,
     model_states=400_000,
     drill_seconds=20,
     is_timed=False,
@@ -43,6 +45,7 @@ SAMPLE = Amounts(
     openapi_seconds=15,
     forgeries=600,
     store_mutants=150,
+    erasures=3,
 )
 LONG = Amounts(
     seeds=1_000,
@@ -56,6 +59,7 @@ LONG = Amounts(
     openapi_seconds=60,
     forgeries=10_000,
     store_mutants=2_000,
+    erasures=10,
 )
 
 
