@@ -10,7 +10,7 @@ from packages.failure import run
 from packages.release import Release
 
 DEBIAN = Path(__file__).parent / "debian"
-SCRIPTS = ["postinst", "prerm", "postrm"]
+SCRIPTS = ["preinst", "postinst", "prerm", "postrm"]
 CHANGELOG = """\
 daybook ({version}) stable; urgency=medium
 

@@ -43,8 +43,9 @@ def make_tree(tree: Path, binary: Path, program: Program, release: Release) -> N
     for kind in ("sysusers", "tmpfiles"):
         copy(SYSTEMD / f"{kind}.conf", tree / "lib" / f"{kind}.d" / "daybook.conf")
     share = tree / "share"
-    copy(SYSTEMD / "renew.sh", share / "daybook" / "renew.sh")
-    (share / "daybook" / "renew.sh").chmod(0o755)
+    for script in SYSTEMD.glob("*.sh"):
+        copy(script, share / "daybook" / script.name)
+        (share / "daybook" / script.name).chmod(0o755)
     copy(SYSTEMD / "low-ports.conf", share / "daybook" / "low-ports.conf")
     for verifier in (ROOT / "tools").glob("verify_*.py"):
         copy(verifier, share / "daybook" / "verifiers" / verifier.name)
