@@ -94,6 +94,8 @@ package struct ChangeEffect {
                         $0.findings.notify.map { $0.isEmpty ? ["none"] : $0 } ?? ["default"])
                 ]
             }
+        case .backup(.watch):
+            self = updating("") { [Setting("watch_backups", $0.backups.isWatched)] }
         case .recordReads: self = updating("") { [Setting("record_reads", $0.recordsReads)] }
         case .mail(.rules(let source)):
             let (old, new) = (Self.lines(directory.mail.rules.source), Self.lines(source))
@@ -108,7 +110,7 @@ package struct ChangeEffect {
         case .pauseSink(let id, _), .changeSink(let id, _):
             self = updating("") { $0.subscription(id)?.settings }
         case .monitor(let change): self.init(of: change, in: directory.monitors)
-        case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners: self.init("")
+        case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners, .backup: self.init("")
         }
     }
 

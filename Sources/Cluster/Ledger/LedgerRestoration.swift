@@ -33,6 +33,9 @@ extension Ledger {
         directory.restartMail()
         directory.resendEnds(among: unsent, before: last, at: time)
         directory.rewindReaders(to: last)
+        if rules.version >= .v6 {
+            directory.backups.restart(restoredAt: genesis.administrator.createdAt)
+        }
         applied = seal.index
         nextSequence = seal.nextSequence
         lastTimestamp = seal.timestamp

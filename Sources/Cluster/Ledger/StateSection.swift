@@ -23,4 +23,5 @@ enum StateSection: UInt8 {
     case signIn = 120
     case mailServer = 140
     case findings = 150
+    case backups = 162
 }

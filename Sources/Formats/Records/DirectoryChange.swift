@@ -112,10 +112,11 @@ package enum DirectoryChange: Equatable, Sendable {
     case setMailServer(MailServer?)
     /// The recipients of Daybook's own problems; nil for the default. From `LogRules.v6` on.
     case notify([String]?)
+    case backup(BackupChange)
 
     package var needsSixthRules: Bool {
         switch self {
-        case .notify, .setMailServer: true
+        case .notify, .setMailServer, .backup: true
         default: false
         }
     }
@@ -188,6 +189,7 @@ package enum DirectoryChange: Equatable, Sendable {
         case 122: self = .signIn(try SignIn(&cursor, bytes))
         case 123: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
         case 124: self = .notify(try cursor.flag(bytes) ? cursor.recipients(bytes) : nil)
+        case 125: self = .backup(try BackupChange(&cursor, bytes))
         default: return nil
         }
     }
@@ -224,6 +226,9 @@ package enum DirectoryChange: Equatable, Sendable {
         case .notify(let recipients):
             bytes += [124, recipients == nil ? 0 : 1]
             if let recipients { bytes.append(texts: recipients) }
+        case .backup(let change):
+            bytes.append(125)
+            change.append(to: &bytes)
         default: appendRest(to: &bytes)
         }
     }

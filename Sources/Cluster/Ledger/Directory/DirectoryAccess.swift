@@ -20,6 +20,7 @@ extension Directory {
         try readSignInSection(&cursor, bytes)
         try readMailServerSection(&cursor, bytes)
         try findings.readSection(&cursor, bytes)
+        try backups.readSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -38,6 +39,7 @@ extension Directory {
         appendSignInSection(to: &bytes)
         appendMailServerSection(to: &bytes)
         findings.appendSection(to: &bytes)
+        backups.appendSection(to: &bytes)
         return bytes
     }
 

@@ -85,6 +85,7 @@ extension Directory {
         case .signIn(let signIn): return apply(signIn, at: time)
         case .recordReads(let isOn): recordsReads = isOn
         case .notify(let recipients): findings.notify = recipients
+        case .backup(let change): backups.apply(change)
         case .createSubscription(let row): return create(row, at: time)
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)

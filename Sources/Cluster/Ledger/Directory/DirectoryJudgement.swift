@@ -127,7 +127,7 @@ extension Directory {
         case .setMailServer(let server): try validate(mailServer: server, author)
         case .setProvider(let provider, let version):
             try judge(provider: provider, replacing: version, author)
-        case .createSession, .signIn, .useSessions: break
+        case .createSession, .signIn, .useSessions, .backup(.report): break
         default: try judgeRest(change, author)
         }
     }
@@ -186,7 +186,7 @@ extension Directory {
         case .mail(.read(let id)):
             guard mail.notification(id) != nil else { throw .unknownNotification }
         case .target(let change): try validate(change)
-        case .notify: guard author.administersCluster else { throw .permission }
+        case .notify, .backup: guard author.administersCluster else { throw .permission }
         case .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
@@ -314,7 +314,8 @@ extension DirectoryChange {
         case .mail(.read): ("notifications", "read")
         case .mail, .knowOwners: ("alerts", "update")
         case .target(let change): change.permission
-        case .notify, .recordReads, .setProvider, .setMailServer: ("cluster", "settings")
+        case .backup(.report): ("cluster", "backup")
+        case .notify, .recordReads, .setProvider, .setMailServer, .backup: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission
