@@ -10,11 +10,11 @@ extension Ledger {
     ///
     /// Holds and erasures stay as they are newest; compactions that were under way and mail that is owed
     /// are forgotten, and tokens and sessions too unless `keepsTokens`. No sink or subscription stays
-    /// beyond the last event, which records the restore. If the log `hasStubs` they are recorded again,
+    /// beyond `restoreEvent`, by default the last event. If the log `hasStubs` they are recorded again,
     /// because it may end before their removal records.
     package mutating func found(
         _ genesis: Genesis, on seal: EntryHeader, segmentCount: Int, keepsTokens: Bool,
-        hasStubs: Bool = false
+        hasStubs: Bool = false, restoreEvent: Sequence? = nil
     ) {
         if !keepsTokens { directory.voidCredentials() }
         if directory.token(genesis.administrator.id) == nil {
@@ -26,7 +26,7 @@ extension Ledger {
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()
         alerts.restart()
-        let last = Sequence(max(seal.nextSequence.value, 1) - 1)
+        let last = restoreEvent ?? Sequence(max(seal.nextSequence.value, 1) - 1)
         let unsent: [OwedMail] = directory.mail.owed
         let time = max(seal.timestamp, genesis.administrator.createdAt)
         directory.monitors.rewind(to: last, at: time, unsent: unsent)
@@ -43,7 +43,7 @@ extension Ledger {
         // The new cluster signs with a key and a name of its own.
         checkpoint = nil
         (anchors, signingKeyID) = (TreeAnchors(), nil)
-        retention.end(with: seal, segmentCount: UInt64(segmentCount))
+        retention.end(with: seal, segmentCount: UInt64(segmentCount), restored: last)
         retentionSetting = retentionSetting?.restored(through: seal.index)
         if rules.version >= .v4 { baseline = .complete }
         if hasStubs { restartBaseline(.restored) }

@@ -86,7 +86,7 @@ extension Retention {
 
 extension Retention {
     /// Makes it that of a log which ends with `seal`, and in which no compaction is under way.
-    mutating func end(with seal: EntryHeader, segmentCount: UInt64) {
+    mutating func end(with seal: EntryHeader, segmentCount: UInt64, restored: Sequence) {
         if let run { end(run, .stopped, at: seal.timestamp) }
         open = nil
         sealCount = segmentCount
@@ -97,8 +97,7 @@ extension Retention {
         cases.restore(through: seal.index)
         naming.removeAll { $0.index > seal.index }
         deletions = deletions.isEmpty ? [] : [seal.index]
-        // The last event records the restore. Its sequence may have been that of an erased event.
-        let restored = Sequence(max(seal.nextSequence.value, 1) - 1)
+        // The sequences from `restored` on are reused, and may have been those of erased events.
         var table = ErasureTable()
         for one in erased {
             var kept = Erased(

@@ -16,8 +16,8 @@ package import SegmentLog
 /// Makes the log of a new cluster out of a backup of another one, or of the directory of its last node.
 ///
 /// Segments keep the parent's cluster id and entries, so leaves stay what they were; only the state
-/// table behind the last SEAL knows the new cluster. Two entries are added in front of that SEAL: an
-/// administrative event that names the parent, and the SEAL itself.
+/// table behind the last SEAL knows the new cluster. Added are an administrative event that names the
+/// parent, the erasures of newer backups if those are given, and that SEAL.
 package struct Restoration<Source: Disk, Target: Disk> {
     private let source: Source
     private let target: Target
@@ -27,6 +27,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
     private let until: Sequence?
     private let keepsTokens: Bool
     private let dropsDamaged: Bool
+    private let erasures: LaterErasures?
     private let hash = SHA256()
 
     /// `genesisEntry` founds the new cluster; `until`: events from this sequence on are left out; `isNode`:
@@ -34,8 +35,9 @@ package struct Restoration<Source: Disk, Target: Disk> {
     package init(
         from source: Source, isNode: Bool = false, to target: Target,
         founding genesisEntry: Entry, until: Sequence?, keepsTokens: Bool,
-        dropsDamaged: Bool = false
+        dropsDamaged: Bool = false, erasures: LaterErasures? = nil
     ) throws(ByteDefect) {
+        self.erasures = erasures
         self.dropsDamaged = dropsDamaged
         self.isNode = isNode
         self.source = source
@@ -57,6 +59,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
         var ledger = log.ledger
         var manifest = Manifest(clusterID: genesis.clusterID)
         var open: OpenSegment?
+        var erasures = erasures
         var kept = KeptEvents(
             until: until ?? parent.nextSequence, retention: ledger.retention,
             lost: LostRevisions(in: log, on: source, until: until))
@@ -65,6 +68,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
             let bytes = try segment(file, descriptor, of: log)
             progress(bytes.count)
             try kept.add(bytes, of: file)
+            try erasures?.find(in: bytes, of: file)
             if let until, descriptor.nextSequence > until {
                 open = try cut(bytes, file, descriptor, at: until)
             } else {
@@ -87,11 +91,14 @@ package struct Restoration<Source: Disk, Target: Disk> {
         ledger.reopenErasures(of: kept.unremoved, compactedThrough: parent.compactedThrough)
         let lastKeptAt: Timestamp? = end.lastTimestamp.map { max($0, kept.lastPrunedAt ?? $0) }
         end.append(founding(on: origin, after: end))
+        let author = genesis.administrator.id
+        erasures?.record(in: &end, size: origin.size, by: author, secret: genesisEntry.bytes)
         end.seal(term: end.term)
         guard let seal = end.last else { preconditionFailure("a segment without its SEAL") }
         ledger.found(
             genesis, on: seal, segmentCount: Int(manifest.sealCount + end.sealCount),
-            keepsTokens: keepsTokens, hasStubs: kept.hasStubs)
+            keepsTokens: keepsTokens, hasStubs: kept.hasStubs, restoreEvent: origin.size)
+        erasures?.apply(to: &ledger, at: seal, by: author)
         let state = StateTableFile(
             seal: seal.index, bytes: StateTable.encode(ledger, clusterID: genesis.clusterID))
         let descriptor = end.descriptor(state: state, hash)

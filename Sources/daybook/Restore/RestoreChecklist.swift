@@ -14,11 +14,11 @@ struct RestoreChecklist {
 
     /// `hasNewTLS`: the command has made a new certificate authority.
     init(
-        _ restored: Restored, lostNode: String?, hasNewTLS: Bool, targetKey: SecretKey?,
+        _ restored: Restored, from source: RestoreSource, hasNewTLS: Bool, targetKey: SecretKey?,
         keyPlace: String
     ) {
         addDamage(of: restored)
-        addHistory(of: restored, lostNode)
+        addHistory(of: restored, source.lostNode, source.erasures)
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
         addSettings(of: restored, hasNewTLS: hasNewTLS)
@@ -60,7 +60,9 @@ struct RestoreChecklist {
         if let torn = restored.tornWrite { items.append("\(torn), which was never acknowledged.") }
     }
 
-    private mutating func addHistory(of restored: Restored, _ lostNode: String?) {
+    private mutating func addHistory(
+        of restored: Restored, _ lostNode: String?, _ offer: ErasureOffer
+    ) {
         let end: String = restored.lastRecordedAt.map(RFC3339.text) ?? "the backup"
         if let lostNode {
             items.append(
@@ -93,9 +95,11 @@ struct RestoreChecklist {
                     + "Only older backups have them. If clients post them again, they are recorded as new."
             )
         }
+        items += offer.checklist
         items.append(
-            "Erasures after \(end): those events are readable again. Erase them again. Also repeat "
-                + "later legal holds, token revocations, and changes or deletions of users.")
+            "Erasures after \(offer.accepted == nil ? end : "the newest backup"): those events are "
+                + "readable again. Erase them again. Also repeat the legal holds, token revocations, "
+                + "and changes or deletions of users since the restored state.")
     }
 
     private mutating func addReaders(of restored: Restored) {
@@ -188,9 +192,10 @@ struct RestoreChecklist {
         items.append(
             "Settings in .conf files and flags: retention (--compact-every, --compact-policy), mail "
                 + "logins, --sink-allow for targets and sinks at private addresses, --heartbeat, "
-                + "witnesses and limits. Until you set them again, the defaults apply.")
+                + "witnesses and limits. Unless you kept or saved /etc/daybook, set them again.")
         items.append(
-            "Backups: back up the new cluster into a new directory, and keep the old backup.")
+            "Backups: make one after the start. Dated backups go on in their directory; one without "
+                + "--keep needs a new directory.")
     }
 
     /// One item as lines that fit a terminal.

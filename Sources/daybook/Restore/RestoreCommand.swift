@@ -35,6 +35,7 @@ enum RestoreCommand {
                 .value("until", "SEQ", "leave out the events from this sequence number on"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 DamagedSource.flag,
+                ErasureOffer.flag,
                 RestoredTargets.flag,
                 .value("genesis", "FILE", "genesis file of the new cluster, from `init cluster`"),
                 .value("node", "ID", "id of the member to restore (default: 1)"),
@@ -84,7 +85,7 @@ enum RestoreCommand {
         let aside = try replacement?.install(owner: handover?.owner)
         let keyPath = TargetKeyPath.standard(genesis: genesisPath)
         let checklist = RestoreChecklist(
-            restored, lostNode: source.lostNode, hasNewTLS: false,
+            restored, from: source, hasNewTLS: false,
             targetKey: targets.installed, keyPlace: "to \(keyPath)")
         if arguments.isSet("json") {
             StandardStream.output.write(json(restored, genesis, checklist, aside: aside))

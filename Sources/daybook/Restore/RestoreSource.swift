@@ -14,6 +14,7 @@ import Server
 final class RestoreSource {
     /// The name of the node whose directory it is; nil for a backup.
     let lostNode: String?
+    let erasures: ErasureOffer
     private let path: String
     /// The directory that the command makes.
     private let output: String
@@ -42,6 +43,7 @@ final class RestoreSource {
             if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
         } catch { throw Self.failure(error, path, "", output: "") }
         self.dropsDamaged = dropsDamaged
+        erasures = try ErasureOffer(backup, arguments)
         isOpen = true
         self.path = path
         self.output = output
@@ -55,15 +57,16 @@ final class RestoreSource {
     /// Asks at a terminal, unless the command line says whether tokens stay valid.
     func askAboutTokens(_ arguments: Arguments) throws(UsageError) {
         guard arguments.value("keep-tokens") == nil, StandardStream.input.isTerminal else { return }
-        let answer = try InputLine.read(
-            prompt:
-                "Keep the tokens and ping keys of your clients valid? After a break-in, say no. [y/n] ",
-            isHidden: false
-        ).lowercased()
+        keepsTokens = try Self.ask(
+            "Keep the tokens and ping keys of your clients valid? After a break-in, say no.")
+    }
+
+    static func ask(_ question: String) throws(UsageError) -> Bool {
+        let answer = try InputLine.read(prompt: question + " [y/n] ", isHidden: false).lowercased()
         guard ["y", "yes", "n", "no"].contains(answer) else {
             throw UsageError("answer yes or no. Nothing was changed")
         }
-        keepsTokens = answer.hasPrefix("y")
+        return answer.hasPrefix("y")
     }
 
     var directory: StoreDirectory { backup.directory }
@@ -91,7 +94,8 @@ final class RestoreSource {
     func restore(into target: DirectoryDisk, founding genesis: Entry) throws -> Restored {
         let restoration: Restoration<DirectoryDisk, DirectoryDisk> = try Restoration(
             from: backup.directory.disk, isNode: lostNode != nil, to: target, founding: genesis,
-            until: until.map { Sequence($0) }, keepsTokens: keepsTokens, dropsDamaged: dropsDamaged)
+            until: until.map { Sequence($0) }, keepsTokens: keepsTokens, dropsDamaged: dropsDamaged,
+            erasures: erasures.accepted)
         var progress = ScanProgress("restoring", total: byteCount)
         defer { progress.clear() }
         let restored: Restored

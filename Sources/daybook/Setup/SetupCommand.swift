@@ -56,7 +56,7 @@ enum SetupCommand {
         HostFiles.warnIfPrivileged(port)
         if let restored, let source {
             let checklist = RestoreChecklist(
-                restored, lostNode: source.lostNode, hasNewTLS: true,
+                restored, from: source, hasNewTLS: true,
                 targetKey: targets.installed,
                 keyPlace: "beside the genesis file of each gateway")
             StandardStream.output.write(checklist.text)
@@ -74,8 +74,8 @@ enum SetupCommand {
         guard arguments.origins["target-key"] != .flag else {
             throw UsageError("--target-key needs --restore")
         }
-        guard !arguments.isSet(DamagedSource.flag.name) else {
-            throw UsageError("--drop-damaged needs --restore")
+        for flag in [DamagedSource.flag, ErasureOffer.flag] where arguments.isSet(flag.name) {
+            throw UsageError("--\(flag.name) needs --restore")
         }
         guard arguments.value("until") == nil, !arguments.isSet("keep-tokens") else {
             throw UsageError("--until and --keep-tokens need --restore")
@@ -210,6 +210,7 @@ extension SetupCommand {
                 .value("until", "SEQ", "with --restore: leave out events from this sequence on"),
                 .toggle("keep-tokens", "with --restore: keep the old cluster's tokens valid"),
                 DamagedSource.flag,
+                ErasureOffer.flag,
                 RestoredTargets.flag,
             ],
             examples: [

@@ -1,0 +1,52 @@
+import Bytes
+import ClientCommands
+import Linux
+import Records
+import Restoration
+
+/// The erasures of newer dated backups, and whether a restore repeats them.
+struct ErasureOffer {
+    static let flag: Flag = Flag.toggle(
+        "apply-erasures", "repeat the erasures of the newer dated backups beside the source"
+    ).withoutVariable
+    /// Further days are not listed.
+    private static let shownDays: Int = 14
+
+    /// nil unless there are erasures to repeat.
+    private(set) var accepted: LaterErasures?
+    private(set) var checklist: [String] = []
+
+    /// Asks at a terminal, unless the command line decides.
+    init(_ backup: OpenedBackup, _ arguments: Arguments) throws {
+        let newer = backup.newerBackups
+        guard !newer.isEmpty, var erasures = LaterErasures(after: backup.directory.disk) else {
+            return
+        }
+        for path in newer {
+            if let disk = try? DirectoryDisk(path: path, isReadOnly: true), erasures.add(disk) {
+                continue
+            }
+            checklist.append("The erasures in \(path), which cannot be read.")
+        }
+        guard case let times = erasures.times, !times.isEmpty else { return }
+        let found =
+            "Newer backups have \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
+        let isAccepted =
+            try arguments.value(Self.flag.name) == nil && StandardStream.input.isTerminal
+            ? RestoreSource.ask("\(found). Erase those events from the restored store too?")
+            : arguments.isSet(Self.flag.name)
+        if isAccepted { accepted = erasures }
+        checklist.append(
+            isAccepted
+                ? "\(found). Those events are erased here too, and their bytes go after the start."
+                : "\(found). To apply them, restore again with --\(Self.flag.name).")
+    }
+
+    /// Such as `2 on 2026-12-24, 1 on 2026-12-27`.
+    private static func days(_ times: [Timestamp]) -> String {
+        let days = Dictionary(grouping: times) { RFC3339.text($0).prefix(10) }
+            .sorted { $0.key < $1.key }.map { "\($0.value.count) on \($0.key)" }
+        return days.prefix(shownDays).joined(separator: ", ")
+            + (days.count > shownDays ? ", and later ones" : "")
+    }
+}
