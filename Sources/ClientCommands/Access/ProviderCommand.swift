@@ -91,7 +91,8 @@ package enum ProviderCommand {
             headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let changed = try JSONAnswer(body)
-            return text(changed) + removedMapping(from: stored, to: changed) + nextStep(arguments)
+            return text(changed) + removedMapping(from: stored, to: changed)
+                + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
         }
     }
 

@@ -80,7 +80,11 @@ package enum MailCommand {
             method: "PUT", target: path, contentType: "application/json", body: body,
             headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
-            text(try JSONAnswer(body)) + "next: daybook mail test ADDRESS\n"
+            let isFirstLogin =
+                arguments.value("user") != nil
+                && stored.optionalText("user", stored.document.root) == nil
+            return text(try JSONAnswer(body)) + (isFirstLogin ? KeyReminder.text : "")
+                + "next: daybook mail test ADDRESS\n"
         }
     }
 

@@ -62,7 +62,16 @@ package enum TargetCommand {
         let request = IdempotentRequest.post(
             "/v1/targets", [("name", name), ("kind", kind), ("secret", try readSecret())])
         return try HTTPClient.show(request, arguments) { _ in
-            "created \(kind):\(name)\nnext: daybook target test \(name)\n"
+            let reminder = (try? storedCount(arguments)) ?? 1 == 1 ? KeyReminder.text : ""
+            return "created \(kind):\(name)\n\(reminder)next: daybook target test \(name)\n"
+        }
+    }
+
+    private static func storedCount(_ arguments: Arguments) throws -> Int {
+        let list = try JSONAnswer(
+            HTTPClient(arguments).answer(to: HTTPRequest(target: "/v1/targets")))
+        return list.elements("details", list.document.root).count {
+            list.text("source", $0) == "stored"
         }
     }
 

@@ -6,6 +6,7 @@ import { errorText, field, formDialog, sectionHead, select, showFields, withCode
 import { agreed, table } from "./lists.js";
 import { timeElement } from "./problems.js";
 import { may, who } from "./session.js";
+import { SAVE_KEY } from "./targets.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -103,7 +104,8 @@ async function sendTest(body, settings, progress, lead) {
 export async function setUpMail(settings) {
   let stored = settings;
   const password = field("password", "Password", "", { type: "password", autocomplete: "new-password" });
-  const login = make("div", null, make("div", { class: "side-by-side" }, field("user", "User name", stored.user, VERBATIM), password));
+  const login = make("div", null, make("div", { class: "side-by-side" }, field("user", "User name", stored.user, VERBATIM), password),
+    !stored.user && make("p", { class: "soft" }, SAVE_KEY));
   const sender = field("from", "Send mail from", stored.from, { required: true, placeholder: "daybook@example.com", ...VERBATIM });
   const progress = make("div", { class: "soft", role: "status" });
   await formDialog(stored.configured ? "Change the mail server" : "Set up mail", "Save", [serverFields(stored), login, sender, recipientField(false), progress], (given) => {

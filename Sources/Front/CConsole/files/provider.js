@@ -7,6 +7,7 @@ import { make, plural, say } from "./dom.js";
 import { copyBlock, errorText, field, formDialog, sectionHead, select } from "./forms.js";
 import { agreed, show, table } from "./lists.js";
 import { consoleAddress, takeTestArrival, visitProvider } from "./provider-login.js";
+import { SAVE_KEY } from "./targets.js";
 import { RECORDS } from "./users.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -106,7 +107,7 @@ function editProvider(provider) {
     field("claim", "Group claim", provider.claim ?? "groups", { required: true, ...VERBATIM }),
     make("p", { class: "soft" }, "For Microsoft Entra ID, enter “roles”. For Google, enter “hd”. For most others, keep “groups”."),
     field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
-  ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? "The secret is stored encrypted, and is never shown again."
+  ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? `The secret is stored encrypted, and is never shown again.${isNew ? ` ${SAVE_KEY}` : ""}`
     : "A new issuer needs a new client secret. People who use the present one can no longer log in."),
   async (given) => {
     const members = Object.fromEntries([...given].map(([name, value]) => [name, String(value).trim()]));

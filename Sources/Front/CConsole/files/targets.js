@@ -11,6 +11,7 @@ import { renamingText, slugOf } from "./script-links.js";
 
 /** @type {Record<string, string>} */
 export const TARGET_KINDS = { ntfy: "ntfy", pagerduty: "PagerDuty", slack: "Slack", teams: "Teams", json: "Webhook (JSON)" };
+export const SAVE_KEY = "Backups lack the key that decrypts this secret. Save the server's file genesis.target-key, as the guide “Backup and restore” shows.";
 export const TARGET_MEANING = "A target is a place that receives alerts, such as a Slack channel, a Teams channel or your phone.";
 /** @type {Record<string, string>} */
 const HINTS = {
@@ -93,7 +94,8 @@ export async function addTarget(taken) {
   const edited = new Set();
   for (const label of [kind, name]) label.oninput = () => edited.add(label);
   control(kind).required = true;
-  const isDone = await formDialog("Add a target", "Add", [make("div", { class: "side-by-side" }, kind, name), secret, test], () => {
+  const reminder = taken.length ? [] : [make("p", { class: "soft" }, SAVE_KEY)];
+  const isDone = await formDialog("Add a target", "Add", [make("div", { class: "side-by-side" }, kind, name), secret, ...reminder, test], () => {
     if (!edited.has(kind)) control(kind).value = guessKind(control(secret).value);
     if (!edited.has(name)) control(name).value = freeName(control(kind).value, taken);
     return `${renamingText(control(name).value, read().name)} ${secretHint(control(kind).value)}`.trim();
