@@ -39,7 +39,9 @@ package enum LoginCommand {
         guard !name.isEmpty, name.utf8.count <= 64, !name.hasPrefix("-") else {
             throw UsageError("NAME must be 1 to 64 bytes long and must not begin with a dash")
         }
-        let to = arguments.value("to") ?? Endpoint.standard
+        let to =
+            arguments.value("to")
+            ?? (LocalServer.find() == nil ? Endpoint.standard : SavedConnection.localServer)
         // The login is used from other directories too.
         let authority = try arguments.value("ca").map { path throws(SystemError) in
             try Paths.absolute(path)

@@ -16,7 +16,7 @@ extension Flag {
     static let gateway: [Flag] = [
         .value(
             "to", "URL,…",
-            "Daybook's address, or several to try in turn (default: \(Endpoint.standard))"),
+            "Daybook's address, or several to try in turn (default: the server on this host)"),
         .value("token-file", "FILE", "file with the token (default: the token in DAYBOOK_TOKEN)"),
         .value("ca", "FILE", "CA certificate for an https:// address (default: the system's CAs)"),
     ]

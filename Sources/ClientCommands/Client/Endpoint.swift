@@ -13,6 +13,35 @@ struct Endpoint: Equatable, Sendable {
     let host: String
     /// Where a proxy serves the gateway, such as `/daybook`; usually empty.
     let path: String
+    var origin: Origin = .given
+    /// SHA-256 of the only certificate that counts, in place of name and authority.
+    var fingerprint: [UInt8]?
+
+    enum Origin: Sendable {
+        case given
+        /// The server on this host has published it.
+        case published
+        /// It is `standard`, because no server had published itself.
+        case assumed
+    }
+
+    /// The gateways of `--to`, or without it the server on this host.
+    static func list(orLocal text: String?) throws(UsageError) -> [Endpoint] {
+        if let text { return try list(text) }
+        var assumed = try Endpoint(standard)
+        assumed.origin = .assumed
+        return [LocalServer.find() ?? assumed]
+    }
+
+    /// The endpoint for a new connection. The server on this host may have started, moved or renewed its
+    /// certificate; nil if it has stopped, because anybody can then take its port.
+    var current: Endpoint? {
+        switch origin {
+        case .given: self
+        case .published: LocalServer.find()
+        case .assumed: LocalServer.find() ?? self
+        }
+    }
 
     /// Most gateways that a command tries in turn.
     static let limit = 16

@@ -19,7 +19,7 @@ struct Gateways {
         let named = try flag("to").map { text throws(UsageError) in try Endpoint.list(text) }
         guard let login = try Self.login(arguments, for: named) else {
             usesLogin = false
-            endpoints = try Endpoint.list(arguments.value("to") ?? Endpoint.standard)
+            endpoints = try Endpoint.list(orLocal: arguments.value("to"))
             authority = arguments.value("ca")
             do {
                 token = try TokenSource.read(arguments, login: Self.fittingLogin(for: named))
@@ -30,7 +30,7 @@ struct Gateways {
             return
         }
         usesLogin = true
-        endpoints = try named ?? Endpoint.list(login.to)
+        endpoints = try named ?? login.endpoints()
         token = try flag("token-file") == nil ? login.token : TokenSource.read(arguments)
         authority = flag("ca") ?? login.authority
         if flag("as") == nil, named == nil, let other = arguments.value("to"),
@@ -66,9 +66,11 @@ struct Gateways {
         return saved.first { (try? $0.covers(named ?? [])) ?? false }?.name
     }
 
-    /// What HTTPS needs; nil where no gateway speaks it.
+    /// The authorities for HTTPS; nil where no gateway needs them.
     func security() throws -> TLSContext? {
-        guard endpoints.contains(where: \.isSecure) else { return nil }
+        guard endpoints.contains(where: { $0.isSecure && $0.fingerprint == nil }) else {
+            return nil
+        }
         return try TLSContext.client(authority: authority)
     }
 }
@@ -76,7 +78,7 @@ struct Gateways {
 extension SavedConnection {
     /// Whether all of `endpoints` are its own, with the same scheme.
     fileprivate func covers(_ endpoints: [Endpoint]) throws(UsageError) -> Bool {
-        let own = try Endpoint.list(to).map { $0.url.lowercased() }
+        let own = try self.endpoints().map { $0.url.lowercased() }
         return endpoints.allSatisfy { own.contains($0.url.lowercased()) }
     }
 }

@@ -427,10 +427,11 @@ final class HTTPClient {
         } catch {
             throw .unreachable("\(place.endpoint.authority): \(error.text)")
         }
-        guard place.endpoint.isSecure, let security else {
-            return Connection(socket, to: place.endpoint)
-        }
         do throws(TLSFailure) {
+            let pinned = try place.endpoint.fingerprint.map(TLSContext.client(pinning:))
+            guard place.endpoint.isSecure, let security = pinned ?? security else {
+                return Connection(socket, to: place.endpoint)
+            }
             return Connection(
                 try socket.connecting(by: security, to: place.endpoint.host), to: place.endpoint)
         } catch {
@@ -451,7 +452,10 @@ final class HTTPClient {
     private func resolved() throws(HTTPFailure) -> [Place] {
         var places: [Place] = []
         var failure: AddressError?
-        for endpoint in order {
+        for known in order {
+            guard let endpoint = known.current else {
+                throw .unreachable("\(known.authority): the server on this host has stopped")
+            }
             do throws(AddressError) {
                 places += try names.waitForAddresses(
                     of: endpoint.authority, nanoseconds: Self.connectNanoseconds

@@ -5,10 +5,16 @@ import Linux
 /// A gateway with its token, under a name that `--as` takes.
 struct SavedConnection: Equatable, Sendable {
     let name: String
-    /// As `--to` takes it.
+    /// The gateways as `--to` takes them, or `localServer`.
     let to: String
     let token: String
     let authority: String?
+
+    static let localServer: String = "this host's server"
+
+    func endpoints() throws(UsageError) -> [Endpoint] {
+        try Endpoint.list(orLocal: to == Self.localServer ? nil : to)
+    }
 }
 
 /// The connections that `daybook login` keeps, in a file that its owner alone may read.

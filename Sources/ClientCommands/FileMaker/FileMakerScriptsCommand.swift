@@ -71,8 +71,7 @@ package enum FileMakerScriptsCommand {
     private static func gateway(_ arguments: Arguments) throws -> String {
         let login: SavedConnection? =
             try arguments.origins["to"] == .flag ? nil : SavedConnections.chosen(arguments)
-        let list: String = login?.to ?? arguments.value("to") ?? Endpoint.standard
-        let endpoints: [Endpoint] = try Endpoint.list(list)
+        let endpoints = try login?.endpoints() ?? Endpoint.list(orLocal: arguments.value("to"))
         if endpoints.count > 1 {
             Warnings.print("note: the scripts call one gateway, so they get the first one")
         }

@@ -57,7 +57,10 @@ struct JobConnection: Sendable {
         var destination: SpoolDestination = Self.assumedDestination(arguments, application)
         do {
             let found = try Gateways(arguments)
-            destination.gateways = found.endpoints.map { $0.url.lowercased() }
+            // Runs are spooled while the server on this host is down and publishes no address.
+            destination.gateways = found.endpoints.map {
+                $0.origin == .given ? $0.url.lowercased() : Endpoint.standard
+            }
             destination.tokenSource = Self.tokenSource(arguments, usesLogin: found.usesLogin)
             let hash: [UInt8] = SHA256().hash(Array("daybook run\n\(found.token)".utf8))
             destination.tokenHash = Hex.encode(Array(hash.prefix(16)))

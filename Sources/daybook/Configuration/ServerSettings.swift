@@ -58,7 +58,9 @@ enum ServerSettings {
     /// A sentence for each DAYBOOK_ variable that no command reads. Values may be secrets.
     private static func unknownVariables(for server: String) -> [String] {
         let commands: [Command] = CommandTable.commands
-        let others: [String] = ["DAYBOOK_TOKEN", ServerCommands.defaultListenVariable]
+        let others: [String] = [
+            "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
+        ]
         let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + others)
         let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []
         let prefix: String = "DAYBOOK_"

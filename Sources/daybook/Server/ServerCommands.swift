@@ -190,7 +190,10 @@ enum ServerCommands {
         configuration.fitToHost(loops: try arguments.number("loops", in: 1...64).map { Int($0) })
         let server = try GatewayServer(configuration)
         try signals.stop(server.stopper)
-        renew(try webFiles(arguments), signals, server.renewer)
+        let local = LocalServer(url: url(of: configuration, port: try server.localPort()))
+        defer { withExtendedLifetime(local) {} }
+        local.publish(configuration.web)
+        renew(try webFiles(arguments), signals, server.renewer, publishing: local)
         renew(configuration.security, signals)
         if let log = configuration.accessLog { signals.onHangUp { log.reopen() } }
         Supervisor.present.ready("listens on \(configuration.listen)")
@@ -215,12 +218,14 @@ enum ServerCommands {
     /// Reads the certificate of HTTPS anew at SIGHUP; one that cannot be read changes nothing.
     private static func renew(
         _ files: TLSFiles?, _ signals: Signals.Watch,
-        _ renewer: @escaping @Sendable (TLSContext) -> Void
+        _ renewer: @escaping @Sendable (TLSContext) -> Void, publishing local: LocalServer? = nil
     ) {
         guard let files else { return }
         signals.onHangUp {
             do throws(TLSFailure) {
-                renewer(try .web(files))
+                let context = try TLSContext.web(files)
+                renewer(context)
+                local?.publish(context)
             } catch {
                 _ = StandardStream.error.offer(
                     "daybook: cannot reload the HTTPS certificate, keeping the old one: \(error)\n")
@@ -336,21 +341,28 @@ enum ServerCommands {
         nodeConfiguration.tokenCheck = greeting?.makeTokenCheck()
         nodeConfiguration.settings = try replicaSettings(arguments)
         let files = try webFiles(arguments)
+        var local: LocalServer?
+        defer { withExtendedLifetime(local) {} }
         try StartCheck.advising(on: directory) {
             nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
             try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) {
                 port, stopper, renewer in
                 try signals.stop(stopper)
-                renew(files, signals, renewer)
+                let url = url(of: gatewayConfiguration, port: port)
+                local = LocalServer(url: url)
+                local?.publish(gatewayConfiguration.web)
+                renew(files, signals, renewer, publishing: local)
                 // Closing the terminal ends a demo.
                 if isDemo { signals.onHangUp(stopper) }
                 if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
                 Supervisor.present.ready("listens on \(listenAddress(arguments))")
-                let host = reachableHost(of: listenAddress(arguments))
-                try ready(
-                    "\(files == nil ? "http" : "https")://\(host):\(port)", tokenPath, stopper)
+                try ready(url, tokenPath, stopper)
             }
         }
+    }
+
+    private static func url(of gateway: GatewayConfiguration, port: UInt16) -> String {
+        "\(gateway.web == nil ? "http" : "https")://\(reachableHost(of: gateway.listen)):\(port)"
     }
 
     /// The host part of a URL at which this machine reaches a server that listens on `address`.

@@ -44,6 +44,8 @@ package struct TLSFiles: Equatable, Sendable {
     package private(set) var certificates: [TLSCertificate] = []
     /// The file of the authorities that it trusts; nil for those of the system.
     private(set) var authority: String?
+    /// The fingerprint of the only certificate that it accepts, if it trusts no authorities.
+    private var pinned: [UInt8] = []
 
     private init() throws(TLSFailure) {
         // A write to a connection that is gone is an error of that write (TLS writes by write(2)).
@@ -94,6 +96,38 @@ package struct TLSFiles: Equatable, Sendable {
         }
         unsafe daybook_tls_require_peer(context.pointer)
         return context
+    }
+
+    /// A client that accepts only the certificate with this fingerprint, whatever its names and dates.
+    package static func client(pinning fingerprint: [UInt8]) throws(TLSFailure) -> TLSContext {
+        let context = try TLSContext()
+        context.pinned = fingerprint
+        // Sessions keep their context alive.
+        unsafe SSL_CTX_set_cert_verify_callback(
+            context.pointer,
+            { store, owner in
+                guard let owner = unsafe owner else { return 0 }
+                let pinned = unsafe Unmanaged<TLSContext>.fromOpaque(owner).takeUnretainedValue()
+                    .pinned
+                let shown = unsafe TLSContext.fingerprint(of: X509_STORE_CTX_get0_cert(store))
+                if !shown.isEmpty, shown == pinned { return 1 }
+                unsafe X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED)
+                return 0
+            }, Unmanaged.passUnretained(context).toOpaque())
+        unsafe daybook_tls_require_peer(context.pointer)
+        return context
+    }
+
+    /// SHA-256 of the certificate that it presents; empty without one.
+    package var fingerprint: [UInt8] {
+        unsafe Self.fingerprint(of: SSL_CTX_get0_certificate(pointer))
+    }
+
+    private static func fingerprint(of certificate: OpaquePointer?) -> [UInt8] {
+        guard let certificate = unsafe certificate else { return [] }
+        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
+        let result = unsafe X509_digest(certificate, EVP_sha256(), &digest, nil)
+        return result == 1 ? digest : []
     }
 
     private func present(_ files: TLSFiles) throws(TLSFailure) {

@@ -5,8 +5,9 @@ internal import COpenSSL
 /// Sendable to be handed over with its socket: it is used by one thread at a time, as that is.
 @safe final class TLSSession: @unchecked Sendable {
     private let pointer: OpaquePointer
+    private let context: TLSContext
     /// The file of the trusted authorities; nil for those of the system.
-    private let authority: String?
+    private var authority: String? { context.authority }
     /// The last write could not go on before the peer has said something.
     private(set) var writeAwaitsPeer = false
     /// Why the connection ended, when TLS ended it.
@@ -19,7 +20,7 @@ internal import COpenSSL
     ) throws(TLSFailure) {
         guard let pointer = unsafe SSL_new(context.pointer) else { throw TLSFailure("no session") }
         unsafe self.pointer = pointer
-        authority = context.authority
+        self.context = context
         guard unsafe SSL_set_fd(pointer, descriptor) == 1 else { throw TLSFailure("no session") }
         if let name, unsafe daybook_tls_expect_name(pointer, name) != 1 {
             throw TLSFailure("the name \(name)")

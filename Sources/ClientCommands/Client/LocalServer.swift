@@ -1,0 +1,54 @@
+import Bytes
+package import Linux
+
+// Invariants:
+// - a server publishes only if the variable names a file, as the packaged units do
+// - a file counts only while its server runs
+// - an HTTPS server is recognized by its certificate's fingerprint, whatever name and authority that has
+
+/// The file by which commands find the server on their host: its URL, and for HTTPS a second line with
+/// the SHA-256 of its certificate in hexadecimal.
+package final class LocalServer: Sendable {
+    package static let variable: String = "DAYBOOK_ADDRESS_FILE"
+    private static let standardPaths: [String] = [
+        "/run/daybook-serve/address", "/run/daybook-gateway/address",
+    ]
+    /// Bytes of the file. A longer one is ignored.
+    private static let limit: Int = 1_024
+
+    private let url: String
+    private let file: Locked<PublishedFile?> = .init(nil)
+
+    package init(url: String) { self.url = url }
+
+    /// Publishes the server until this object ends. A failure is only logged.
+    package func publish(_ web: TLSContext?) {
+        guard let path = Environment.value(Self.variable), !path.isEmpty else { return }
+        let text = url + "\n" + (web.map { Hex.encode($0.fingerprint) + "\n" } ?? "")
+        do throws(SystemError) {
+            let new = try PublishedFile(path, Array(text.utf8))
+            file.withLock { $0 = new }
+        } catch {
+            _ = StandardStream.error.offer(
+                "daybook: warning: commands on this host may need --to: \(error)\n")
+        }
+    }
+
+    /// The server that runs on this host; nil if none has published itself.
+    static func find() -> Endpoint? {
+        let paths = Environment.value(variable).map { [$0] } ?? standardPaths
+        return paths.compactMap { PublishedFile.read($0, limit: limit).flatMap(endpoint) }.first
+    }
+
+    static func endpoint(in bytes: [UInt8]) -> Endpoint? {
+        let lines = bytes.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) }
+        guard let url = lines.first, var endpoint = try? Endpoint(url) else { return nil }
+        endpoint.origin = .published
+        guard endpoint.isSecure else { return endpoint }
+        guard lines.count > 1, let digest = Hex.decode(lines[1]), digest.count == 32 else {
+            return nil
+        }
+        endpoint.fingerprint = digest
+        return endpoint
+    }
+}
