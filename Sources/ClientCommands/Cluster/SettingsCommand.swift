@@ -13,6 +13,7 @@ package enum SettingsCommand {
                 notify=TARGET,... chooses the targets and mail addresses that hear of
                 Daybook's own problems. notify=none tells nobody, and notify=default the
                 targets of the monitors of all scripts. `daybook settings notify` shows it.
+                watch_backups=false ends the reports of missing, failed and late backups.
                 """,
             flags: Flag.connection + [.json],
             examples: [
@@ -25,18 +26,22 @@ package enum SettingsCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         var request = HTTPRequest(target: "/v1/cluster/settings")
         let operand = arguments.positional.first
-        if let operand, operand != "notify" {
+        if let operand, !["notify", "watch_backups"].contains(operand) {
             request.method = "POST"
             request.contentType = "application/json"
             request.body = try body(operand)
         }
-        // Scripts compare the whole output with `record_reads=…`, so only people get both lines.
+        // Scripts compare the whole output with `record_reads=…`, so only people get all lines.
         let showsAll = operand == nil && StandardStream.output.isTerminal
-        let isNotify = operand?.hasPrefix("notify") ?? false
+        let shown = operand?.prefix { $0 != "=" } ?? "record_reads"
         return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
-            let reads = "record_reads=\(answer.isTrue("record_reads", answer.document.root))\n"
-            return (isNotify ? "" : reads) + (isNotify || showsAll ? notifyLine(answer) : "")
+            let root = answer.document.root
+            let lines = [
+                "record_reads=\(answer.isTrue("record_reads", root))\n", notifyLine(answer),
+                "watch_backups=\(answer.isTrue("watch_backups", root))\n",
+            ]
+            return lines.filter { showsAll || $0.hasPrefix(shown) }.joined()
         }
     }
 
@@ -46,11 +51,14 @@ package enum SettingsCommand {
         let targets = operand.dropFirst("notify=".count).split { $0 == "," || $0 == " " }
         if let isOn = ["record_reads=true": true, "record_reads=false": false][operand] {
             object.member("record_reads", isOn, to: &body)
+        } else if let isOn = ["watch_backups=true": true, "watch_backups=false": false][operand] {
+            object.member("watch_backups", isOn, to: &body)
         } else if operand.hasPrefix("notify="), !targets.isEmpty {
             object.member("notify", targets.map { String($0) }, to: &body)
         } else {
             throw UsageError(
-                "expected record_reads=true or record_reads=false, or notify= and targets, none or default"
+                "expected record_reads=true or record_reads=false, the same for watch_backups, "
+                    + "or notify= and targets, none or default"
             )
         }
         object.close(to: &body)

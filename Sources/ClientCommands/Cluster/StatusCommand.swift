@@ -81,7 +81,7 @@ package enum StatusCommand {
         guard form != .brief else {
             let sections: [String] = [
                 sentence, findings(examination),
-                StatusSummary.facts(view) + compaction(view)
+                StatusSummary.facts(view) + BackupLines.text(view) + compaction(view)
                     + StatusSummary.unsentMessages(view) + StatusSummary.alerting(view),
                 view.nodes.count > 1 ? nodes(view, hasPositions: false) : "",
                 "`daybook status --verbose` shows all details.\n",
@@ -98,7 +98,8 @@ package enum StatusCommand {
             + Printable.text("version \(view.version)") + "\n"
             + ([verdict] + LinkText.lines(view)).map { Printable.text($0) + "\n" }.joined()
             + RetentionLines.text(view) + compaction(view) + trees(view) + mail(view)
-            + AccessLines.text(view) + SpaceLines.text(view) + findings(examination)
+            + AccessLines.text(view) + SpaceLines.text(view) + BackupLines.text(view)
+            + findings(examination)
             + nodes(view, hasPositions: true)
         return (
             form == .piped ? text : sentence + StatusSummary.alerting(view) + "\n" + text, serves

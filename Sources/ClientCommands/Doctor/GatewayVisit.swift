@@ -65,7 +65,7 @@ struct GatewayVisit {
             serves: examination.takesEvents, findings: examination.findings,
             warnings: examination.warnings)
         // The rest would be waited for in vain.
-        if diagnosis.serves { try askFurther(client, examination, &diagnosis) }
+        if diagnosis.serves { try askFurther(examination, &diagnosis) }
         if diagnosis.serves, view.isClientSecretReadable == true {
             for (endpoint, state) in states where state == .ready {
                 lookAtSignIn(from: endpoint, examination, &diagnosis)
@@ -84,10 +84,13 @@ struct GatewayVisit {
 
     /// What takes requests of its own.
     private func askFurther(
-        _ client: HTTPClient, _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
+        _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
     ) throws {
-        diagnosis.warnings += mailWarnings(examination) + backupWarnings(client, examination)
-        diagnosis.lookedAt.append("backups: not checked, `daybook doctor BACKUP` does that")
+        diagnosis.warnings +=
+            mailWarnings(examination) + (BackupFindings(examination)?.advice ?? [])
+        let backups = BackupLines.lines(examination.view)
+        diagnosis.lookedAt +=
+            backups.isEmpty ? ["backups: not checked, `daybook doctor BACKUP` does that"] : backups
         let limits = LimitWarnings(examination.view)
         do {
             let tokens: TokenSurvey = try surveyTokens(now: Timestamp.now)
@@ -164,22 +167,6 @@ struct GatewayVisit {
             let status = try? ClusterView(asking: client)
         else { return false }
         return status.sendsMail == false && status.mailProblem == nil
-    }
-
-    /// The cluster keeps no record of backups. But each one seals the log, so a log without a
-    /// sealed segment has never had one.
-    private func backupWarnings(_ client: HTTPClient, _ examination: ClusterExamination) -> [String]
-    {
-        let isUnsealed = examination.view.nodes.filter(\.isReachable).allSatisfy {
-            $0.storage.archivedThrough == 0
-        }
-        guard isUnsealed,
-            let newest = try? client.answer(to: HTTPRequest(target: "/v1/events?newest=1")),
-            !newest.isEmpty
-        else { return [] }
-        return [
-            "Daybook has events, but no backup was ever made: run `daybook backup DIR`."
-        ]
     }
 
     // MARK: Gateways

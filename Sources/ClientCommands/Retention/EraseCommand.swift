@@ -168,6 +168,7 @@ package enum EraseCommand {
                     : "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))"
             )
         }
+        BackupLines.printErasureNote(client)
         try saveReceipt(of: [id], files, client, arguments)
         return .done
     }
@@ -335,6 +336,7 @@ package enum EraseCommand {
         report(
             (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
             understood: search?.understood, isJSON: arguments.isSet("json"))
+        if run.erasedCount > 0 || index > 0 { BackupLines.printErasureNote(client) }
         // The records of matches lie between those of the first and the last request.
         let unlocated: [String] = run.unlocatedIDs
         let margin: Int = run.usesBatches ? ErasureBatch.limit : 1

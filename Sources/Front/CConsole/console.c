@@ -15,6 +15,9 @@ static const unsigned char admin_css[] = {
 static const unsigned char api_js[] = {
 #embed "files/api.js"
 };
+static const unsigned char backups_js[] = {
+#embed "files/backups.js"
+};
 static const unsigned char bars_js[] = {
 #embed "files/bars.js"
 };
@@ -323,6 +326,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(access_js, "access.js"),
     FILE_OF(admin_css, "admin.css"),
     FILE_OF(api_js, "api.js"),
+    FILE_OF(backups_js, "backups.js"),
     FILE_OF(bars_js, "bars.js"),
     FILE_OF(change_filter_js, "change-filter.js"),
     FILE_OF(change_groups_js, "change-groups.js"),

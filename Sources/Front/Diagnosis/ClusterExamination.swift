@@ -48,6 +48,8 @@ package struct ClusterExamination {
         var response = view
         (response.findings, response.warnings) = (findings, warnings)
         response.isRetentionPaused = CompactionObstacles(status: view).isRetentionPaused
+        response.backups?.advice = BackupFindings(self)?.advice ?? []
+        response.backups?.erasureNote = BackupFindings(self)?.erasureNote
         return response
     }
 
@@ -107,6 +109,7 @@ package struct ClusterExamination {
         lookAtClocks()
         lookAtCertificates()
         findings += AlertingFindings.findings(self)
+        findings += BackupFindings(self)?.findings ?? []
         lookAtCompaction()
         lookAtRetention()
         lookAtErasures()

@@ -28,6 +28,7 @@ extension FindingKind {
         case .nodeLags, .nodeTakingOver: [.nodeStalled] + Self.nodeStalled.causes
         case .damageUnderRepair: [.damageUnmended]
         case .signingStalled, .erasuresPending: [.diskFull, .damageUnmended]
+        case .backupMissing, .backupLate: [.backupFailed]
         case .mailStuck: [.targetFailing, .mailFailing]
         case .sinkFailing, .sinkWaiting: [.sinkPaused]
         case .witnessFailing: [.witnessConflict]

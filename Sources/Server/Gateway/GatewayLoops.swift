@@ -37,6 +37,11 @@ final class GatewayLoops: Sendable {
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
     /// The first loop's trouble with monitors, for the status of all.
     let monitorProblem: Locked<String?> = .init(nil)
+    /// The time at which this gateway first saw rules that record backups.
+    let recordsBackupsSince: Locked<Timestamp?> = .init(nil)
+    let hasBackupTimer: Bool =
+        SmallFile.exists("/run/systemd/system")
+        && SmallFile.exists("/usr/lib/systemd/system/daybook-backup.timer")
     /// The numbers of the messages that a mute holds, by the place of the loop that holds them.
     let heldMail: Locked<[Int: Set<UInt64>]> = Locked([:])
     /// Any loop may see sign-in fail, and all report it.

@@ -51,6 +51,20 @@ extension GatewayServer {
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
+            view.backups = backups(wasUpgraded: view.upgrade?.since ?? 0 > 1)
+        }
+        return view
+    }
+
+    private func backups(wasUpgraded: Bool) -> BackupsView? {
+        guard core.state.logRules >= .v6, let book = core.state.directory?.backups else {
+            return nil
+        }
+        var view = BackupStatus.view(book, now: Self.wall)
+        view.hasTimer = loops.hasBackupTimer
+        // The state lacks the time of the upgrade, which is no later than this.
+        if wasUpgraded, book.restoredAt == nil, book.rows.isEmpty {
+            view.recordedSince = loops.recordsBackupsSince.withLock { $0 } ?? Self.wall
         }
         return view
     }
@@ -110,6 +124,7 @@ extension GatewayServer {
             core.state.directory?.sinks ?? [], logEnd: core.state.logEnd, to: &body)
         counters.monitors.append(
             core.state.directory?.monitors, logEnd: core.state.logEnd, to: &body)
+        BackupStatus.appendMetrics(core.state.directory?.backups, to: &body)
         certificates.appendMetric(to: &body)
         ClusterFindings.appendMetric(findings, to: &body)
         return Response(metrics: body)

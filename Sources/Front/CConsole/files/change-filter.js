@@ -20,7 +20,7 @@ const KINDS = {
   holds: ["Holds", "holds/*", "case_holds/*"],
   monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "mail/*", "notifications/*"],
   sinks: ["Forwarding and subscriptions", "sinks/*", "subscriptions/*"],
-  exports: ["Exports and recorded backups", "events/export", "cluster/backup"],
+  exports: ["Exports and recorded backups", "events/export", "cluster/backup", "backups/*"],
   cluster: ["Server and cluster", "cluster/*", "members/*", "nodes/*"],
 };
 

@@ -29,6 +29,7 @@ const ACTIONS = {
   "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token", "cluster/upgrade": "Finished an upgrade",
   "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",
   "sessions/create_sso": "Logged in at the provider", "sessions/refuse_sso": "Refused a login at the provider",
+  "backups/finish": "Finished a backup", "backups/fail": "A backup failed", "backups/retire": "Retired a backup destination",
   "mail/set": "Set the mail server", "mail/delete": "Removed the mail server",
   "sso/set": "Set the sign-in provider", "sso/delete": "Removed the sign-in provider",
   "cluster/transfer": "Transferred the leadership", "cluster/signing_key": "Began to sign with a new key",

@@ -1,8 +1,9 @@
 // The Status page and the header's warning: whether events are recorded, and what somebody has to do.
 
 import { ask, session, settings } from "./api.js";
+import { backupSection } from "./backups.js";
 import { find, make, plural, say } from "./dom.js";
-import { copyBlock, withCode } from "./forms.js";
+import { withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { ownProblemsSection } from "./own-problems.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
@@ -15,10 +16,6 @@ import { size, spaceSection } from "./space.js";
 const PAGES = [{ prefix: "sink-", permission: "sinks/index", href: "#/sinks" },
   { prefix: "mail-failing", permission: "monitors/index", href: "#/monitors" },
   ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
-
-const NIGHTLY_BACKUP = `daybook token create --kind admin --name backup --permission cluster/backup --out /etc/daybook/backup-token --token-file /var/lib/daybook/admin-token
-systemctl enable --now daybook-backup.timer
-systemctl start daybook-backup`;
 
 /**
  * Shows a warning in the header, or takes it away if the text is empty.
@@ -46,7 +43,7 @@ export async function showCluster(signal) {
   const { cluster: publicID } = await settings();
   const space = spaceSection(signal);
   const ownProblems = ownProblemsSection();
-  const [summary, facts] = [make("div", { id: "status" }), make("p", { class: "soft" })];
+  const [summary, backups, facts] = [make("div", { id: "status" }), make("div"), make("p", { class: "soft" })];
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     // A command that is being selected stays.
     if (!isFirst && hasSelection()) {
@@ -57,21 +54,12 @@ export async function showCluster(signal) {
       facts.replaceChildren(`Version ${cluster.version}. `, upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
       space.update(cluster);
       ownProblems.update(cluster);
-      if (!summary.isConnected) find("main").replaceChildren(summary, ownProblems.element, backupSection(), make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
+      backups.replaceChildren(backupSection(cluster));
+      if (!summary.isConnected) find("main").replaceChildren(summary, ownProblems.element, backups, make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
       showHealth(cluster);
     }
     await new Promise((done) => { setTimeout(done, 5000); });
   }
-}
-
-/** A backup is made by a client, and leaves no record unless reads are recorded. */
-function backupSection() {
-  return may("cluster/backup") ? make("section", { id: "backups", class: "admin" }, make("h2", null, "Backups"),
-    make("p", null, "Daybook makes no backups until you turn them on, and this page cannot see them. To check the nightly backup, run this on the server:"),
-    copyBlock("sudo daybook doctor /var/backups/daybook", "Command that checks the backup", "check-backup"),
-    make("details", null, make("summary", null, "Turn on nightly backups"),
-      make("p", null, "If you installed Daybook's package on a single server, run these commands there as root. They keep 14 nightly backups in /var/backups/daybook. Copy that folder to another machine too."),
-      copyBlock(NIGHTLY_BACKUP, "Commands that turn on backups", "start-backup"))) : "";
 }
 
 /** @param {Row} cluster */
@@ -186,6 +174,8 @@ export function tasks(cluster) {
  * @param {Row} finding
  */
 function withoutNode(finding) {
+  // A backup may run on another host.
+  if (finding.finding.startsWith("backup-")) return finding;
   const problem = finding.problem.replace(/\b([Nn])ode \d+( \(\S+\))?/, (/** @type {string} */ name) => (name[0] === "N" ? "The server" : "the server"));
   return { ...finding, problem, host: finding.host && "the server" };
 }

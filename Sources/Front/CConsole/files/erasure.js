@@ -19,6 +19,7 @@ import { whole } from "./time.js";
  * @typedef {import("./preview.js").Report} Report
  * @typedef {import("./erasure-records.js").Quotes} Quotes
  * @typedef {object} Plan what the preview showed
+ * @property {string} copies a note on the copies that keep the events
  * @property {string[]} ids to be erased
  * @property {string[]} held found, and left alone
  * @property {string} query empty for a list of ids
@@ -40,7 +41,8 @@ const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
 const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
-const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems. Your backups still contain the erased events. To get rid of them there, make a new backup and delete the old ones.";
+const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems.";
+const UNKNOWN_BACKUPS = "Your backups still contain the erased events. To get rid of them there, make a new backup and delete the old ones.";
 
 /** @param {{ ids?: string, query?: string }} linked @param {AbortSignal} signal */
 export function erase(linked, signal) {
@@ -70,7 +72,8 @@ async function preview(given, report, signal) {
   const cases = events.size && cluster.compaction?.case_holds > 0 ? await readCaseHeld(signal) : { ids: [], isComplete: true };
   const heldIDs = new Set([...holds.map((hold) => hold.unique_id), ...cases.ids]);
   /** @type {Plan} */
-  const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4) };
+  const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4),
+    copies: `${OTHER_COPIES} ${cluster.backups?.erasure_note ?? UNKNOWN_BACKUPS}` };
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
   const parts = [
@@ -88,7 +91,7 @@ async function preview(given, report, signal) {
     "Erasing cannot be undone. Later changes to an erased event are not recorded either.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
     query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. Erasing “By search” removes those too, and every event with that name that is not on hold.",
-    OTHER_COPIES], "soft")] };
+    plan.copies], "soft")] };
 }
 
 /** @param {Quotes | null} quotes */
@@ -220,7 +223,7 @@ async function follow(plan, result, report, signal) {
     ".", result.records && ` Also erased: ${result.records}.`),
   result.failure && make("p", { class: "bad" }, result.failure), files,
   lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
-  hasRemoved && notes([OTHER_COPIES, "If you need a signed proof of the erasure, this command saves one: `daybook erase EVENT_ID --reason TEXT --receipt proof.txt`"], "soft"));
+  hasRemoved && notes([plan.copies, "If you need a signed proof of the erasure, this command saves one: `daybook erase EVENT_ID --reason TEXT --receipt proof.txt`"], "soft"));
   if (!hasRemoved) return;
   /** @param {string} style @param {string} text @param {string[]} details */
   const update = (style, text, details) => {

@@ -1,9 +1,12 @@
 package import Diagnosis
 import Ledger
-import Records
+package import Records
 
 /// The findings of one gateway at one moment, and the limits of what it can see.
 package struct FindingSample: Sendable {
+    /// The time that a timer has to make up for a backup that it missed while the host was off.
+    private static let catchUpMicroseconds: Int = 3_600_000_000
+
     /// The gravest first.
     package var findings: [Finding]
     /// Whether the gateway reaches a leader that serves.
@@ -14,6 +17,21 @@ package struct FindingSample: Sendable {
     package init(_ findings: [Finding], hasLeader: Bool) {
         self.findings = findings
         self.hasLeader = hasLeader
+    }
+
+    /// Keeps the gateway's start from opening or ending a problem with backups.
+    package mutating func allowForBackups(
+        _ backups: BackupsView?, startedAt: Timestamp, now: Timestamp
+    ) {
+        guard let backups, backups.isWatched else { return }
+        if !backups.hasBackup { uncertainKinds.insert(.backupMissing) }
+        guard
+            (startedAt..<startedAt.advanced(byMicroseconds: Self.catchUpMicroseconds)).contains(now)
+        else { return }
+        for place in backups.destinations where place.lateAt ?? startedAt < startedAt {
+            findings.removeAll { $0.kind == .backupLate && $0.subject == place.name }
+            uncertainKinds.insert(.backupLate)
+        }
     }
 
     /// The findings that deserve a message if they last, one for each key. Without a leader most

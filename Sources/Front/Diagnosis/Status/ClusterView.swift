@@ -41,6 +41,7 @@ package struct ClusterView: StatusObject {
     package var unreadableTargets: [String]?
     package var forbiddenTargets: [String]?
     package var alerting: AlertingView?
+    package var backups: BackupsView?
     package var limits: [LimitView] = []
     package var doubtedSettings: [DoubtedSettingView] = []
     package var certificates: [CertificateView] = []
@@ -87,6 +88,7 @@ package struct ClusterView: StatusObject {
         coder.optional("unreadable_targets", &unreadableTargets)
         coder.optional("forbidden_targets", &forbiddenTargets)
         coder.optional("alerting", &alerting)
+        coder.optional("backups", &backups)
         coder.member("limits", &limits, unless: [])
         coder.member("doubted_settings", &doubtedSettings)
         coder.member("certificates", &certificates, unless: [])

@@ -12,6 +12,7 @@ import Records
 final class FindingWorker: BackgroundWork {
     private var watch: FindingWatch = .init()
     private var nextSampleAt: Instant = .zero
+    private let startedAt: Timestamp = GatewayServer.wall
 
     var isDelivering: Bool { watch.isSending }
 
@@ -22,6 +23,9 @@ final class FindingWorker: BackgroundWork {
             // A gateway that starts during an outage knows no recipients, but reports it afterwards.
             _ = watch.advance(sample(loop, Directory()), Directory(), at: GatewayServer.wall)
             return
+        }
+        if loop.core.state.logRules >= .v6 {
+            loop.loops.recordsBackupsSince.withLock { $0 = $0 ?? GatewayServer.wall }
         }
         // Without monitors and recipients, nothing depends on the findings.
         let isNeeded = !directory.monitors.monitors.isEmpty || directory.findings != FindingBook()
@@ -45,6 +49,7 @@ final class FindingWorker: BackgroundWork {
         }
         // After a restart, the gateway times the erasures anew.
         if view.erasuresWaitSince != nil { sample.uncertainKinds.insert(.erasuresPending) }
+        sample.allowForBackups(view.backups, startedAt: startedAt, now: GatewayServer.wall)
         return sample
     }
 

@@ -5,7 +5,7 @@ import Records
 /// Reads the one setting that a request changes.
 enum ClusterSettingRequest {
     static let parameters: [RouteParameter] = [
-        .optional(.recordReads, .flag), .optional(.notify, .texts),
+        .optional(.recordReads, .flag), .optional(.notify, .texts), .optional(.watchBackups, .flag),
     ]
 
     /// Returns the change, and the details of its record.
@@ -13,6 +13,16 @@ enum ClusterSettingRequest {
         _ reader: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> (change: DirectoryChange, details: [UInt8]) {
         let words = reader.texts(.notify, bytes, limit: MonitorLimits.targets)
+        if let isOn = reader.flag(.watchBackups) {
+            if words == nil, reader.set[.recordReads] == .absent {
+                try BackupRoutes.requireRules(state)
+                try reader.validateInDeclaredOrder()
+                return (.backup(.watch(isOn)), Array("{}".utf8))
+            }
+            if isOn != state.directory?.backups.isWatched {
+                reader.fault(.watchBackups, .notAllowed, "not together with another setting")
+            }
+        }
         guard let words, reader.set[.recordReads] == .absent else {
             // A client may post the whole response back, with only `record_reads` changed.
             if words != nil, words != state.directory.map({ FindingAudience($0).recipients }) {

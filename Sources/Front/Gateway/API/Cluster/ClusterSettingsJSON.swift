@@ -6,7 +6,7 @@ import Records
 package enum ClusterSettingsJSON {
     static let schema: Schema = .object([
         .required("record_reads", .flag), .optional("notify", .array(.text())),
-        .optional("notify_is_default", .flag),
+        .optional("notify_is_default", .flag), .optional("watch_backups", .flag),
     ])
 
     /// The settings as the directory has them now.
@@ -17,6 +17,7 @@ package enum ClusterSettingsJSON {
         if state.logRules >= .v6, let directory = state.directory {
             object.member("notify", FindingAudience(directory).recipients, to: &body)
             object.member("notify_is_default", directory.findings.notify == nil, to: &body)
+            object.member("watch_backups", directory.backups.isWatched, to: &body)
         }
         object.close(to: &body)
         return .json(body)

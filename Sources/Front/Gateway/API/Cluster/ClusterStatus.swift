@@ -19,6 +19,7 @@ package enum ClusterStatus {
         .required("upgrade", upgradeSchema), .optional("access", AccessStatus.schema),
         .optional("limits", LimitStatus.schema), .optional("alerting", AlertingStatus.schema),
         .optional("retention", RetentionStatusEncoder.schema),
+        .optional("backups", BackupStatus.schema),
         .optional("sinks", .array(SinkJSON.schema)),
         .required("doubted_settings", .array(ReportedWarning.schema)),
         .optional("certificates", .array(CertificateRow.schema)),

@@ -21,6 +21,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
     case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
     case code, verifier, issuerOfRedirect
+    case destination, keep, verified, uploaded, sameDisk, watchBackups
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -50,5 +51,6 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "max_duration_seconds", "failures", "misses", "hung", "slower", "targets",
         "reminder_seconds", "include_notes",
         "code", "verifier", "iss",
+        "destination", "keep", "verified", "uploaded", "same_disk", "watch_backups",
     ]
 }

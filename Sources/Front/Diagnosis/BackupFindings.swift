@@ -1,0 +1,169 @@
+import Bytes
+import Records
+
+/// Finds backups that are missing, failed or late, and words the advice about backups.
+package struct BackupFindings {
+    /// The age of events at which the first backup is missed: a day, and time for a nightly run.
+    private static let firstBackupMicroseconds: Int = 26 * 3_600_000_000
+    private static let startTimer: String =
+        "sudo systemctl enable --now daybook-backup.timer && sudo systemctl start daybook-backup"
+
+    private let examination: ClusterExamination
+    private let backups: BackupsView
+
+    /// Returns nil if the status does not show backups.
+    package init?(_ examination: ClusterExamination) {
+        guard let backups = examination.view.backups else { return nil }
+        (self.examination, self.backups) = (examination, backups)
+    }
+
+    var findings: [Finding] {
+        guard backups.isWatched else { return [] }
+        let found = backups.destinations.compactMap { failure(of: $0) ?? lateness(of: $0) }
+        guard firstBackupIsLate == true else { return found }
+        return found + [
+            Finding(
+                .backupMissing, problem: absence,
+                meaning: "If Daybook's disks are lost, so are its events. \(scheduleAdvice)"
+                    + "If you back up by other means, run `daybook settings watch_backups=false`.",
+                host: usesTimer ? "the server" : nil, command: firstBackup)
+        ]
+    }
+
+    /// Risks that need no message.
+    package var advice: [String] {
+        guard backups.isWatched else { return [] }
+        if firstBackupIsLate == false, backups.recordedSince == nil {
+            return ["\(absence) \(scheduleAdvice)To make one now, run `\(firstBackup)`."]
+        }
+        let regular = backups.destinations.filter { $0.isRegular && $0.succeededAt != nil }
+        guard let first = regular.first, examination.nodes.count == 1,
+            regular.allSatisfy({ $0.isOnServerDisk && !$0.isUploaded })
+        else { return [] }
+        let remedy =
+            first.isService
+            ? "Set BACKUP_DIRECTORY in /etc/daybook/backup.conf to" : "Back up to"
+        return [
+            "The backups in \(first.directory) are on the same disk as the events, and would be "
+                + "lost with it. \(remedy) another disk, or copy them to another host."
+        ]
+    }
+
+    /// Says how long backups keep events that are erased now; nil if none is on record.
+    package var erasureNote: String? {
+        let places = backups.destinations.filter { $0.succeededAt != nil }.map { place in
+            let end =
+                place.keptUntil.map { "about \(RFC3339.text($0).prefix(10)), if backups go on" }
+                ?? (place.keep == nil ? "the next backup there" : "you delete them")
+            return "in \(place.name) until \(end)"
+        }
+        guard !places.isEmpty else { return nil }
+        return "Earlier backups keep erased events: \(places.joined(separator: "; ")). "
+            + (backups.restoredAt == nil ? "" : "Those from before the restore may stay longer. ")
+            + (backups.destinations.contains(where: \.isUploaded) ? "Uploaded and other" : "Other")
+            + " copies keep them until you delete those."
+    }
+
+    // MARK: The first backup
+
+    /// nil if there is a backup, or no event is known.
+    private var firstBackupIsLate: Bool? {
+        guard !backups.hasBackup, let oldest = examination.view.retention?.oldestEvent ?? nil
+        else { return nil }
+        let starts = [oldest.recordedAt, backups.restoredAt, backups.recordedSince]
+        return starts.compactMap(\.self).allSatisfy {
+            $0.advanced(byMicroseconds: Self.firstBackupMicroseconds) < examination.now
+        }
+    }
+
+    private var absence: String {
+        backups.restoredAt == nil
+            ? "Daybook has events, but no backup is on record."
+            : "No backup is on record since Daybook was restored."
+    }
+
+    /// In a cluster, the timer first needs a token and addresses.
+    private var usesTimer: Bool { backups.hasTimer && examination.view.isOneProcess }
+
+    private var firstBackup: String {
+        usesTimer ? Self.startTimer : examination.daybook("backup ~/daybook-backups --keep 14")
+    }
+
+    private var scheduleAdvice: String {
+        guard !backups.hasTimer else {
+            return usesTimer ? "" : "The backup guide sets up the nightly timer for a cluster. "
+        }
+        let words = examination.flags.split(separator: " ")
+        let token =
+            words.contains("--token-file") || words.contains("--as") ? "" : " --token-file FILE"
+        return "For nightly backups, add this line with `crontab -e`, using full paths: "
+            + "`30 4 * * * \(firstBackup)\(token)`. "
+    }
+
+    // MARK: Destinations
+
+    private func failure(of place: BackupsView.Destination) -> Finding? {
+        guard let reason = place.failure else { return nil }
+        let last = place.succeededAt.map { "The last good one there is from \(Self.text($0))." }
+        return finding(
+            .backupFailed, place,
+            "The backup to \(place.name) failed: \(reason)\(reason.hasSuffix(".") ? "" : ".")",
+            (last ?? "No good one is on record there.") + " Remove the cause, and run it again.")
+    }
+
+    private func lateness(of place: BackupsView.Destination) -> Finding? {
+        guard let last = place.succeededAt, let lateAt = place.lateAt else { return nil }
+        // A backup from the future would hide that later ones are missing.
+        if last > examination.now.advanced(byMicroseconds: Self.firstBackupMicroseconds) {
+            return finding(
+                .backupLate, place,
+                "The last backup to \(place.name) is dated \(Self.text(last)), in the future.",
+                "Its age is unknown. Check the clock, and run the backup again.")
+        }
+        guard lateAt < examination.now else { return nil }
+        let cause =
+            place.isService
+            ? "`journalctl -u daybook-backup` shows whether it ran and reached Daybook."
+            : "Check that a job runs it regularly and reaches Daybook."
+        return finding(
+            .backupLate, place,
+            "The backup to \(place.name) is late: the last one is from \(Self.text(last)).",
+            "Later events are not in it. \(cause)")
+    }
+
+    private func finding(
+        _ kind: FindingKind, _ place: BackupsView.Destination, _ problem: String, _ meaning: String
+    ) -> Finding {
+        let retire = "retire-backup \(ShellWord.quoted(place.name))"
+        let successor = backups.destinations.prefix { $0.name != place.name }.first {
+            place.isService && $0.isService
+                && ($0.host == place.host || examination.view.isOneProcess)
+        }
+        guard successor == nil, let command = repetition(of: place, kind) else {
+            return Finding(
+                kind, subject: place.name, problem: problem,
+                meaning: (successor.map { "The service has since run for \($0.name)." } ?? meaning)
+                    + " If you no longer back up to \(place.name), this command retires it.",
+                command: examination.daybook(retire))
+        }
+        return Finding(
+            kind, subject: place.name, problem: problem,
+            meaning: "\(meaning) If you no longer back up there, run `daybook \(retire)` instead.",
+            host: place.host, command: command)
+    }
+
+    /// The command that runs the backup again; nil if its flags are unknown.
+    private func repetition(of place: BackupsView.Destination, _ kind: FindingKind) -> String? {
+        if place.isService {
+            return kind == .backupLate ? Self.startTimer : "sudo systemctl start daybook-backup"
+        }
+        guard place.succeededAt != nil, !place.isUploaded else { return nil }
+        let keep = place.keep.map { " --keep \(ShellWord.quoted($0))" } ?? ""
+        return examination.daybook("backup \(ShellWord.quoted(place.directory))\(keep)")
+    }
+
+    private static func text(_ time: Timestamp) -> String {
+        let full = RFC3339.text(time)
+        return "\(full.prefix(10)) \(full.dropFirst(11).prefix(5)) UTC"
+    }
+}

@@ -1,0 +1,102 @@
+package import Diagnosis
+package import Ledger
+package import Records
+
+/// Makes the member `backups` of the cluster's status, and its metrics.
+package enum BackupStatus {
+    static let schema: Schema = .object([
+        .required("watched", .flag), .required("has_timer", .flag), .optional("restored_at", .time),
+        .optional("recorded_since", .time), .required("destinations", .array(destinationSchema)),
+        .required("advice", .array(.text())), .optional("erasure_note", .text()),
+    ])
+
+    private static let destinationSchema: Schema = .object([
+        .required("destination", .text()), .required("host", .text()),
+        .required("directory", .text()), .required("regular", .flag), .required("service", .flag),
+        .optional("succeeded_at", .time), .optional("last_sequence", .integer()),
+        .required("verified", .flag), .required("uploaded", .flag), .required("same_disk", .flag),
+        .optional("keep", .text()), .optional("kept_until", .time), .optional("failed_at", .time),
+        .optional("failure", .text()), .optional("late_at", .time),
+    ])
+
+    private static let day: Int = 86_400_000_000
+    /// A longer gap between two runs counts as this long.
+    private static let longestInterval: Int = 31 * day
+
+    package static func view(_ book: BackupBook, now: Timestamp) -> BackupsView {
+        var view = BackupsView()
+        (view.isWatched, view.restoredAt) = (book.isWatched, book.restoredAt)
+        // Without regular backups, the newest of the others stands for them all.
+        let newest =
+            book.rows.contains(where: \.isRegular) ? nil : book.rows.last { $0.lastSuccess != nil }
+        view.destinations = book.rows.reversed().map {
+            destination($0, canBeLate: $0.isRegular || $0 == newest, now: now)
+        }
+        return view
+    }
+
+    private static func destination(
+        _ row: BackupRow, canBeLate: Bool, now: Timestamp
+    ) -> BackupsView.Destination {
+        var view = BackupsView.Destination()
+        (view.name, view.host) = (row.last.destination, row.last.host)
+        view.directory = row.last.directory
+        (view.isRegular, view.isService) = (row.isRegular, row.trigger == .service)
+        if let reason = row.last.failure { (view.failedAt, view.failure) = (row.last.time, reason) }
+        guard let time = row.lastSuccess?.time, let backup = row.lastSuccess?.success else {
+            return view
+        }
+        (view.succeededAt, view.lastSequence) = (time, backup.lastSequence)
+        (view.isVerified, view.isUploaded) = (backup.isVerified, backup.isUploaded)
+        view.isOnServerDisk = backup.isOnServerDisk
+        if backup.keep > 0 { view.keep = "\(backup.keep)\(backup.keepsDays ? "d" : "")" }
+        let gaps = zip(row.runs, row.runs.dropFirst()).map {
+            min(max(Int($1.microseconds - $0.microseconds), day), longestInterval)
+        }.sorted()
+        if canBeLate {
+            view.lateAt = time.advanced(byMicroseconds: longestUsual(gaps, row) + day / 2)
+        }
+        if view.isService || !gaps.isEmpty {
+            let interval = gaps.isEmpty ? day : gaps.reduce(0, +) / gaps.count
+            let count = max(Int(backup.keep), 1)
+            view.keptUntil = now.advanced(
+                byMicroseconds: backup.keepsDays ? count * day + interval : count * interval)
+        }
+        return view
+    }
+
+    /// The longest of the sorted gaps that the schedule explains. Until they show a schedule, the
+    /// service counts as nightly and any other job as weekly.
+    private static func longestUsual(_ gaps: [Int], _ row: BackupRow) -> Int {
+        // A gap that occurs once may be an outage.
+        if gaps.count >= 3 { return gaps[gaps.count - 2] }
+        return row.trigger == .service ? gaps.first ?? day : max(gaps.last ?? 0, 7 * day)
+    }
+
+    package static func appendMetrics(_ book: BackupBook?, to output: inout [UInt8]) {
+        guard let rows = book?.rows, !rows.isEmpty else { return }
+        var text = Exposition()
+        func gauge(_ name: String, _ help: String, _ value: (BackupRow) -> Int64) {
+            text.metric(name, "gauge", help)
+            for row in rows {
+                let label = row.last.destination.unicodeScalars.map {
+                    $0 == "\\" || $0 == "\"" ? "\\\($0)" : "\($0)"
+                }
+                text.sample("{destination=\"\(label.joined())\"}", value(row))
+            }
+        }
+        gauge("daybook_cluster_backup_timestamp_seconds", "End of the last good backup, or 0.") {
+            ($0.lastSuccess?.time.microseconds ?? 0) / 1_000_000
+        }
+        gauge("daybook_cluster_backup_failed", "Whether the last run failed.") {
+            $0.last.failure == nil ? 0 : 1
+        }
+        gauge("daybook_cluster_backup_verified", "Whether the last good backup was verified.") {
+            $0.lastSuccess?.success?.isVerified == true ? 1 : 0
+        }
+        gauge("daybook_cluster_backup_uploaded", "Whether the last good backup was uploaded.") {
+            $0.lastSuccess?.success?.isUploaded == true ? 1 : 0
+        }
+        output += text.text.utf8
+    }
+}
