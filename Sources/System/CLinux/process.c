@@ -107,7 +107,17 @@ const char *daybook_environment(size_t position) {
 int daybook_run_script(const char *script, const char *argument) {
     const char *words[] = {"bash", "-o", "pipefail", "-c", script, "daybook", argument, NULL};
     pid_t child;
-    int status = posix_spawnp(&child, words[0], NULL, NULL, (char *const *)words, environ);
+    // The script must not inherit what daybook_signal_watch has blocked and ignored.
+    posix_spawnattr_t attributes;
+    posix_spawnattr_init(&attributes);
+    sigset_t signals;
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(&attributes, &signals);
+    sigaddset(&signals, SIGPIPE);
+    posix_spawnattr_setsigdefault(&attributes, &signals);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int status = posix_spawnp(&child, words[0], NULL, &attributes, (char *const *)words, environ);
+    posix_spawnattr_destroy(&attributes);
     if (status != 0) return -status;
     while (waitpid(child, &status, 0) < 0)
         if (errno != EINTR) return -errno;

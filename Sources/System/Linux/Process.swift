@@ -6,6 +6,24 @@ package enum Signal: Equatable, Sendable {
     case terminate
     case interrupt
     case hangUp
+
+    private var number: Int32 {
+        switch self {
+        case .terminate: SIGTERM
+        case .interrupt: SIGINT
+        case .hangUp: SIGHUP
+        }
+    }
+
+    package var ending: JobEnding { .killed(signal: number) }
+
+    /// Whether the process was told to ignore it, as by `nohup`. A `SignalWatch` gets it anyway.
+    package var isIgnored: Bool {
+        var action = sigaction()
+        _ = unsafe sigaction(number, nil, &action)
+        return unsafe unsafeBitCast(action.__sigaction_handler, to: Int.self)
+            == unsafeBitCast(SIG_IGN, to: Int.self)
+    }
 }
 
 /// SIGTERM, SIGINT and SIGHUP as readable events; SIGPIPE is ignored from then on.

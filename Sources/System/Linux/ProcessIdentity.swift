@@ -30,14 +30,18 @@ package struct ProcessIdentity: Equatable, Sendable {
             (try? SmallFile.read("/proc/sys/kernel/random/boot_id", limit: 64)) ?? []
         var namespace: daybook_file_status = daybook_file_status()
         _ = unsafe daybook_file_status_at(-1, "/proc/self/ns/pid", &namespace)
-        let status: [UInt8] = (try? SmallFile.read("/proc/\(identifier)/stat", limit: 4_096)) ?? []
-        // The program's name may contain anything. The state and the start time are fields 3 and 22
-        // (proc_pid_stat(5)).
-        let afterName: Int = status.lastIndex(of: UInt8(ascii: ")")).map { $0 + 1 } ?? 0
-        let fields: [Substring] = String(decoding: status[afterName...], as: UTF8.self)
-            .split(separator: " ")
+        // The state and the start time are fields 3 and 22.
+        let fields = statusFields(of: identifier)
         let start: Substring = fields.count > 19 ? fields[19] : ""
         let bootName = String(decoding: boot.prefix(36), as: UTF8.self)
         return ("\(bootName)/\(namespace.inode)/\(start)", fields.first)
+    }
+
+    /// The fields of proc_pid_stat(5) from the third on; none if the process cannot be seen.
+    static func statusFields(of identifier: Int32) -> [Substring] {
+        let status = (try? SmallFile.read("/proc/\(identifier)/stat", limit: 4_096)) ?? []
+        // The program's name may contain anything.
+        let afterName = status.lastIndex(of: UInt8(ascii: ")")).map { $0 + 1 } ?? 0
+        return String(decoding: status[afterName...], as: UTF8.self).split(separator: " ")
     }
 }
