@@ -24,6 +24,9 @@ package enum BackupCommand {
                     "pipe", "COMMAND", "check the backup, then pipe it to COMMAND as a tar archive"),
                 .value(
                     "metrics", "FILE", "write Prometheus metrics about the backup to FILE"),
+                .value(
+                    "deadline", "DURATION",
+                    "fail if the whole run takes longer, such as 6h (default: no limit)"),
                 .json,
             ],
             examples: [
@@ -31,31 +34,63 @@ package enum BackupCommand {
                 "daybook backup /backup/nightly --keep 14 \\\n"
                     + "    --metrics /var/lib/prometheus/node-exporter/daybook.prom",
                 "daybook backup /backup/daybook --to http://gateway:7400 --json",
-            ], run: run)
+            ], run: run, collectsProblems: true)
     ]
+
+    /// How long the cluster gets to record the result, and the disks to take the notes of a failure.
+    private static let recordSeconds: UInt64 = 20
+    private static let noteSeconds: UInt64 = 5
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let path = arguments.positional[0]
         let start = Clock.monotonicNanoseconds()
+        let watchdog = try BackupWatchdog()
+        let recorder = BackupRecorder(arguments, directory: path)
         let metrics = arguments.value("metrics").map { BackupMetrics(file: $0, directory: path) }
+        let (isMounted, hasFailed) = (Locked(false), Locked(false))
         DirectorySync.allowUnsupported()
         do {
-            try BackupLocation.validate(path, hadBackup: metrics?.previousSuccess != nil)
-            let result = try make(path, arguments)
-            try LastFailure.clear(in: path)
-            StandardStream.output.write(
-                arguments.isSet("json") ? result.json : Array(result.text(path).utf8))
-            try metrics?.write(result, nanoseconds: Clock.monotonicNanoseconds() - start)
+            if let problem = arguments.problems.first { throw UsageError(problem) }
+            let deadline = try arguments.seconds("deadline", allowsNumber: true)
+            let result = try watchdog.run(within: deadline) {
+                try BackupLocation.validate(path, metrics: metrics)
+                isMounted.withLock { $0 = true }
+                let result = try make(path, arguments)
+                // A run that was reported as failed must not take that back when its disk wakes up.
+                guard !hasFailed.withLock({ $0 }) else { return result }
+                try LastFailure.clear(in: path)
+                StandardStream.output.write(
+                    arguments.isSet("json") ? result.json : Array(result.text(path).utf8))
+                try metrics?.write(result, nanoseconds: Clock.monotonicNanoseconds() - start)
+                return result
+            }
+            try? watchdog.run(within: recordSeconds) {
+                recorder.record(
+                    .succeeded(
+                        nextSequence: result.marker.nextSequence,
+                        isVerified: result.repaired != nil,
+                        isUploaded: result.isUploaded, isOnServerDisk: result.isOnServerDisk))
+            }
             return .done
         } catch {
-            // The reason of the run counts, not one of the metrics.
-            try? metrics?.write(nil, nanoseconds: Clock.monotonicNanoseconds() - start)
-            guard let conflict = error as? HistoryConflict else {
-                if !(error is UsageError) { try? LastFailure.record("\(error)", in: path) }
-                throw error
+            hasFailed.withLock { $0 = true }
+            let abandoned = error as? BackupWatchdog.Abandoned
+            // Whoever mistypes a flag at a terminal sees that, and nobody else needs a message.
+            if !(error is UsageError && StandardStream.error.isTerminal) {
+                try? watchdog.run(within: recordSeconds) {
+                    recorder.record(.failed(reason: "\(error)"))
+                }
             }
-            try? LastFailure.record(conflict.reason, in: path)
-            throw CommandFailure(.refused, conflict.reason)
+            let isUsable = isMounted.withLock { $0 }
+            try? watchdog.run(within: noteSeconds) {
+                var metrics = metrics
+                metrics?.readsDirectory = isUsable && abandoned == nil
+                try? metrics?.write(nil, nanoseconds: Clock.monotonicNanoseconds() - start)
+                if isUsable, !(error is UsageError) { try LastFailure.record("\(error)", in: path) }
+            }
+            if abandoned != nil { ChildProcesses.terminate() }
+            if case .signal(let signal) = abandoned { signal.ending.reproduce() }
+            throw error is HistoryConflict ? CommandFailure(.refused, "\(error)") : error
         }
     }
 
@@ -65,23 +100,32 @@ package enum BackupCommand {
         let run = BackupRun(
             source: BackupSource(client: try HTTPClient(arguments), patienceSeconds: wait))
         let command = arguments.value("pipe")
-        let result =
+        var result =
             try keeping.map { try run.add(to: path, $0) }
             ?? run.update(path, verifies: arguments.isSet("verify") || command != nil)
-        if let command { try pipe(result.generation.map { "\(path)/\($0)" } ?? path, to: command) }
+        if let command {
+            try pipe(result.generation.map { "\(path)/\($0)" } ?? path, to: command)
+            result.isUploaded = true
+        }
         return result
     }
 
     /// Hands the backup to the command as a tar. What that prints stays out of this one's own output.
     private static func pipe(_ path: String, to command: String) throws {
         let lock = try DirectoryLock(path)
+        // A small tar fits into the pipe, so no SIGPIPE tells that the command left it unread. `read`
+        // skips the zeros at a tar's end, which readers may leave.
         let status = try Process.run(
             script: "tar -C \"$1\" --exclude='./[.@#]*' --exclude=./lost+found -cf - . "
-                + "| (\n\(command)\n) >&2", argument: path)
+                + "| { (\n\(command)\n) >&2 || exit; if LC_ALL=C read -rN1; then "
+                + "echo 'daybook: the command did not read the whole backup' >&2; exit 141; fi; }",
+            argument: path)
         _ = consume lock
         guard status == 0 else {
             throw CommandFailure(
-                .local, "the backup in \(path) is good, but --pipe exited with \(status)")
+                .local,
+                "the backup in \(path) is good, but was not uploaded: tar or --pipe exited with \(status)"
+            )
         }
     }
 }

@@ -1,5 +1,6 @@
 import Bytes
 import Linux
+import Records
 
 /// Keeps a backup or a new store off the disk that lies under a missing mount.
 package enum BackupLocation {
@@ -8,8 +9,8 @@ package enum BackupLocation {
 
     /// Refuses `path` if its disk seems not to be mounted.
     ///
-    /// `hadBackup`: an earlier run is known to have made a backup there.
-    static func validate(_ path: String, hadBackup: Bool) throws(CommandFailure) {
+    /// `metrics` remember whether an earlier run made a backup there.
+    static func validate(_ path: String, metrics: BackupMetrics?) throws(CommandFailure) {
         if let absent = absentMount(for: path) {
             throw CommandFailure(
                 .local,
@@ -22,8 +23,15 @@ package enum BackupLocation {
         let advice =
             "Is its disk mounted? No backup was made. To start a new backup there, create the "
             + "directory as the backup user: mkdir -p " + ShellWord.quoted(path)
-        if hadBackup, !missing.isEmpty {
+        if metrics?.previousSuccess != nil, !missing.isEmpty {
             throw CommandFailure(.local, "\(path) held a backup before, and is gone. \(advice)")
+        }
+        if let metrics, isUnderMount(path, metrics) {
+            throw CommandFailure(
+                .local,
+                "\(path) lacks the last backup that was made there. Is its disk mounted? No backup "
+                    + "was made. To use the directory as it is, run: touch \(ShellWord.quoted(path))"
+            )
         }
         let holdsMounts =
             ["/mnt", "/media"].contains(resolved)
@@ -34,6 +42,17 @@ package enum BackupLocation {
                 "\(SmallFile.parent(of: path)) does not exist, and \(existing) looks like a mount "
                     + "point. \(advice)")
         }
+    }
+
+    /// Whether `path` is a directory on the system's disk that the last backup never reached. Disks
+    /// that take turns at one mount point lack that backup too, but are other devices.
+    private static func isUnderMount(_ path: String, _ metrics: BackupMetrics) -> Bool {
+        guard let last = metrics.previousSuccess, last <= Timestamp.now.microseconds / 1_000_000,
+            let status = PathStatus(path), status.modifiedSeconds < last,
+            ["/", "/var"].contains(where: { PathStatus($0)?.device == status.device })
+        else { return false }
+        let newest = Generations.list(path).last?.marker ?? BackupMarker(in: path)
+        return newest?.createdSeconds ?? 0 < last
     }
 
     package static func isMountPoint(_ path: String) -> Bool {

@@ -5,7 +5,7 @@ package import Records
 import SegmentLog
 
 /// The file that says that a directory is a backup, and through which entry. Written last.
-package struct BackupMarker: Equatable {
+package struct BackupMarker: Equatable, Sendable {
     package static let name = "backup"
     static let limit = 4_096
 
@@ -16,8 +16,10 @@ package struct BackupMarker: Equatable {
     package let lastIndex: UInt64
     /// Its events are those below this sequence.
     package let nextSequence: UInt64
+    let series: BackupSeries
 
-    init(of manifest: Manifest, createdAt: Timestamp) {
+    init(of manifest: Manifest, createdAt: Timestamp, series: BackupSeries) {
+        self.series = series
         clusterID = manifest.clusterID
         var time: [UInt8] = []
         RFC3339.append(createdAt, to: &time)
@@ -36,6 +38,14 @@ package struct BackupMarker: Equatable {
             let last = UInt64(answer.text("last_index", root)),
             let next = UInt64(answer.text("next_sequence", root))
         else { return nil }
+        if answer.member("series", root) == nil, answer.member("series_began_at", root) == nil {
+            series = .first
+        } else {
+            guard let number = UInt32(answer.text("series", root)),
+                let began = RFC3339.timestamp(answer.text("series_began_at", root))
+            else { return nil }
+            series = BackupSeries(number: number, beganAt: began)
+        }
         clusterID = cluster
         createdAt = answer.text("created_at", root)
         lastIndex = last
@@ -50,8 +60,17 @@ package struct BackupMarker: Equatable {
         object.member("created_at", createdAt, to: &bytes)
         object.member("last_index", lastIndex, to: &bytes)
         object.member("next_sequence", nextSequence, to: &bytes)
+        if let began = series.beganAt {
+            object.member("series", UInt64(series.number), to: &bytes)
+            object.member("series_began_at", RFC3339.text(began), to: &bytes)
+        }
         object.close(to: &bytes)
         return bytes + [0x0A]
+    }
+
+    /// `createdAt` in seconds since 1970.
+    var createdSeconds: Int? {
+        RFC3339.timestamp(createdAt).map { Int($0.microseconds / 1_000_000) }
     }
 
     /// `events 0 to 46119`, or that there are none.

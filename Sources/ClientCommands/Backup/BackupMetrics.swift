@@ -1,11 +1,12 @@
 import Linux
-import Records
 
 /// What monitoring learns of backups: a file in the text format of Prometheus, as node exporters read it.
 struct BackupMetrics {
     let file: String
     /// The backup's.
     let directory: String
+    /// False if the directory hangs or its disk is missing. The backups in it are then not counted.
+    var readsDirectory: Bool = true
 
     /// `result`: nil after a run that failed, which leaves the time of the last good backup.
     func write(_ result: BackupRun.Result?, nanoseconds: UInt64) throws(SystemError) {
@@ -15,14 +16,15 @@ struct BackupMetrics {
     }
 
     func text(_ result: BackupRun.Result?, nanoseconds: UInt64) -> String {
-        let generations = Generations.list(directory)
-        let last = result?.marker ?? generations.last?.marker ?? BackupMarker(in: directory)
-        let madeAt = last.flatMap { EventTimes.moment($0.createdAt) }
+        let generations = readsDirectory ? Generations.list(directory) : []
+        let last =
+            result?.marker ?? generations.last?.marker
+            ?? (readsDirectory ? BackupMarker(in: directory) : nil)
         let count = generations.isEmpty ? (last == nil ? 0 : 1) : generations.count
         let rows: [(name: String, help: String, value: String?)] = [
             (
                 "last_success_timestamp_seconds", "When the last good backup was made.",
-                madeAt.map { "\($0.microseconds / 1_000_000)" } ?? previousSuccess
+                (last?.createdSeconds ?? previousSuccess).map { "\($0)" }
             ),
             (
                 "last_run_succeeded", "Whether the last run made a backup.",
@@ -33,7 +35,7 @@ struct BackupMetrics {
                 "\(nanoseconds / 1_000_000_000).\(nanoseconds / 100_000_000 % 10)"
             ),
             ("events", "Events in the last good backup.", last.map { "\($0.nextSequence)" }),
-            ("count", "Backups that are kept.", "\(count)"),
+            ("count", "Backups that are kept.", readsDirectory ? "\(count)" : nil),
         ]
         return rows.map { name, help, value in
             guard let value else { return "" }
@@ -45,13 +47,12 @@ struct BackupMetrics {
 
     /// The time of the last good backup in this directory, as the file says it. It outlasts a
     /// directory that is gone, for example with its disk.
-    var previousSuccess: String? {
+    var previousSuccess: Int? {
         let start = Array(
             "daybook_backup_last_success_timestamp_seconds{directory=\"\(label)\"} ".utf8)
         let lines = ((try? SmallFile.read(file, limit: 1 << 20)) ?? []).split(separator: 0x0A)
         return lines.first { $0.starts(with: start) }
             .flatMap { Int(String(decoding: $0.dropFirst(start.count), as: UTF8.self)) }
-            .map { "\($0)" }
     }
 
     private var label: String {

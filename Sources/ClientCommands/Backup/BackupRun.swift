@@ -4,7 +4,6 @@ import Linux
 import Records
 import SegmentInspection
 import SegmentLog
-import Transparency
 
 /// One run of `daybook backup`.
 struct BackupRun {
@@ -13,6 +12,7 @@ struct BackupRun {
         var copied: BackupTarget.Copied
         /// Whether the cluster stores targets, whose key is in no backup.
         var needsTargetKey: Bool = false
+        var isOnServerDisk: Bool = false
         /// Files that were damaged and copied anew; nil when nothing was verified.
         var repaired: [String]?
         /// Of dated backups: the new one's name, how many there are, and how many went.
@@ -21,6 +21,22 @@ struct BackupRun {
         var removedGenerations = 0
         /// Backups that are too old by the clock, and stay because it may have jumped.
         var heldGenerations = 0
+        /// Backups that stay only because they are the last from before a restore.
+        var protectedGenerations: Int = 0
+        /// Backups of an unrelated store in the same directory.
+        var foreignGenerations: Int = 0
+        var beginsSeries: Bool = false
+        /// Whether the command of `--pipe` took the whole backup.
+        var isUploaded: Bool = false
+    }
+
+    /// Where and how a backup is written.
+    private struct Destination {
+        let path: String
+        /// The directory that the user named.
+        let name: String
+        let series: BackupSeries
+        let room: BackupRoom
     }
 
     let source: BackupSource
@@ -33,61 +49,120 @@ struct BackupRun {
                 "\(path) holds dated backups: add --keep, or use a separate directory for a single "
                     + "backup")
         }
-        var result = try copy(to: path, named: path)
-        if verifies || result.copied.pruningError != nil {
-            try verify(path, named: path, &result) { _ in
-            } mended: { _ in
+        try SmallFile.createDirectory(path)
+        let target = try BackupTarget(path, named: path)
+        let log = try SealedLog(source, continuing: path)
+        let room = try BackupRoom(path, cluster: source.status())
+        let destination = Destination(
+            path: path, name: path, series: BackupMarker(in: path)?.series ?? .first, room: room)
+        let needed = room.estimate(log.archive, base: path)
+        do {
+            guard room.fits(needed, resuming: path) else {
+                try log.requireContinuing(path, named: path)
+                throw SystemError(call: "write \(path)", code: DiskError.noSpace)
             }
+            var result = try copy(log, to: target, destination)
+            if verifies || result.copied.pruningError != nil {
+                try verify(target, destination, &result, removing: { _ in }, mended: { _ in })
+            }
+            return result
+        } catch {
+            if !Self.isResumable(error) { target.discardFetched() }
+            throw BackupRoom.isOutOfSpace(error)
+                ? room.failure(needing: room.raised(needed)) : error
         }
-        return result
     }
 
-    /// Makes another dated backup, and removes what `keeping` does not keep once that is good.
+    /// Makes another dated backup, and removes what `keeping` does not keep.
     func add(to path: String, _ keeping: Keeping) throws -> Result {
         var generations = try Generations(path)
-        let place = try generations.begin()
-        var result = try copy(to: place, named: path)
-        var shared: [(name: String, generations: [Generation])] = []
-        try verify(place, named: path, &result) { name in
-            shared.append((name, generations.sharing(name)))
-        } mended: { name in
-            for file in shared where file.name == name {
-                try generations.mend(name, in: file.generations)
-            }
+        let base = generations.newestPath
+        let log = try SealedLog(source, continuing: base)
+        let series = try BackupSeries.choose(
+            for: log.archive, after: generations.all, in: path, now: .now)
+        let beginsSeries = series != generations.all.last?.marker.series ?? series
+        let room = try BackupRoom(path, cluster: source.status())
+        let destination = Destination(
+            path: generations.attemptPath, name: path, series: series, room: room)
+        func pruning(_ all: [Generation]) -> BackupPruning {
+            BackupPruning(all, in: path, adding: log.archive, to: series, keeping, now: .now)
         }
-        result.generation = try generations.finish(now: Timestamp.now).name
-        result.removedGenerations = try generations.prune(keeping, now: Timestamp.now)
-        result.generations = generations.all.count
-        result.heldGenerations = keeping.superfluous(generations.all, now: Timestamp.now).count
-        return result
+        var needed = room.estimate(log.archive, base: base) + generations.unsharedBytes
+        var removed = 0
+        var fits = room.fits(needed, resuming: destination.path)
+        if !fits {
+            generations.discardAttempt()
+            fits = room.shortfall(for: needed) == 0
+        }
+        // Each further round removes a backup, or throws.
+        while true {
+            if !fits {
+                if let base, !beginsSeries { try log.requireContinuing(base, named: path) }
+                removed += try generations.remove(
+                    pruning(generations.all).makingRoom(for: needed, in: room))
+                try room.waitUntilFreed(for: needed)
+            }
+            guard var result = try attempt(log, in: generations, destination) else {
+                (needed, fits) = (room.raised(needed), false)
+                continue
+            }
+            let plan = pruning(generations.all)
+            result.foreignGenerations = generations.all.count - plan.related.count
+            result.generation = try generations.finish(now: .now).name
+            result.removedGenerations = removed + (try generations.remove(plan.expired))
+            result.generations = generations.all.count - result.foreignGenerations
+            result.heldGenerations = plan.heldCount
+            result.protectedGenerations = plan.protectedCount
+            result.beginsSeries = beginsSeries
+            return result
+        }
+    }
+
+    /// Copies and verifies the next dated backup. nil if the room ran out.
+    private func attempt(
+        _ log: SealedLog, in generations: borrowing Generations, _ destination: Destination
+    ) throws -> Result? {
+        do {
+            try generations.begin(cluster: log.archive.clusterID, in: destination.room)
+            let target = try BackupTarget(destination.path, named: destination.name)
+            if let base = generations.newestPath { target.share(log.archive, with: base) }
+            var result = try copy(log, to: target, destination)
+            var sharing: [String: [Generation]] = [:]
+            try verify(target, destination, &result) { name in
+                sharing[name] = generations.sharing(name)
+            } mended: { name in
+                try generations.mend(name, in: sharing[name] ?? [])
+            }
+            return result
+        } catch {
+            if !Self.isResumable(error) { generations.discardAttempt() }
+            guard BackupRoom.isOutOfSpace(error) else { throw error }
+            return nil
+        }
+    }
+
+    /// After a lost connection the copied part stays, or a backup over a bad line might never finish.
+    private static func isResumable(_ error: any Error) -> Bool {
+        (error as? CommandFailure)?.code == .notReady
     }
 
     private func copy(
-        to path: String, named name: String, replacing damaged: [String] = []
+        _ log: SealedLog, to target: BackupTarget, _ destination: Destination
     ) throws -> Result {
-        var target = try BackupTarget(path, named: name, replacing: damaged)
-        // In front of the SEAL: the backup has all of its events.
-        let checkpoint = try source.checkpoint()
-        let previous: SignedNote? = target.storedCheckpoint
-        if previous?.checkpoint?.origin == checkpoint?.checkpoint?.origin,
-            previous?.checkpoint?.root != checkpoint?.checkpoint?.root
-        {
-            source.anchor(previous, as: .previous)
-        }
-        source.anchor(checkpoint, as: .checkpoint)
-        let sealed = try source.seal()
-        try target.take(from: source, through: sealed.index, checkpoint: checkpoint)
-        let marker = try target.finish()
-        if checkpoint == nil {
+        target.reserve(destination.room.reservedBytes)
+        try target.take(from: source, through: log.index, checkpoint: log.checkpoint)
+        let marker = try target.finish(series: destination.series)
+        if log.checkpoint == nil {
             StandardStream.error.write(
                 "daybook: warning: the cluster returned no signed checkpoint, so the backup has an "
                     + "older one or none. If this persists, run `daybook doctor`\n")
         }
         return Result(
-            marker: marker, copied: target.copied, needsTargetKey: sealed.needsTargetKey)
+            marker: marker, copied: target.copied, needsTargetKey: log.needsTargetKey,
+            isOnServerDisk: destination.room.isOnServerDisk)
     }
 
-    private static func damage(in path: String) throws(CommandFailure) -> [FileReport] {
+    static func damage(in path: String) throws(CommandFailure) -> [FileReport] {
         try StoreInspection(StoreDirectory(path), .full).requireFiles().damaged
     }
 
@@ -95,9 +170,11 @@ struct BackupRun {
     ///
     /// `removing` and `mended` are told the names of damaged files that others may share, before and behind that.
     private func verify(
-        _ path: String, named name: String, _ result: inout Result, removing: (String) -> Void,
+        _ target: BackupTarget, _ destination: Destination, _ result: inout Result,
+        removing: (String) -> Void,
         mended: (String) throws -> Void
     ) throws {
+        let (path, name) = (destination.path, destination.name)
         let damaged = try Self.damage(in: path)
         result.repaired = damaged.map(\.file)
         guard !damaged.isEmpty else {
@@ -116,7 +193,8 @@ struct BackupRun {
                 try Links.remove("\(path)/\(file)")
             }
         }
-        let again = try copy(to: path, named: name, replacing: shared)
+        target.replace(shared)
+        let again = try copy(SealedLog(source, continuing: path), to: target, destination)
         result.marker = again.marker
         result.copied.segments += again.copied.segments
         result.copied.bytes += again.copied.bytes
@@ -126,7 +204,7 @@ struct BackupRun {
                 .refused,
                 "\(path)/\(still.file) is damaged even after copying it again "
                     + "(\(still.damage.first?.reason ?? "")). Check this disk, and run "
-                    + "`daybook verify` on the nodes. Earlier backups were kept")
+                    + "`daybook verify` on the nodes")
         }
         for name in shared { try mended(name) }
     }
@@ -156,6 +234,20 @@ extension BackupRun.Result {
                 "\(Counted.text(heldGenerations, "older backup")) held back: the clock jumped, or "
                 + "runs were missed. Later runs remove them\n"
         }
+        if beginsSeries { text += "the server was restored, so this backup begins a new series\n" }
+        if protectedGenerations > 0 {
+            text +=
+                "\(Counted.text(protectedGenerations, "backup")) from before a restore held back "
+                + "until this series is \(BackupSeries.graceDays) days old\n"
+        }
+        if foreignGenerations > 0 {
+            text +=
+                "\(Counted.text(foreignGenerations, "backup")) of another store left alone: "
+                + "--keep removes only this store's\n"
+        }
+        if isUploaded {
+            text += "uploaded: --pipe took the whole backup; its copy was not read back\n"
+        }
         if needsTargetKey {
             text +=
                 "not in the backup: the key of stored targets, mail and sign-in. Keep a gateway's "
@@ -180,7 +272,9 @@ extension BackupRun.Result {
             object.member(
                 "nodes_refused", Set(copied.refusedNodes).sorted().map { "\($0)" }, to: &output)
         }
+        if isUploaded { object.member("uploaded", true, to: &output) }
         if let generation {
+            object.member("series", UInt64(marker.series.number), to: &output)
             object.member("backup", generation, to: &output)
             object.member("backups_kept", UInt64(generations), to: &output)
             object.member("backups_removed", UInt64(removedGenerations), to: &output)

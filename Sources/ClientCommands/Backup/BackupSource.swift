@@ -34,6 +34,8 @@ struct BackupSource {
 
     /// The default time between two checkpoints.
     private static let checkpointSeconds: UInt64 = 60
+    /// Requests for a checkpoint, half a second apart, after which the user is told of the wait.
+    private static let silentAttempts: Int = 6
     /// Bytes of the longest piece that is taken: a state table grows with what was erased.
     static let pieceLimit = 1 << 30
 
@@ -72,8 +74,15 @@ struct BackupSource {
     func checkpoint(covering record: UInt64) throws -> SignedNote {
         let seconds: UInt64 = patienceSeconds + Self.checkpointSeconds
         let deadline: UInt64 = Clock.monotonicNanoseconds() + seconds * 1_000_000_000
+        var attempts = 0
         while true {
             if let note = try checkpoint(), note.checkpoint?.root.size ?? 0 > record { return note }
+            attempts += 1
+            if attempts == Self.silentAttempts {
+                Warnings.print(
+                    "daybook: waiting up to \(seconds) s for the next signed checkpoint, which must "
+                        + "cover a recent removal of events")
+            }
             guard Clock.monotonicNanoseconds() < deadline else {
                 throw CommandFailure(
                     .notReady,
@@ -156,8 +165,12 @@ struct BackupSource {
             CommandFailure(.notReady, "node \(node.id) did not archive through entry \(index)"))
     }
 
+    func status() throws -> ClusterView {
+        ClusterView(try JSONAnswer(try repeating { try send(ClusterView.request) }))
+    }
+
     private func nodes() throws -> [Node] {
-        let view = ClusterView(try JSONAnswer(try repeating { try send(ClusterView.request) }))
+        let view = try status()
         return view.nodes.filter(\.isReachable).compactMap { node in
             // After a rollback of the other disks, its log is not the one that the cluster serves.
             if node.contradictsLeader || node.refusedDisks.contains(where: { $0 == view.leader }) {

@@ -11,9 +11,11 @@ import TreeFiles
 /// What is copied lies beside the backup under names of its own until it is whole and verified; then
 /// the manifest is replaced, which is the one step that counts. Cut short before it, the backup is
 /// the one that was there; behind it, it is the new one.
-struct BackupTarget {
+final class BackupTarget {
     /// How often the node's manifest may change in a row while no chunk is copied.
     static let attempts = 5
+    static let keepsChanging: CommandFailure = .init(
+        .notReady, "the cluster's files changed \(attempts) times during the backup: try again")
 
     struct Copied {
         var segments = 0
@@ -34,22 +36,22 @@ struct BackupTarget {
     private let hash = SHA256()
     private var manifest: Manifest?
     /// Segments that are copied again, although they seem to be there.
-    private var damaged: Set<String>
+    private var damaged: Set<String> = []
+    /// The digests of segments that were linked from an earlier series, by file.
+    private var shared: [String: Digest] = [:]
     private(set) var copied = Copied()
     /// The cluster's checkpoint with which the copied events were validated.
     private var checkpoint: SignedNote?
 
-    init(_ path: String, named name: String, replacing damaged: [String]) throws(CommandFailure) {
+    init(_ path: String, named name: String) throws(CommandFailure) {
         self.path = path
         self.name = name
-        self.damaged = Set(damaged)
         do throws(SystemError) {
-            try SmallFile.createDirectory(path)
             disk = try DirectoryDisk(path: path)
         } catch { throw .local(error) }
         do throws(DiskError) {
             manifest = try Manifest.load(from: disk, hash)
-        } catch { throw Self.failure(error, path) }
+        } catch { throw .local(Self.failure(error, path)) }
         guard try StoreLayout.takesBackup(disk) else {
             throw CommandFailure(
                 .local, "\(path) is not empty and holds no backup: use a new or empty directory")
@@ -59,11 +61,36 @@ struct BackupTarget {
         } catch { throw .local(error) }
     }
 
-    /// The checkpoint of an earlier run.
-    var storedCheckpoint: SignedNote? { try? SignedNote.load(from: disk) }
+    /// Makes every write fail that would leave fewer bytes free.
+    func reserve(_ byteCount: UInt64) { disk.files.reservedBytes = byteCount }
+
+    /// Makes the next `take` copy these damaged files again.
+    func replace(_ files: [String]) {
+        damaged = Set(files)
+        disk.closeFiles()
+    }
+
+    /// Frees the room of segments that never became part of the backup.
+    func discardFetched() {
+        let names = ((try? disk.list()) ?? []).filter(BackupFiles.isOwn)
+        disk.closeFiles()
+        try? disk.remove(names.filter { $0.hasSuffix(FileName.fetchedSuffix) })
+    }
+
+    /// Links the segments of `archive` that another cluster's backup has intact, so that a new series
+    /// needs no second copy of them.
+    func share(_ archive: Manifest, with backup: String) {
+        guard manifest == nil, let other = try? DirectoryDisk(path: backup, isReadOnly: true) else {
+            return
+        }
+        for segment in archive.segments where segment.matches(segment.file, on: other) {
+            let (old, new) = ("\(backup)/\(segment.file)", "\(path)/\(segment.file)")
+            if (try? Links.link(old, as: new)) != nil { shared[segment.file] = segment.digest }
+        }
+    }
 
     /// Copies what is not there yet, from a node whose events agree with the backup and `checkpoint`.
-    mutating func take(
+    func take(
         from source: BackupSource, through sealed: UInt64, checkpoint: SignedNote?
     ) throws {
         var refused: [(node: UInt64, reason: String)] = []
@@ -83,11 +110,7 @@ struct BackupTarget {
                 copied.refusedNodes = refused.map(\.node)
                 return
             } catch let failure as BackupSource.Failure {
-                switch failure {
-                case .failed(let reason): throw reason
-                case .lost(let reason): try choice.lost(node, reason)
-                case .absent: choice.changed(node)
-                }
+                try choice.failed(node, failure)
             } catch let error as FetchValidation.BadNode {
                 refused.append((node.id, "node \(node.id): \(error.reason)"))
             } catch let error as HistoryConflict {
@@ -101,9 +124,7 @@ struct BackupTarget {
                 throw Self.failure(error, path)
             }
         }
-        throw CommandFailure(
-            .notReady,
-            "the cluster's files changed \(Self.attempts) times during the backup: try again")
+        throw Self.keepsChanging
     }
 
     private func noNodeAgrees(_ reasons: [String]) -> HistoryConflict {
@@ -115,7 +136,7 @@ struct BackupTarget {
     }
 
     /// False if nothing was copied because another node is quicker.
-    private mutating func take(
+    private func take(
         from source: BackupSource, _ node: BackupSource.Node, _ checkpoint: SignedNote?,
         _ choice: inout SourceChoice
     ) throws -> Bool {
@@ -148,7 +169,7 @@ struct BackupTarget {
         return true
     }
 
-    private mutating func adopt(_ fetched: FetchedArchive) throws {
+    private func adopt(_ fetched: FetchedArchive) throws {
         try FetchedFiles.verify(fetched.segments, on: disk)
         try fetched.state.store(on: disk)
         try fetched.manifest.store(on: disk, hash)
@@ -167,7 +188,8 @@ struct BackupTarget {
     private func missing(of next: Manifest) throws(DiskError) -> [SegmentDescriptor] {
         var missing: [SegmentDescriptor] = []
         for segment in next.segments {
-            if manifest?.names(segment) == true, !damaged.contains(segment.file),
+            if manifest?.names(segment) == true || shared[segment.file] == segment.digest,
+                !damaged.contains(segment.file),
                 try disk.byteCount(of: segment.file) == segment.byteCount
             {
                 continue
@@ -179,10 +201,10 @@ struct BackupTarget {
 
     /// Says through which entry the backup goes, and removes what is no longer part of it.
     /// Checkpoint and tree are stored for later checks of the events (`TreeCheck`).
-    mutating func finish() throws(CommandFailure) -> BackupMarker {
+    func finish(series: BackupSeries) throws -> BackupMarker {
         guard let manifest else { preconditionFailure("a backup without its manifest") }
         try makeTree(of: manifest)
-        let marker = BackupMarker(of: manifest, createdAt: Timestamp.now)
+        let marker = BackupMarker(of: manifest, createdAt: Timestamp.now, series: series)
         do throws(DiskError) {
             if let checkpoint {
                 try disk.replace(TreeCheck.keyName, with: checkpoint.key)
@@ -206,7 +228,7 @@ struct BackupTarget {
     }
 
     /// Takes what was copied into the tree over all events, and drops the leaves of pruned events.
-    private mutating func makeTree(of manifest: Manifest) throws(CommandFailure) {
+    private func makeTree(of manifest: Manifest) throws {
         do throws(ReadFailure) {
             var tree: EventTree
             do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
@@ -226,8 +248,7 @@ struct BackupTarget {
     }
 
     /// Damage leaves the tree as it is, and must not stop the run that can repair it.
-    private mutating func prune(_ tree: inout EventTree, to manifest: Manifest) throws(ReadFailure)
-    {
+    private func prune(_ tree: inout EventTree, to manifest: Manifest) throws(ReadFailure) {
         copied.pruningError = nil
         do throws(ReadFailure) {
             try tree.prune(to: manifest, on: disk)
@@ -237,11 +258,8 @@ struct BackupTarget {
         }
     }
 
-    private static func failure(_ error: DiskError, _ path: String) -> CommandFailure {
-        let cause = SystemError(
-            call: "\(error.operation) \(path)/\(error.file)", code: error.code)
-        return CommandFailure(
-            .local, "\(cause). The previous backup is intact; run the command again")
+    private static func failure(_ error: DiskError, _ path: String) -> SystemError {
+        SystemError(call: "\(error.operation) \(path)/\(error.file)", code: error.code)
     }
 }
 

@@ -8,8 +8,10 @@ import Transparency
 import TreeFiles
 
 /// The cluster's log is not the one that the backup holds. The backup was not changed.
-struct HistoryConflict: Error {
+struct HistoryConflict: Error, CustomStringConvertible {
     let reason: String
+
+    var description: String { reason }
 }
 
 /// Decides whether a node's segments may enter a backup. Changes nothing.
@@ -46,9 +48,10 @@ struct FetchValidation {
         signed = [try SignedNote.load(from: disk), checkpoint].compactMap { $0?.checkpoint?.root }
     }
 
-    /// Before anything is fetched: refuses a manifest that does not continue the backup's.
-    func validateHistory(_ next: Manifest) throws {
-        guard let known else { return }
+    /// Refuses a manifest that is not of the same log as the backup's, `known`, or ends before it.
+    static func require(_ next: Manifest, continues known: Manifest, named name: String)
+        throws(HistoryConflict)
+    {
         guard known.clusterID == next.clusterID else {
             throw HistoryConflict(
                 reason: "\(name) is a backup of cluster \(known.clusterID), not of this one. A "
@@ -70,6 +73,12 @@ struct FetchValidation {
                     + "new directory"
             )
         }
+    }
+
+    /// Before anything is fetched: refuses a manifest that must not replace the backup's.
+    func validateHistory(_ next: Manifest) throws {
+        guard let known else { return }
+        try Self.require(next, continues: known, named: name)
         // A node that has not replaced its files yet would bring expired events back.
         if known.segments.contains(where: \.hasExpiry), known.compactedThrough <= next.lastIndex,
             next.compactedThrough < known.compactedThrough

@@ -65,12 +65,16 @@ enum Keeping: Equatable, Sendable {
 struct Generation: Equatable, Sendable {
     let name: String
     let marker: BackupMarker
+
+    fileprivate var order: (UInt32, UInt64, String) {
+        (marker.series.number, marker.lastIndex, name)
+    }
 }
 
 /// A directory of dated backups. Files that two of them have in common are one file with two names.
 ///
 /// A new one is made under the name `unfinished`, from links to the files of the newest, and gets its date
-/// once every byte was read and found good. Only then older ones go. No file is ever written in place
+/// once every byte was read and found good. `BackupPruning` says when older ones go. No file is ever written in place
 /// while another generation has it: `BackupTarget` replaces names.
 struct Generations: ~Copyable {
     static let latest = "latest"
@@ -78,7 +82,7 @@ struct Generations: ~Copyable {
     private static let removed = ".removed"
 
     let path: String
-    /// The oldest first, in the order of the log: clocks may have gone back.
+    /// The oldest first, by series and then in the order of the log: clocks may have gone back.
     private(set) var all: [Generation]
     private let lock: FileLock
 
@@ -117,7 +121,7 @@ struct Generations: ~Copyable {
         let names = (try? SmallFile.names(in: path)) ?? []
         return names.filter(isDated).compactMap { name in
             BackupMarker(in: "\(path)/\(name)").map { Generation(name: name, marker: $0) }
-        }.sorted { ($0.marker.lastIndex, $0.name) < ($1.marker.lastIndex, $1.name) }
+        }.sorted { $0.order < $1.order }
     }
 
     /// The name of the newest backup in the directory. A later one whose marker is missing or
@@ -140,38 +144,66 @@ struct Generations: ~Copyable {
         RFC3339.text(time).prefix(19).filter { $0 != ":" } + "Z"
     }
 
-    /// The directory in which the next one is made: it begins as the newest, or as an earlier attempt left it.
-    func begin() throws(SystemError) -> String {
-        let place = "\(path)/\(Self.unfinished)"
-        if SmallFile.exists("\(place)/\(BackupMarker.name)") { return place }
-        guard let newest = all.last else {
-            // The first one goes on with what was copied, too.
-            try SmallFile.createDirectory(place)
-            return place
+    /// The directory in which the next backup is made.
+    var attemptPath: String { "\(path)/\(Self.unfinished)" }
+
+    /// The directory of the newest backup.
+    var newestPath: String? { all.last.map { "\(path)/\($0.name)" } }
+
+    /// Bytes of the newest backup that the next one cannot share with it.
+    var unsharedBytes: UInt64 {
+        let probe = "\(path)/.link-test"
+        defer { try? Links.remove(probe) }
+        do throws(SystemError) {
+            try Links.link("\(path)/\(BackupFiles.lock)", as: probe)
+        } catch {
+            if !error.isInUse, !BackupRoom.isOutOfSpace(error) {
+                return BackupRoom.bytes(in: newestPath, where: BackupFiles.isOwn)
+            }
         }
-        // What a crash left while the links were made.
+        return BackupRoom.bytes(in: newestPath, where: BackupFiles.isTree)
+    }
+
+    /// Prepares `attemptPath`: it stays as an interrupted run left it, or begins as the cluster's
+    /// newest backup.
+    func begin(cluster: Identifier, in room: BackupRoom) throws {
+        guard SmallFile.exists("\(path)/\(BackupFiles.lock)") else {
+            throw CommandFailure(.local, "\(path) vanished during the backup. Is its disk mounted?")
+        }
+        let place = attemptPath
+        if BackupMarker(in: place)?.clusterID == cluster { return }
         try SmallFile.createDirectory(place)
+        // The first backup of a directory or a series goes on with what was copied, too.
+        guard let source = newestPath else { return }
+        guard all.last?.marker.clusterID == cluster else {
+            for name in try SmallFile.names(in: place)
+            where BackupFiles.isOwn(name) && !name.hasSuffix(FileName.fetchedSuffix) {
+                try Links.remove("\(place)/\(name)")
+            }
+            return
+        }
+        // A crash may have left some of the links.
         try BackupFiles.removeOwn(in: place)
-        let source = "\(path)/\(newest.name)"
         // The marker last: without it an attempt counts for nothing.
         let names = try SmallFile.names(in: source).filter {
             BackupFiles.isOwn($0) && $0 != BackupFiles.lock && $0 != BackupMarker.name
         }
         for name in names + [BackupMarker.name] {
             let (old, new) = ("\(source)/\(name)", "\(place)/\(name)")
-            // Files of the tree grow in place.
-            if name.hasPrefix(FileName.treeHead + ".") {
-                try Links.copy(old, to: new)
-            } else {
-                do throws(SystemError) {
-                    try Links.link(old, as: new)
-                } catch {
-                    // A file system without links, or a file with as many as there may be.
-                    try Links.copy(old, to: new)
-                }
+            // Files of the tree grow in place. Others are copied where the file system refuses a link.
+            let grows = name.hasPrefix(FileName.treeHead + ".")
+            if !grows, (try? Links.link(old, as: new)) != nil { continue }
+            guard room.shortfall(for: PathStatus(old)?.allocatedBytes ?? 0) == 0 else {
+                throw SystemError(call: "copy \(old)", code: DiskError.noSpace)
             }
+            try Links.copy(old, to: new)
         }
-        return place
+    }
+
+    /// Frees the room of an attempt, unless it is the only complete backup here.
+    func discardAttempt() {
+        if all.isEmpty, BackupMarker(in: attemptPath) != nil { return }
+        try? BackupFiles.remove(attemptPath)
     }
 
     /// Gives what was made its date. It is the newest from now on.
@@ -192,8 +224,8 @@ struct Generations: ~Copyable {
             throw CommandFailure(.local, "\(path)/\(name) is not readable")
         }
         let made = Generation(name: name, marker: marker)
-        // The newest alone has the tree, which covers the older ones.
-        for older in all {
+        // The newest of a series alone has the tree, which covers the older ones.
+        for older in all where older.marker.clusterID == marker.clusterID {
             let place = "\(path)/\(older.name)"
             for name in try SmallFile.names(in: place) where BackupFiles.isTree(name) {
                 try Links.remove("\(place)/\(name)")
@@ -203,24 +235,34 @@ struct Generations: ~Copyable {
         return made
     }
 
-    /// Removes what need not stay; how many went.
-    mutating func prune(_ keeping: Keeping, now: Timestamp) throws(SystemError) -> Int {
-        let superfluous = keeping.expired(all, now: now)
+    /// Removes these backups, and returns how many went.
+    mutating func remove(_ expired: [Generation]) throws(SystemError) -> Int {
         // A backup that has lost its marker goes with its neighbours, or it would keep erased events.
-        let oldestKept = all.filter { !superfluous.contains($0) }.map(\.name).min() ?? ""
+        let clusters = Set(expired.map(\.marker.clusterID))
+        let kept = all.filter { !expired.contains($0) }
+        let oldestKept = kept.filter { clusters.contains($0.marker.clusterID) }.map(\.name).min()
         let broken = try SmallFile.names(in: path).filter { name in
-            !superfluous.isEmpty && Self.isDated(name) && name < oldestKept
-                && !all.contains { $0.name == name }
-                && SmallFile.exists("\(path)/\(name)/\(FileName.manifest(0))")
+            guard !expired.isEmpty, Self.isDated(name), name < oldestKept ?? kept.last?.name ?? "",
+                !all.contains(where: { $0.name == name }),
+                SmallFile.exists("\(path)/\(name)/\(FileName.manifest(0))")
+            else { return false }
+            return Manifest(backup: "\(path)/\(name)").map { clusters.contains($0.clusterID) }
+                ?? true
         }
-        for name in superfluous.map(\.name) + broken {
+        for name in expired.map(\.name) + broken {
             let place = "\(path)/\(name)"
-            // Half of a backup must not pass for one.
-            try Links.rename(place, to: place + Self.removed)
+            // Half of a backup must not pass for one. A full disk may refuse even the new name.
+            do throws(SystemError) {
+                try Links.rename(place, to: place + Self.removed)
+            } catch {
+                guard BackupRoom.isOutOfSpace(error) else { throw error }
+                try BackupFiles.remove(place)
+                continue
+            }
             try BackupFiles.remove(place + Self.removed)
         }
-        all.removeAll { superfluous.contains($0) }
-        return superfluous.count + broken.count
+        all = kept
+        return expired.count + broken.count
     }
 
     /// Older generations that have the same file under this name as the unfinished one.

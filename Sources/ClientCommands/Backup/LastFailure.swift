@@ -18,10 +18,11 @@ struct LastFailure {
     init?(in directory: String) {
         let path = "\(directory)/\(Self.name)"
         guard SmallFile.exists(path) else { return nil }
-        guard let bytes = try? SmallFile.read(path, limit: 64 * Self.reasonLimit),
-            let json = try? JSONAnswer(bytes)
-        else {
-            (time, reason) = ("an unknown time", "\(path) is not readable")
+        let bytes = try? SmallFile.read(path, limit: 64 * Self.reasonLimit)
+        guard let bytes, let json = try? JSONAnswer(bytes) else {
+            time = "an unknown time"
+            reason =
+                bytes == [] ? "the disk had no room even for the reason" : "\(path) is not readable"
             return
         }
         time = json.text("time", json.document.root)
@@ -38,7 +39,15 @@ struct LastFailure {
         object.member("time", RFC3339.text(Timestamp.now), to: &bytes)
         object.member("reason", String(reason.prefix(reasonLimit)), to: &bytes)
         object.close(to: &bytes)
-        try DirectoryDisk(path: directory).replace(name, with: bytes + [0x0A])
+        let disk = try DirectoryDisk(path: directory)
+        do throws(DiskError) {
+            try disk.replace(name, with: bytes + [0x0A])
+        } catch {
+            guard error.code == DiskError.noSpace else { throw error }
+            // An empty file needs no block.
+            try? disk.remove(name + FileName.newSuffix)
+            try disk.replace(name, with: [])
+        }
     }
 
     static func clear(in directory: String) throws(SystemError) {

@@ -108,7 +108,7 @@ package struct OpenedBackup {
             else { return }
             throw CommandFailure(.refused, "\(path(of: finding.file)) is damaged \(finding.reason)")
         }
-        guard !matchesDigest(unreadable) else {
+        guard !unreadable.segment.matches(unreadable.file, on: directory.disk) else {
             throw CommandFailure(
                 .refused, "\(path(of: unreadable.file)) is damaged \(unreadable.reason)")
         }
@@ -193,15 +193,4 @@ package struct OpenedBackup {
 
     /// A file of the backup, for messages.
     private func path(of file: String) -> String { "\(name)/\(directory.prefix)\(file)" }
-
-    private func matchesDigest(_ unreadable: EventHashes.Unreadable) -> Bool {
-        let limit = unreadable.segment.byteCount
-        guard let bytes = try? directory.disk.contents(of: unreadable.file, limit: limit) else {
-            return false
-        }
-        let hash = SHA256()
-        var hasher = ChunkHasher(hash)
-        hasher.update(bytes.span, in: 0..<bytes.count)
-        return hasher.finish().root(hash) == unreadable.segment.digest
-    }
 }

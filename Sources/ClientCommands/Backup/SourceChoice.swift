@@ -61,14 +61,27 @@ struct SourceChoice {
         changesWithoutProgress = 0
     }
 
+    /// Throws unless another attempt may succeed.
+    mutating func failed(_ node: BackupSource.Node, _ failure: BackupSource.Failure)
+        throws(CommandFailure)
+    {
+        switch failure {
+        case .failed(let reason): throw reason
+        case .lost(let reason): try lost(node, reason)
+        case .absent: changed(node)
+        }
+    }
+
     /// The node has other files than its manifest named.
-    mutating func changed(_ node: BackupSource.Node) {
+    private mutating func changed(_ node: BackupSource.Node) {
         failures[node.id, default: 0] += 1
         changesWithoutProgress += 1
     }
 
     /// The node, or the way to it, has failed. Throws `reason` when nothing has come for too long.
-    mutating func lost(_ node: BackupSource.Node, _ reason: CommandFailure) throws(CommandFailure) {
+    private mutating func lost(_ node: BackupSource.Node, _ reason: CommandFailure)
+        throws(CommandFailure)
+    {
         failures[node.id, default: 0] += 1
         quick = nil
         // Each node gets its chance, however long the others took to fail.

@@ -40,10 +40,10 @@ package enum FileName {
     package static let spare = "spare.segment"
     static let segmentSuffix = ".segment"
     /// Of a file that is being written beside the one whose place it takes.
-    static let newSuffix = ".new"
+    package static let newSuffix = ".new"
 
     /// Of a file of a peer's archive that is not yet this node's.
-    static let fetchedSuffix = ".fetched"
+    package static let fetchedSuffix = ".fetched"
     /// Of one that is whole.
     static let verifiedSuffix = ".verified"
 

@@ -1,0 +1,97 @@
+import Bytes
+import Linux
+import Records
+import SegmentLog
+
+// Invariants:
+// - the newest backup is never removed, and no other one unless the newest was just verified
+// - backups of an unrelated store are neither counted nor removed
+// - nothing is removed for room unless that makes enough room
+
+/// Chooses the dated backups that go: after a good run, or before it if room is short.
+struct BackupPruning {
+    /// Age of the newest backup from which failing runs remove more than `--keep` allows. Until then
+    /// the administrator can free room instead; later, new events matter more than old copies.
+    static let overdueDays: Int = 3
+
+    /// Backups that `--keep` removes once the new one is there, the oldest first.
+    let expired: [Generation]
+    /// The number of backups that are too old by the clock, and stay because it may have jumped.
+    let heldCount: Int
+    /// The number of backups that stay only because they are the last from before a restore.
+    let protectedCount: Int
+    /// The existing backups of this store, also from before restores.
+    let related: [Generation]
+    private let protected: [Generation]
+    private let all: [Generation]
+    private let path: String
+    private let now: Timestamp
+
+    /// `all`: the backups in `path` before the one of `archive` is added.
+    init(
+        _ all: [Generation], in path: String, adding archive: Manifest, to series: BackupSeries,
+        _ keeping: Keeping, now: Timestamp
+    ) {
+        var clusters: Set = [archive.clusterID]
+        for generation in all where !clusters.contains(generation.marker.clusterID) {
+            if Manifest(backup: "\(path)/\(generation.name)")?.origin == archive.origin {
+                clusters.insert(generation.marker.clusterID)
+            }
+        }
+        let related = all.filter { clusters.contains($0.marker.clusterID) }
+        let marker = BackupMarker(of: archive, createdAt: now, series: series)
+        let planned = related + [Generation(name: "", marker: marker)]
+        let protected = series.protected(among: planned, now: now)
+        let old = keeping.expired(planned, now: now)
+        expired = old.filter { !protected.contains($0) }
+        protectedCount = old.count - expired.count
+        heldCount = keeping.superfluous(planned, now: now).count - old.count
+        (self.related, self.protected) = (related, protected)
+        (self.all, self.path, self.now) = (all, path, now)
+    }
+
+    /// The oldest backups whose removal lets `needed` bytes fit. Throws if they must stay.
+    func makingRoom(for needed: UInt64, in room: BackupRoom) throws -> [Generation] {
+        guard let chosen = oldest(freeing: room.shortfall(for: needed)), let newest = related.last
+        else { throw room.failure(needing: needed) }
+        guard try BackupRun.damage(in: "\(path)/\(newest.name)").isEmpty else {
+            throw room.failure(
+                needing: needed,
+                advice: "use a larger disk. Keep the older backups: the newest is damaged")
+        }
+        if chosen.count <= expired.count { return chosen }
+        let fitting = related.reversed().prefix { $0 != chosen.last }.count + 1
+        let limit = now.advanced(byMicroseconds: -Self.overdueDays * 86_400 * 1_000_000)
+        guard LastFailure(in: path) != nil, newest.marker.createdAt < RFC3339.text(limit) else {
+            throw room.failure(
+                needing: needed,
+                advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP). Otherwise a "
+                    + "later run removes the oldest, once the newest is \(Self.overdueDays) days old"
+            )
+        }
+        Warnings.print(
+            "daybook: warning: removing \(Counted.text(chosen.count, "old backup")) for room, "
+                + "because \(path) holds fewer than --keep asks for")
+        return chosen
+    }
+
+    /// nil if all that may go do not free that much. A file is freed with its last link.
+    private func oldest(freeing byteCount: UInt64) -> [Generation]? {
+        let removable = related.dropLast().filter { !protected.contains($0) }
+        let names = Set(removable.map(\.name))
+        var seen = Set<UInt64>()
+        func unseenBytes(_ generation: Generation) -> UInt64 {
+            let place = "\(path)/\(generation.name)"
+            return ((try? SmallFile.names(in: place)) ?? []).filter(BackupFiles.isOwn)
+                .compactMap { PathStatus("\(place)/\($0)") }
+                .reduce(0) { $0 + (seen.insert($1.inode).inserted ? $1.allocatedBytes : 0) }
+        }
+        for generation in all where !names.contains(generation.name) { _ = unseenBytes(generation) }
+        var freed: UInt64 = 0
+        for (index, bytes) in removable.reversed().map(unseenBytes).reversed().enumerated() {
+            freed += bytes
+            if freed >= byteCount { return Array(removable[...index]) }
+        }
+        return nil
+    }
+}
