@@ -1,7 +1,9 @@
 import Bytes
+import Crypto
 import Diagnosis
 import Linux
 import Records
+import SegmentLog
 
 /// Whether the runs into a backup, or into a directory of dated ones, are on time and succeed.
 struct BackupExamination {
@@ -45,7 +47,59 @@ struct BackupExamination {
             lookedAt: [
                 "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and "
                     + depth
-            ], findings: findings)
+            ], findings: findings, warnings: roomWarnings)
+    }
+
+    /// A full disk may not even take the note of a failure.
+    private var roomWarnings: [String] {
+        guard let room = try? DirectoryDisk(path: path, isReadOnly: true).room(), room.total > 0,
+            room.free < BackupRoom.smallFileBytes
+        else { return [] }
+        return ["The disk of \(path) is full, so it has no room for another backup."]
+    }
+
+    /// Whether the server's log continues the newest backup, as the next run will require.
+    func comparison(withServerOf arguments: Arguments) -> DoctorReport {
+        guard let known = Manifest(backup: generations.last.map { "\(path)/\($0.name)" } ?? path)
+        else { return DoctorReport() }
+        let question = "whether the server has the events of \(path)"
+        do {
+            let source = BackupSource(client: try HTTPClient(arguments), patienceSeconds: 0)
+            let cluster = try source.status()
+            guard cluster.clusterID == "\(known.clusterID)" else {
+                return DoctorReport(warnings: [
+                    "The newest backup in \(path) is of another server, or from before a restore."
+                ])
+            }
+            let nodes = try source.nodes(archivedThrough: 0, excluding: [])
+            guard let node = nodes.first(where: { $0.archivedThrough >= known.lastIndex.value })
+            else {
+                // The node that the backup came from may be down, and the others still archiving.
+                let isCertain =
+                    nodes.count == cluster.nodes.count || cluster.commit < known.lastIndex.value
+                return isCertain
+                    ? DoctorReport(findings: [rollback]) : DoctorReport(unseen: [question])
+            }
+            try FetchValidation.require(
+                source.manifest(of: node, SHA256()), continues: known, named: path)
+            return DoctorReport(lookedAt: [question])
+        } catch is HistoryConflict {
+            return DoctorReport(findings: [rollback])
+        } catch {
+            return DoctorReport(unseen: [question])
+        }
+    }
+
+    private var rollback: Finding {
+        Finding(
+            name: "backup-ahead",
+            problem:
+                "The server lacks a part of the log in \(path): its files went back to an earlier copy.",
+            meaning:
+                "Events may be missing, and erased events and revoked tokens may be back. Backups "
+                + "into this directory fail. Stop the server and restore the backup; DIR stands for "
+                + "its data directory. Clients must then post again what they sent after the backup.",
+            command: "daybook restore \(ShellWord.quoted(path)) --data DIR --replace --keep-tokens")
     }
 
     /// Earlier releases wrote a single backup beside dated ones when --keep was left out.

@@ -27,6 +27,9 @@ package enum DoctorCommand {
             diagnosis.add(
                 try DirectoryReport.make(
                     path, cluster: cluster, flags: GatewayVisit.flags(arguments)))
+            if cluster?.serves == true, let backup = BackupExamination(path) {
+                diagnosis.add(backup.comparison(withServerOf: arguments))
+            }
         }
         let text: String =
             StandardStream.output.isTerminal ? diagnosis.terminalText : diagnosis.text
