@@ -31,6 +31,23 @@ struct BackupTests {
         #expect(throws: UsageError.self) { try Keeping(text) }
     }
 
+    @Test func `a marker keeps its series, and one with any byte changed is refused or reads back`()
+        throws
+    {
+        #expect(try generation(10).marker.series == .first)
+        let series = #","series":4294967295,"series_began_at":"2026-12-09T00:00:00Z"}"#
+        let bytes = Array(try generation(10).marker.encoded.dropLast(2)) + Array(series.utf8)
+        #expect(BackupMarker(bytes)?.series.number == .max)
+        for index in bytes.indices {
+            for byte in "09-\"x".utf8 {
+                var changed = bytes
+                changed[index] = byte
+                guard let marker = BackupMarker(changed) else { continue }
+                #expect(marker.series != .first && BackupMarker(marker.encoded) == marker)
+            }
+        }
+    }
+
     @Test func `a backup is named by its time`() throws {
         #expect(try generation(21).name == "2026-12-21T023000Z")
     }

@@ -21,6 +21,8 @@ def back_up(world, form=None):
     directory = source = world.directory / f"{form}-backup-of-{world.cluster.directory.name}"
     flags, files = [], directory
     if form == "dated":
+        # Each restored cluster adds its series to the same directory.
+        directory = source = world.directory / "dated-backups"
         flags, files = ["--keep", 2], directory / "latest"
     elif form == "tar":
         source = directory.with_suffix(".tar")
@@ -59,6 +61,7 @@ def restore_until(world):
 
 def restore_dated(world):
     restore_from_backup(world, world.random.random() < 0.25, back_up(world, "dated"))
+    back_up(world, "dated")
 
 
 def restore_tar(world):

@@ -11,23 +11,11 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from support.fake_clock import faketime_library
+from support.dated_backups import clock_after, dated, night
 from support.harness import BINARY, ROOT, require
 from support.preload import build_library
-from support.wire import CREATE, event, post
 
 UNITS = Path(ROOT, "cluster/systemd")
-
-
-def dated(directory):
-    return sorted(directory.glob("2*Z"))
-
-
-def night(box, directory, keep="14", *flags, **environment):
-    """Posts an event, so that each backup differs, and runs a dated backup."""
-    token = (box.root / "data/admin-token").read_text().strip()
-    assert post(box.port, CREATE, event(os.urandom(8).hex(), token=token)).status == 200
-    return box.run("backup", directory, "--keep", keep, *flags, **environment)
 
 
 @pytest.fixture(scope="class")
@@ -82,8 +70,7 @@ def tar(box):
 
 
 def night_after(box, directory, days):
-    clock = {"LD_PRELOAD": faketime_library(), "FAKETIME": f"{days:+}d", "DONT_FAKE_MONOTONIC": "1"}
-    return night(box, directory, "30d", **clock).expect(0)
+    return night(box, directory, "30d", **clock_after(days)).expect(0)
 
 
 @pytest.mark.usefixtures("running")
@@ -261,13 +248,3 @@ class TestMixedDirectories:
         subprocess.run(["sh", "-ec", finding["command"]], check=True)
         box.run("doctor", mixed, "--to", "none").expect(0)
         night(box, box.root / "mixed-nightly").expect(0, "2 backups kept")
-
-
-def test_after_a_restore_the_old_backups_stay_and_the_message_gives_advice(box):
-    nightly, data = box.root / "before", box.root / "after"
-    with box.serving(box.root / "data"):
-        night(box, nightly).expect(0)
-    box.run("restore", nightly, "--data", data, "--keep-tokens").expect(0)
-    with box.serving(data):
-        night(box, nightly).expect(1, f"{nightly} is a backup of").expect(1, "use a new directory")
-    box.run("verify", nightly).expect(0)
