@@ -55,7 +55,7 @@ package enum BackupCommand {
             let result = try watchdog.run(within: deadline) {
                 try BackupLocation.validate(path, metrics: metrics)
                 isMounted.withLock { $0 = true }
-                let result = try make(path, arguments)
+                let result = try make(path, arguments, recorder)
                 // A run that was reported as failed must not take that back when its disk wakes up.
                 guard !hasFailed.withLock({ $0 }) else { return result }
                 try LastFailure.clear(in: path)
@@ -94,11 +94,13 @@ package enum BackupCommand {
         }
     }
 
-    private static func make(_ path: String, _ arguments: Arguments) throws -> BackupRun.Result {
+    private static func make(_ path: String, _ arguments: Arguments, _ recorder: BackupRecorder)
+        throws -> BackupRun.Result
+    {
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let keeping = try arguments.value("keep").map(Keeping.init)
         let run = BackupRun(
-            source: BackupSource(client: try HTTPClient(arguments), patienceSeconds: wait))
+            source: BackupSource(client: try recorder.connect(), patienceSeconds: wait))
         let command = arguments.value("pipe")
         var result =
             try keeping.map { try run.add(to: path, $0) }

@@ -17,6 +17,7 @@ struct BackupRecorder: Sendable {
     private let arguments: Arguments
     private let trigger: BackupReport.Trigger
     private let destination: String
+    private let known: Locked<HTTPClient.Template?> = .init(nil)
 
     init(_ arguments: Arguments, directory: String) {
         self.arguments = arguments
@@ -39,10 +40,19 @@ struct BackupRecorder: Sendable {
         Printable.text(text).cut(toBytes: BackupReport.textBytes)
     }
 
+    /// Makes the backup's client. The record reuses its token, which may have come from a pipe.
+    func connect() throws -> HTTPClient {
+        let client = try HTTPClient(arguments)
+        let template = client.template
+        known.withLock { $0 = template }
+        return client
+    }
+
     /// Makes one attempt, on a connection of its own. A good backup that is not recorded gets a warning.
     func record(_ outcome: Outcome) {
         do {
-            let client = try HTTPClient(arguments)
+            let template = try known.withLock { $0 } ?? connect().template
+            let client = try HTTPClient(template, cancellation: Wakeup())
             let head = try client.send(request(outcome), idleNanoseconds: Self.waitNanoseconds)
             // Older gateways, and clusters whose upgrade is unfinished, keep no record.
             guard head.status != 200, head.status != 404 else { return }

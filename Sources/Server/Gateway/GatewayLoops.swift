@@ -41,7 +41,7 @@ final class GatewayLoops: Sendable {
     let recordsBackupsSince: Locked<Timestamp?> = .init(nil)
     let hasBackupTimer: Bool =
         SmallFile.exists("/run/systemd/system")
-        && SmallFile.exists("/usr/lib/systemd/system/daybook-backup.timer")
+        && SmallFile.exists("/lib/systemd/system/daybook-backup.timer")
     /// The numbers of the messages that a mute holds, by the place of the loop that holds them.
     let heldMail: Locked<[Int: Set<UInt64>]> = Locked([:])
     /// Any loop may see sign-in fail, and all report it.
