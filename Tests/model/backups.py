@@ -28,16 +28,25 @@ def back_up(world, form=None):
         source = directory.with_suffix(".tar")
         flags = ["--pipe", f"cat > {shlex.quote(str(source))}"]
     retention.compare_log(world)
-    end = None
+    end, later = 0, None
     # If a compaction or an erasure's removal record came in between, the model cannot tell what was copied.
-    while end != world.model.end:
+    while later != ["backups/finish"]:
         end = world.model.end
-        world.command("backup", directory, *flags)
+        done = world.command("backup", directory, *flags)
         retention.compare_log(world)
+        later = [entry.row.get("action") for entry in world.model.log[end:]]
+        is_told = "backups/finish" in later or "may be missing" in str(done.stderr)
+        expect(is_told, True, "a backup is not on record", "truthful")
+    last = world.status()["backups"]["destinations"][0]
+    told = (last["directory"], last["last_sequence"], last["verified"], last["uploaded"])
+    wanted = (str(directory), max(end - 1, 0), form != "plain", form == "tar")
+    expect(told, wanted, "the status misreports a backup", "truthful")
     world.record.checked.add("provable")
     key = ("--key", proofs.public_key(world)) if (files / "checkpoint").exists() else ()
     world.cluster.succeed("verify", directory, *key, invariant="provable")
     world.backups[source] = copy.deepcopy(world.model)
+    # The record of the backup follows it.
+    del world.backups[source].log[end:]
     erasure.check_files(world, [files.resolve()])
     for violation in expiry.leftovers(world, [files.resolve()]):
         world.report(violation)
@@ -122,6 +131,7 @@ def restore(world, source, model, until, topology=None):
         expect_status(world.request(old_admin, "GET", "/v1/self"), 401)
         world.create_credentials()
     log_names.check_restored(world, old_admin)
+    expect(world.status()["backups"]["destinations"], [], "a restored log claims a backup", "truthful")
     world.sync()
     check_erased(world)
     retention.await_erasures(world)

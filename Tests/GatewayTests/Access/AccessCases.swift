@@ -293,6 +293,9 @@ enum AccessCases {
         AccessCase(route: "POST /v1/cluster/settings", body: "{\"record_reads\":true}"),
         AccessCase(route: "POST /v1/cluster/transfer", body: "{\"node\":2}"),
         AccessCase(route: "POST /v1/cluster/seal"),
+        AccessCase(
+            route: "POST /v1/cluster/backups", body: #"{"destination":"a:/b","sequence":1}"#),
+        AccessCase(route: "POST /v1/cluster/backups/retire", body: #"{"destination":"a:/b"}"#),
         AccessCase(route: "GET /v1/cluster/members"),
         AccessCase(route: "POST /v1/cluster/members", body: "{\"node\":4,\"address\":\"a:1\"}"),
         AccessCase(

@@ -115,6 +115,9 @@ class TestEveryChange:
         walk("PUT /api/v1/alerts/update", {"rules": second}, "", rules=([first], [second]))
         walk("POST /v1/cluster/settings", {"record_reads": False}, "")
         assert walk.record["details"] == {"record_reads": False, "changes": {}}
+        walk("POST /v1/cluster/settings", {"watch_backups": False}, "", watch_backups=(True, False))
+        walk("POST /v1/cluster/backups", {"destination": "db1:/backup", "sequence": 1}, "")
+        walk("POST /v1/cluster/backups/retire", {"destination": "db1:/backup"}, "")
         setting = {"policy": "latest", "every_seconds": 86400, "confirm": True}
         walk("POST /v1/retention", setting, "", policy=(None, "latest"))
         walk("DELETE /v1/retention", None, "", interval_seconds=(86400, None))

@@ -198,6 +198,14 @@ def monitor_that_cannot_work(site):
     site.message(beats + 1, "pulse")
 
 
+def failed_backup(site):
+    backup = ("backup", site.cluster.directory / "backup", "--pipe")
+    site.cluster.run(*backup, "false", code=4)
+    assert site.message(1).startswith("Daybook: The backup to ")
+    site.cluster.run(*backup, "cat >/dev/null")
+    assert site.message(2).startswith("Daybook, resolved: The backup to ")
+
+
 SMALL_DISKS = {"kind": SmallDiskCluster, "small": (1, 2, 3), "disk_bytes": 64 * MIB}
 SCENARIOS = {
     dead_follower: {},
@@ -208,6 +216,7 @@ SCENARIOS = {
     damage_without_a_good_copy: {},
     rolling_restart: {},
     failing_target: {"serve": True},
+    failed_backup: {"serve": True},
     monitor_that_cannot_work: {"nodes": 1},
 }
 

@@ -116,4 +116,4 @@ class TestCommands:
     def test_doctor_begins_with_its_verdict_on_a_terminal(self, box):
         output = run_on_terminal(box, "doctor").output
         assert output.startswith("Found ")
-        assert "no backup was ever made" in " ".join(output.split())
+        assert "no backup is on record" in " ".join(output.split())

@@ -68,13 +68,14 @@ def set_rules(server):
 class TestWarnings:
     def test_doctor_warns_of_events_without_any_backup_and_ends_with_0(self, server, scratch):
         server.append([event("first", application="planox2")])
+        until(lambda: server.status()["backups"]["advice"], 60, "the status has the event")
         text = server.run("doctor").stdout
-        assert "no backup was ever made" in text
+        assert "no backup is on record" in text
         assert "All is well" not in text
         server.run("backup", scratch / "backup")
         text = server.run("doctor").stdout
         assert text.startswith("All is well")
-        assert "backups: not checked" in text
+        assert "last backup: " in text
 
     def test_doctor_warns_of_mail_rules_without_a_mail_server_and_ends_with_0(self, server):
         set_rules(server)

@@ -1,13 +1,11 @@
 """Tasks in which the console once misled an administrator who did them for the first time."""
 
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 from playwright.sync_api import expect
 from support.console_browser import download, look_for
 from support.console_visit import PASSWORD, press, row_with
-from support.harness import ROOT
 from support.wire import event, json_lines
 
 MARCH = {"application": "planox2", "script_name": "Imported", "start_time": "2020-03-05T10:00:00Z"}
@@ -281,15 +279,6 @@ def test_a_script_is_muted_on_its_page_in_every_monitor(visit):
         press(page, "Unmute")
         expect(page.locator("#alerts")).not_to_contain_text("is muted")
         assert [muted(name) for name in names] == [["Other"], []]
-
-
-def test_status_has_the_manuals_commands_for_backups(visit):
-    manual = " ".join(Path(ROOT, "docs/guides/backup.md").read_text().replace("\\\n", "").split())
-    with visit.page(visit.server.admin_token, "#/cluster") as page:
-        page.get_by_text("Turn on nightly backups").click()
-        visit.look_twice(page, "status-backups")
-        commands = "\n".join(page.locator("#backups pre").all_inner_texts()).splitlines()
-    assert len(commands) == 4 and all(command.removeprefix("sudo ") in manual for command in commands)
 
 
 @pytest.mark.parametrize(("every", "late"), [("1m", "5 minutes"), ("3h", "15 minutes"), ("7d", "2 hours")])

@@ -26,3 +26,18 @@ def test_recipients_are_chosen_on_the_status_page(visit, server):
         press(page, "Save")
         expect(section).to_contain_text("turned off")
     assert server.run("settings", "notify").stdout == "notify=none\n"
+
+
+def test_backups_appear_on_the_pages_status_and_changes(visit, server, scratch):
+    server.run("backup", scratch / "nightly", "--keep", "2")
+    server.call("POST", "/v1/cluster/backups", {"destination": "nas:/<b>x", "reason": "No space left"})
+    with visit.page(server.admin_token, "#/cluster") as page:
+        failed, good = (page.locator("#backups li").nth(place) for place in (0, 1))
+        expect(failed).to_contain_text("nas:/<b>x")
+        expect(good).to_contain_text(", verified.")
+        expect(page.locator("[data-finding=backup-failed]")).to_contain_text("No space left")
+        visit.look_twice(page, "status-backups")
+    with visit.page(server.admin_token, "#/changes") as page:
+        for text in ("Finished a backup", "A backup failed", "nas:/<b>x"):
+            expect(page.locator("main")).to_contain_text(text)
+        visit.look(page, "changes-backups")

@@ -116,6 +116,9 @@ class Sweep:
             wanted.append("address")
         elif operation.path == "/v1/cluster/settings":
             wanted.append("record_reads")
+        elif "/v1/cluster/backups" in operation.path:
+            values["destination"] = "db1:/backup"
+            wanted.append("sequence")
         elif "/targets" in operation.path:
             values |= {"kind": "json", "secret": f"http://{self.address}"}
         elif "/v1/monitor" in operation.path and "cron" in operation.schemas:
