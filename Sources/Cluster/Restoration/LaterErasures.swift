@@ -56,14 +56,14 @@ package struct LaterErasures {
         clusters.insert(newer.manifest.clusterID)
         guard newer.ledger.origin == base.ledger.origin else { return true }
         let end = sharedEnd(with: newer.manifest)
-        for row in newer.ledger.retention.erased
-        where events[row.mark] == nil && !base.ledger.retention.isClosed(row.mark) {
-            var found = MarkedEvents()
+        for row in newer.ledger.retention.erased where !base.ledger.retention.isClosed(row.mark) {
+            if events[row.mark] == nil { rows.append(row) }
+            var found = events[row.mark] ?? MarkedEvents()
+            // A restored cluster may know only a part of the records.
             if RecordErasure.isMark(row.mark) {
-                found.sequences = row.sequences.filter { $0 < end }
+                found.sequences = Set(found.sequences + row.sequences.filter { $0 < end }).sorted()
             }
             events[row.mark] = found
-            rows.append(row)
         }
         return true
     }
