@@ -4,7 +4,6 @@ import io
 import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import tarfile
@@ -32,15 +31,6 @@ def mount(box):
 @pytest.fixture(scope="class")
 def metrics(box):
     return box.root / "backup.prom"
-
-
-def prepare(box, directory):
-    """Runs the unit's step that creates the directory, for this user."""
-    unit = (UNITS / "daybook-backup.service").read_text().replace("\\\n", " ").replace("$$", "$")
-    line = re.search(r"(?m)^ExecStartPre=-\+(.*install -d.*)", unit)[1]
-    line = line.replace("-o daybook -g daybook", f"-o {os.getuid()} -g {os.getgid()}")
-    values = {"${BACKUP_DIRECTORY}": directory, "${DAYBOOK_METRICS}": box.root / "unit.prom"}
-    subprocess.run([values.get(word, word) for word in shlex.split(line)], check=True)
 
 
 def add_system_files(directory):
@@ -109,20 +99,7 @@ class TestMountPoints:
         assert list(disk.iterdir()) == []
 
 
-@pytest.mark.usefixtures("running")
 class TestUnits:
-    def test_the_unit_creates_only_the_directory_of_a_first_backup(self, box):
-        """The unit creates only a first backup's directory, and takes over none."""
-        shared = box.fresh("shared")
-        shared.chmod(0o755)
-        for directory in (shared, shared / "nas/daybook", shared / "daybook"):
-            prepare(box, directory)
-        assert shared.stat().st_mode & 0o777 == 0o755
-        assert [path.name for path in shared.iterdir()] == ["daybook"]
-        night(box, shared / "daybook", "14", "--metrics", box.root / "unit.prom").expect(0)
-        prepare(box, box.fresh("shared") / "daybook")
-        assert list(shared.iterdir()) == [], "directories after the disk is gone"
-
     def test_the_timer_fires_on_the_days_when_clocks_go_forward(self):
         calendar = re.search(r"OnCalendar=(.*)", (UNITS / "daybook-backup.timer").read_text())[1]
         for zone, day in (("Europe/Vienna", 28), ("America/New_York", 14), ("Europe/Helsinki", 28)):

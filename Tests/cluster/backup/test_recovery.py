@@ -1,10 +1,11 @@
-"""docs/guides/recovery.md, command by command: three hosts, real rclone, and MinIO with Object Lock."""
+"""The recovery in docs/reference/backups.md: three hosts, real rclone, and MinIO with Object Lock."""
 
 import contextlib
 import datetime
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from types import SimpleNamespace
@@ -68,7 +69,12 @@ def story():
 
 
 def step(words):
-    return guide(words, "recovery")
+    return guide(words, "docs/reference/backups.md")
+
+
+def set_up_upload(site):
+    site.run(f"ssh root@db3.example.com {shlex.quote(guide('DAYBOOK_PIPE', 'backup'))}")
+    site.run("ssh root@db3.example.com 'cat /etc/daybook/rclone.conf' > rclone.conf")
 
 
 def client(host, token="setup/admin-token"):
@@ -109,9 +115,9 @@ class TestRecoveryGuide:
         append(site, "db1.example.com", [f"monday-{number}" for number in range(300)])
         until_done(site, step("-o log.vkey"))
         until_done(site, step("-o log.vkey").replace("log.vkey", "note").replace("/vkey", "/checkpoint"))
-        site.run(guide("scp backup-token", "backup"))
+        site.run(step("scp backup-token"))
         site.run(step("COMPLIANCE"))
-        site.run(step("DAYBOOK_PIPE"))
+        set_up_upload(site)
         append(site, "db2.example.com", [f"tuesday-{number}" for number in range(300)])
         story.expected = rows(site, "db3.example.com")
         first = site.run(f"{RCLONE} lsf {BUCKET}").strip()
@@ -158,8 +164,8 @@ class TestRecoveryGuide:
         )
 
     def test_the_new_cluster_is_backed_up_to_the_same_bucket(self, site):
-        site.run(guide("scp backup-token", "backup"))
+        site.run(step("scp backup-token"))
         known = set(site.run(f"{RCLONE} lsf {BUCKET}").split())
-        site.run(step("DAYBOOK_PIPE"))
+        set_up_upload(site)
         (new,) = set(site.run(f"{RCLONE} lsf {BUCKET}").split()) - known
         site.run(f"{RCLONE} copyto {BUCKET}/{new} new.tar; daybook verify new.tar")

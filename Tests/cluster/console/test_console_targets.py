@@ -46,7 +46,9 @@ def close_test(page, text):
 def test_a_missed_run_reaches_ntfy_from_a_new_server(browsing, start_cluster, ntfy):
     visit = Visit(browsing, start_cluster(serve=True, flags=ALLOW_LOOPBACK))
     with visit.page(visit.server.admin_token, "#/monitors") as page:
-        press(fill_target(page, ntfy.url("phone")), "Add")
+        dialog = fill_target(page, ntfy.url("phone"))
+        expect(dialog).to_contain_text("Save the server's file genesis.target-key")
+        press(dialog, "Add")
         close_test(page, ACCEPTED)
         assert len(ntfy.messages("phone")) == 1, "the test message"
 

@@ -237,16 +237,18 @@ def test_the_commands_for_proofs(terminal, server):
 
 
 def test_the_commands_for_backup(terminal, server):
+    page = "docs/reference/backups.md"
+
     def local(words: str, page: str) -> str:
         return replaced(guide(words, page), {"/backup/daybook": "backup"})
 
     terminal.run(guide("/tlog/vkey", "proofs"))
-    terminal.run(local("daybook verify", "backup"))
+    terminal.run(local("daybook verify /backup", page))
     # `--strict` needs a backup whose checkpoint covers the last event.
     check = local("verify /backup/daybook", "proofs").partition("\n")[0].removeprefix("$ ")
-    terminal.run_until_done(local("daybook verify", "backup") + check)
+    terminal.run_until_done(local("daybook verify /backup", page) + check)
     port = allocate(1)
-    restore = replaced(local("daybook serve", "backup"), {":7500": f":{port}"})
+    restore = replaced(local("daybook serve", page), {":7500": f":{port}"})
     with terminal.serving(restore, port):
         terminal.run(
             f"daybook replay --to http://127.0.0.1:{port} --token-file restored/admin-token", EVENTS[0]

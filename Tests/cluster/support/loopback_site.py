@@ -94,7 +94,9 @@ class Site:
     def settings(self, address: str, name: str) -> dict[str, str]:
         text = (self.host(address) / f"etc/daybook/{name}.conf").read_text()
         for directory in DIRECTORIES:
-            text = text.replace(directory, f"{self.host(address)}{directory}")
+            # A file that was written through `ssh` has the host's paths already.
+            local = f"{self.host(address)}{directory}"
+            text = text.replace(local, directory).replace(directory, local)
         return dict(line.split("=", 1) for line in text.splitlines() if line and line[0] != "#")
 
     def start_servers(self, address: str) -> None:

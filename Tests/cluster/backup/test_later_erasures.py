@@ -1,0 +1,106 @@
+"""Restoring an older dated backup, and the erasures of the newer ones."""
+
+import json
+import pty
+import shutil
+
+import pytest
+from support.harness import until
+from support.program import daybook
+from support.wire import CREATE, event, post
+
+ERASE = "audit_events_fmp/erase"
+
+
+def record(box, name, **fields):
+    token = (box.root / "data/admin-token").read_text().strip()
+    return post(box.port, CREATE + "?strict=true", event(name, token=token, **fields)).status
+
+
+def rows(box):
+    output = box.run("replay", "--resource", "all").expect(0).stdout
+    return [json.loads(line) for line in output.splitlines()]
+
+
+def back_up(box):
+    box.run("backup", box.root / "nightly", "--keep", "14").expect(0)
+    return (box.root / "nightly/latest").resolve()
+
+
+@pytest.fixture(scope="class")
+def older(box):
+    """A backup with two revisions of a held event. The next one has erased it, and a later event."""
+    with box.serving(box.root / "data"):
+        assert record(box, "kept") == 200
+        for word in ("first", "second"):
+            assert record(box, "lovelace-1", script_name=f"lovelace {word}") == 200
+        box.run("export", "--search", "lovelace", "--out", "export.csv").expect(0)
+        box.run("hold", "add", "lovelace-1", "--reason", "case").expect(0)
+        path = back_up(box)
+        assert record(box, "lovelace-2") == 200
+        box.run("hold", "remove", "lovelace-1").expect(0)
+        box.run("erase", "--search", "lovelace", "--at-most", "9", "--reason", "asked", "--wait").expect(0)
+        back_up(box)
+        (box.root / "erasures").write_text(str([row.get("action") for row in rows(box)].count(ERASE)))
+    return path
+
+
+def restore(box, source, *flags, **options):
+    data = box.fresh("data")
+    done = daybook("restore", source, "--data", data, "--replace", "--keep-tokens", *flags, **options)
+    return " ".join(done.output.split())
+
+
+def is_stored(box, text):
+    try:
+        return any(text in file.read_bytes() for file in (box.root / "data/node").iterdir())
+    except FileNotFoundError:
+        return True
+
+
+class TestLaterErasures:
+    def test_without_the_flag_they_are_only_named(self, box, older):
+        assert "Newer backups" not in restore(box, older.parent)
+        said = restore(box, older)
+        assert f"Newer backups have {(box.root / 'erasures').read_text()} erasures" in said and "--apply-erasures" in said, said
+        with box.serving(box.root / "data"):
+            assert "lovelace second" in str(rows(box))
+
+    @pytest.mark.parametrize("answer", [b"y\n", b"n\n"])
+    def test_a_terminal_is_asked(self, box, older, answer):
+        keyboard, terminal = pty.openpty()
+        with open(keyboard, "wb", buffering=0) as typed, open(terminal, "rb") as stdin:
+            typed.write(answer)
+            said = restore(box, older, stdin=stdin)
+        assert "[y/n]" in said and ("erased here too" in said) == (answer == b"y\n")
+
+    def test_an_unreadable_newer_backup_is_named(self, box, older):
+        copy = box.fresh("copy")
+        shutil.copytree(older.parent, copy, symlinks=True, dirs_exist_ok=True)
+        for file in (copy / "latest").iterdir():
+            if file.name != "backup":
+                file.unlink()
+        assert "which cannot be read" in restore(box, copy / older.name, "--apply-erasures")
+
+    @pytest.mark.parametrize("flags", [("--until", "2"), ()], ids=["cut", "whole"])
+    def test_applied_erasures_hide_close_and_remove_the_events(self, box, older, flags):
+        """The second restore also meets the backup of the first, which lacks the export's record."""
+        restore(box, older, "--apply-erasures", *flags)
+        with box.serving(box.root / "data"):
+            found = rows(box)
+            assert "lovelace" not in str(found) and "kept" in [row.get("unique_id") for row in found]
+            actions = [row.get("action") for row in found]
+            assert actions[actions.index("cluster-restored") + 1 :][:3] == [ERASE] * 3
+            for name in ("lovelace-1", "lovelace-2", "new"):
+                record(box, name)
+            assert [row["unique_id"] for row in rows(box) if row.get("script_name")] == ["kept", "new"]
+            until(lambda: "audit_events_fmp/remove" in str(rows(box)), 120, "the removal is recorded", 0.2)
+            until(lambda: not is_stored(box, b"lovelace"), 120, "the bytes are gone", 0.2)
+            box.run("verify", back_up(box)).expect(0)
+        box.run("verify", box.root / "data").expect(0)
+
+
+def test_only_the_first_target_reminds_of_the_key(server):
+    secret = "https://hooks.example.com/one\n"
+    said = [server.run("target", "create", name, "--kind", "json", input=secret).stdout for name in "ab"]
+    assert ["genesis.target-key" in text for text in said] == [True, False]
