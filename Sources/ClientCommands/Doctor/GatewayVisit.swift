@@ -355,7 +355,9 @@ struct GatewayVisit {
                             + "expires on \(time.prefix(10)) (UTC). If it is still needed, replace "
                             + "it with `daybook token create`.")
                 }
-                if answer.text("kind", row) == "admin" { survey.administrators += 1 }
+                // The backup's token cannot stand in for a lost one.
+                let onlyBacksUp = answer.texts("permissions", row) == ["cluster/backup"]
+                if answer.text("kind", row) == "admin", !onlyBacksUp { survey.administrators += 1 }
             }
         }
         return survey

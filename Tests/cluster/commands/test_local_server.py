@@ -63,6 +63,12 @@ def test_commands_and_logins_follow_a_new_certificate_and_a_new_port(host):
         host.run("token", "list", "--as", "here")
 
 
+def test_the_backups_token_is_no_spare_for_the_administrators(host):
+    with host.serving():
+        host.run("token", "create", "--kind", "admin", "--permission", "cluster/backup")
+        assert "only one administrator token" in host.run("doctor", code=1).stdout
+
+
 def test_a_named_address_wins_and_gets_the_usual_checks(host):
     with host.serving():
         assert not host.is_found(DAYBOOK_TO=f"http://127.0.0.1:{host.port + 1}")
