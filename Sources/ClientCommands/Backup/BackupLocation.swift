@@ -49,7 +49,7 @@ package enum BackupLocation {
     private static func isUnderMount(_ path: String, _ metrics: BackupMetrics) -> Bool {
         guard let last = metrics.previousSuccess, last <= Timestamp.now.microseconds / 1_000_000,
             let status = PathStatus(path), status.modifiedSeconds < last,
-            ["/", "/var"].contains(where: { PathStatus($0)?.device == status.device })
+            ["/", metrics.file].contains(where: { PathStatus($0)?.device == status.device })
         else { return false }
         let newest = Generations.list(path).last?.marker ?? BackupMarker(in: path)
         return newest?.createdSeconds ?? 0 < last

@@ -6,7 +6,7 @@ import SegmentLog
 // Invariants:
 // - the newest backup is never removed, and no other one unless the newest was just verified
 // - backups of an unrelated store are neither counted nor removed
-// - nothing is removed for room unless that makes enough room
+// - nothing is removed for room unless that frees the whole estimated need
 
 /// Chooses the dated backups that go: after a good run, or before it if room is short.
 struct BackupPruning {

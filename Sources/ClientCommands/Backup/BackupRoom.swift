@@ -67,12 +67,23 @@ struct BackupRoom {
         throw failure(needing: needed, advice: "delete snapshots that hold removed backups")
     }
 
-    /// Bytes that the backup in `base` needs to catch up with `archive`.
-    func estimate(_ archive: Manifest, base: String?) -> UInt64 {
+    /// Bytes that the backup in `base` needs to catch up with `archive`. An attempt is worthwhile if
+    /// `low` fits. Removals and advice go by `high`, so that they are not in vain.
+    func estimate(_ archive: Manifest, base: String?) -> (low: UInt64, high: UInt64) {
         let known = base.flatMap { Manifest(backup: $0) }
         let missing = archive.segments.filter { known?.names($0) != true }
             .map { Double($0.byteCount) }
-        // Either side may not be compressed yet, so the better ratio counts.
+        let plain = missing.reduce(0, +)
+        let events = Double(archive.nextSequence.value) - Double(known?.nextSequence.value ?? 0)
+        let fixed = Self.smallFileBytes + Self.bytes(in: base) { $0.hasSuffix(".state") }
+        func need(compressedBy ratio: Double) -> UInt64 {
+            // One segment at a time is there uncompressed.
+            let segments = min(plain, plain * ratio + (missing.max() ?? 0))
+            // Expired events take room neither in the segments nor in the tree.
+            let tree = min(max(events, 0) * Self.treeBytesPerEvent, segments)
+            return UInt64(min(max(segments + tree, 0), Double(Self.byteLimit))) + fixed
+        }
+        // A node's figures can be stale, and the backup's events can be unlike the new ones.
         var ratios = nodes.compactMap { node in
             node.space.map { Double($0.segmentBytes) / Double(max(node.logBytes, 1)) }
         }
@@ -80,14 +91,7 @@ struct BackupRoom {
             let stored = Self.bytes(in: base) { FileName.segment(named: $0) != nil }
             ratios.append(Double(stored) / known.segments.reduce(1) { $0 + Double($1.byteCount) })
         }
-        let plain = missing.reduce(0, +)
-        // One segment at a time is there uncompressed.
-        let segments = min(plain, plain * (ratios.min() ?? 1) + (missing.max() ?? 0))
-        let events = Double(archive.nextSequence.value) - Double(known?.nextSequence.value ?? 0)
-        // Expired events take room neither in the segments nor in the tree.
-        let tree = min(max(events, 0) * Self.treeBytesPerEvent, segments)
-        return UInt64(min(max(segments + tree, 0), Double(Self.byteLimit))) + Self.smallFileBytes
-            + Self.bytes(in: base) { $0.hasSuffix(".state") }
+        return (need(compressedBy: ratios.min() ?? 0), need(compressedBy: ratios.max() ?? 1))
     }
 
     /// Disk space of the directory's files whose names count.

@@ -57,7 +57,7 @@ struct BackupRun {
             path: path, name: path, series: BackupMarker(in: path)?.series ?? .first, room: room)
         let needed = room.estimate(log.archive, base: path)
         do {
-            guard room.fits(needed, resuming: path) else {
+            guard room.fits(needed.low, resuming: path) else {
                 try log.requireContinuing(path, named: path)
                 throw SystemError(call: "write \(path)", code: DiskError.noSpace)
             }
@@ -69,7 +69,7 @@ struct BackupRun {
         } catch {
             if !Self.isResumable(error) { target.discardFetched() }
             throw BackupRoom.isOutOfSpace(error)
-                ? room.failure(needing: room.raised(needed)) : error
+                ? room.failure(needing: room.raised(needed.high)) : error
         }
     }
 
@@ -87,12 +87,14 @@ struct BackupRun {
         func pruning(_ all: [Generation]) -> BackupPruning {
             BackupPruning(all, in: path, adding: log.archive, to: series, keeping, now: .now)
         }
-        var needed = room.estimate(log.archive, base: base) + generations.unsharedBytes
+        let estimate = room.estimate(log.archive, base: base)
+        let unshared = generations.unsharedBytes
+        var needed = estimate.high + unshared
         var removed = 0
-        var fits = room.fits(needed, resuming: destination.path)
+        var fits = room.fits(estimate.low + unshared, resuming: destination.path)
         if !fits {
             generations.discardAttempt()
-            fits = room.shortfall(for: needed) == 0
+            fits = room.shortfall(for: estimate.low + unshared) == 0
         }
         // Each further round removes a backup, or throws.
         while true {

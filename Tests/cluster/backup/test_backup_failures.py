@@ -69,8 +69,6 @@ class TestFailures:
 
     @pytest.mark.parametrize("older", [0, 1])
     def test_the_directory_under_a_missing_mount_takes_no_backup(self, box, older):
-        if box.root.stat().st_dev != os.stat("/").st_dev:
-            pytest.skip("temporary files are not on the root disk")
         path, metrics = box.fresh("covered"), box.fresh("metrics") / "backup.prom"
         if older:
             night(box, path, **clock_after(-1)).expect(0)

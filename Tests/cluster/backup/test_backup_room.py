@@ -88,8 +88,12 @@ def test_a_backup_on_the_servers_disk_spares_its_watermark(box, disk, flags):
     (box.root / "data").symlink_to(disk / "data")
     backup = disk / "backup"
 
-    def node():
-        return box.run("status", "--json").json["nodes"][0]
+    # The server would free room by removing its column files.
+    box.environment["DAYBOOK_COLUMNS"] = "off"
+
+    def is_compressed():
+        sealed = sorted(disk.glob("data/node/0*.segment"))[:-1]
+        return all(path.stat().st_size < 60_000 for path in sealed)
 
     with box.serving(disk / "data"):
         # These compress so well that the estimate for the others is too low.
@@ -97,7 +101,7 @@ def test_a_backup_on_the_servers_disk_spares_its_watermark(box, disk, flags):
             post_event(box, notes=["a" * 20_000])
         box.run("backup", backup, *flags).expect(0)
         post_noise(box, 70)
-        until(lambda: node()["disk_watermark_bytes"] == 640 * KIB, 60, "all segments are archived")
+        until(is_compressed, 60, "the server has compressed its segments")
         for spare in (200, 550):
             leave_free(disk, (640 + spare) * KIB)
             box.run("backup", backup, *flags).expect(4, "must stay free for the server")
