@@ -10,8 +10,8 @@ import SegmentLog
 
 /// Chooses the dated backups that go: after a good run, or before it if room is short.
 struct BackupPruning {
-    /// Age of the newest backup from which failing runs remove more than `--keep` allows. Until then
-    /// the administrator can free room instead; later, new events matter more than old copies.
+    /// Days after the first advice to lower `--keep` from which runs remove more than it allows. Until
+    /// then the administrator can free room instead; later, new events matter more than old copies.
     static let overdueDays: Int = 3
 
     /// Backups that `--keep` removes once the new one is there, the oldest first.
@@ -52,7 +52,8 @@ struct BackupPruning {
 
     /// The oldest backups whose removal lets `needed` bytes fit. Throws if they must stay.
     func makingRoom(for needed: UInt64, in room: BackupRoom) throws -> [Generation] {
-        guard let chosen = oldest(freeing: room.shortfall(for: needed)), let newest = related.last
+        guard room.freeBytes != nil, let chosen = oldest(freeing: room.shortfall(for: needed)),
+            let newest = related.last
         else { throw room.failure(needing: needed) }
         guard try BackupRun.damage(in: "\(path)/\(newest.name)").isEmpty else {
             throw room.failure(
@@ -61,13 +62,13 @@ struct BackupPruning {
         }
         if chosen.count <= expired.count { return chosen }
         let fitting = related.reversed().prefix { $0 != chosen.last }.count + 1
-        let limit = now.advanced(byMicroseconds: -Self.overdueDays * 86_400 * 1_000_000)
-        guard LastFailure(in: path) != nil, newest.marker.createdAt < RFC3339.text(limit) else {
+        let limit = Int(now.microseconds / 1_000_000) - Self.overdueDays * 86_400
+        guard let since = LastFailure.shortageStart(in: path), since <= limit else {
+            LastFailure.noteShortage(in: path)
             throw room.failure(
                 needing: needed,
-                advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP). Otherwise a "
-                    + "later run removes the oldest, once the newest is \(Self.overdueDays) days old"
-            )
+                advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP). After "
+                    + "\(Self.overdueDays) days without room, the oldest are removed anyway")
         }
         Warnings.print(
             "daybook: warning: removing \(Counted.text(chosen.count, "old backup")) for room, "

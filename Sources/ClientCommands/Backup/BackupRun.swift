@@ -236,7 +236,7 @@ extension BackupRun.Result {
                 "\(Counted.text(heldGenerations, "older backup")) held back: the clock jumped, or "
                 + "runs were missed. Later runs remove them\n"
         }
-        if beginsSeries { text += "the server was restored, so this backup begins a new series\n" }
+        if beginsSeries { text += "after a restore, this backup begins a new series\n" }
         if protectedGenerations > 0 {
             text +=
                 "\(Counted.text(protectedGenerations, "backup")) from before a restore held back "

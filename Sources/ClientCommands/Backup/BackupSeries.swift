@@ -17,24 +17,34 @@ struct BackupSeries: Equatable, Sendable {
     let beganAt: Timestamp?
 
     /// The series to which a backup of `archive` belongs. Throws if it must not become the newest
-    /// of `generations`: only a restore replaces one cluster by another.
+    /// of `generations`: only a restore brings in a new cluster.
     static func choose(
         for archive: Manifest, after generations: [Generation], in path: String, now: Timestamp
     ) throws(HistoryConflict) -> BackupSeries {
         guard let newest = generations.last else { return .first }
         let marker = newest.marker
         if marker.clusterID == archive.clusterID { return marker.series }
-        let isReplaced = generations.contains { $0.marker.clusterID == archive.clusterID }
-        let isRelated = Manifest(backup: "\(path)/\(newest.name)")?.origin == archive.origin
-        // A new host backs up its empty store until the restore takes that store's place.
-        let firstSeal = archive.segments.first { $0.clusterID == archive.clusterID }?.seal
-        let isLater = firstSeal.map { RFC3339.text($0.timestamp) > marker.createdAt } ?? true
-        guard archive.origin != archive.clusterID, !isReplaced, isRelated || isLater,
-            marker.series.number < .max
-        else {
+        let other = Manifest(backup: "\(path)/\(newest.name)")
+        let mayFollow: Bool
+        if let own = generations.last(where: { $0.marker.clusterID == archive.clusterID }) {
+            // A copy that was restored for a drill must not lock out the original.
+            let known = Manifest(backup: "\(path)/\(own.name)")
+            if let known { try FetchValidation.require(archive, continues: known, named: path) }
+            mayFollow =
+                known != nil
+                && other?.segments.contains { $0.clusterID == archive.clusterID } == true
+        } else {
+            // A new host backs up its empty store until the restore takes that store's place.
+            let firstSeal = archive.segments.first { $0.clusterID == archive.clusterID }?.seal
+            let isLater = firstSeal.map { RFC3339.text($0.timestamp) > marker.createdAt } ?? true
+            mayFollow =
+                archive.origin != archive.clusterID && (other?.origin == archive.origin || isLater)
+        }
+        guard mayFollow, marker.series.number < .max else {
             throw HistoryConflict(
-                reason: "\(path) is a backup of cluster \(marker.clusterID), and this server was "
-                    + "not restored from it. Nothing was changed. If the server has lost its data, "
+                reason:
+                    "\(path) is a backup of cluster \(marker.clusterID), which this server does "
+                    + "not continue. Nothing was changed. If the server has lost its data, "
                     + "bring it back with `daybook restore --replace`. Otherwise use a new directory"
             )
         }

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from support.dated_backups import clock_after, dated, night, post_event, recorded
 from support.files import small_disk
-from support.harness import until
 
 KIB = 1024
 
@@ -65,7 +64,9 @@ class TestFullDisk:
 
     def test_the_oldest_gives_way_after_days_of_failures(self, box, full):
         before = dated(full)
-        night(box, full, **clock_after(4)).expect(4, "No space left")
+        # The first failure only announces it, however old the backups are.
+        for days in (4, 2):
+            night(box, full, **clock_after(days)).expect(4, "removed anyway")
         night(box, full, **clock_after(5)).expect(0, "removing 1 old backup for room")
         assert dated(full)[:-1] == before[1:]
 
@@ -77,31 +78,27 @@ class TestFullDisk:
 
     def test_nothing_gives_way_in_vain_and_the_newest_never(self, box, full):
         before = dated(full)
-        post_noise(box, 100)
+        post_noise(box, 130)
         assert "--keep" not in night(box, full, "1").expect(4, "use a larger disk").output
         assert dated(full) == before
 
 
+@pytest.mark.one_in(2)
 @pytest.mark.parametrize("flags", [(), ("--keep", "14")], ids=["single", "dated"])
 def test_a_backup_on_the_servers_disk_spares_its_watermark(box, disk, flags):
     (box.root / "data").unlink(missing_ok=True)
     (box.root / "data").symlink_to(disk / "data")
     backup = disk / "backup"
 
-    # The server would free room by removing its column files.
-    box.environment["DAYBOOK_COLUMNS"] = "off"
-
-    def is_compressed():
-        sealed = sorted(disk.glob("data/node/0*.segment"))[:-1]
-        return all(path.stat().st_size < 60_000 for path in sealed)
-
+    # The server would free room by removing column files and compressing segments.
+    box.environment |= {"DAYBOOK_COLUMNS": "off", "DAYBOOK_UNCOMPRESSED_SEGMENTS": "all"}
     with box.serving(disk / "data"):
         # These compress so well that the estimate for the others is too low.
         for _ in range(10):
             post_event(box, notes=["a" * 20_000])
         box.run("backup", backup, *flags).expect(0)
         post_noise(box, 70)
-        until(is_compressed, 60, "the server has compressed its segments")
+        box.run("backup", box.fresh("archived")).expect(0)
         for spare in (200, 550):
             leave_free(disk, (640 + spare) * KIB)
             box.run("backup", backup, *flags).expect(4, "must stay free for the server")

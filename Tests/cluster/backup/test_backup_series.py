@@ -50,15 +50,15 @@ class TestSeries:
             box.run("verify", last).expect(0)
             night(box, nightly, "1", **clock_after(8)).expect(0, "1 backup kept, 2 removed")
 
-    def test_each_restore_begins_a_series_and_a_replaced_store_is_refused(self, box, nightly):
+    def test_each_restore_begins_a_series_and_a_drill_does_not_lock_out_the_original(self, box, nightly):
         for series, flags in ((2, ()), (3, ("--until", "0"))):
-            box.fresh("replaced", box.root / "data")
             with restored(box, nightly, *flags):
                 assert night(box, nightly, "14", "--json").expect(0).json["series"] == series
-        for name in ("old", "replaced"):
+        box.fresh("drill", box.root / "data")
+        for name, code, text in (("snapshot", 1, "is ahead"), ("old", 0, "new series"), ("drill", 1, "not continue")):
             with box.serving(box.fresh("data", box.root / name)):
-                night(box, nightly, "1").expect(1, "not restored from it")
-        assert len(dated(nightly)) == 5
+                night(box, nightly).expect(code, text)
+        assert len(dated(nightly)) == 6
 
     def test_a_new_hosts_empty_store_neither_prunes_nor_hides_backups(self, box, nightly):
         before, own = dated(nightly), box.fresh("own")

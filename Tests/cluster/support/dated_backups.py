@@ -23,7 +23,7 @@ def night(box, directory, keep="14", *flags, **environment):
 
 def clock_after(days):
     """The environment of a command that runs so many days from now."""
-    return {"LD_PRELOAD": faketime_library(), "FAKETIME": f"{days:+}d", "DONT_FAKE_MONOTONIC": "1"}
+    return {"LD_PRELOAD": faketime_library(), "FAKETIME": f"{days:+}d", "DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
 
 
 def recorded(box, directory):
