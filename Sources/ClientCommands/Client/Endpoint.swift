@@ -19,17 +19,18 @@ struct Endpoint: Equatable, Sendable {
 
     enum Origin: Sendable {
         case given
-        /// The server on this host has published it.
+        /// Only what the running server on this host has published counts.
         case published
         /// It is `standard`, because no server had published itself.
         case assumed
     }
 
     /// The gateways of `--to`, or without it the server on this host.
-    static func list(orLocal text: String?) throws(UsageError) -> [Endpoint] {
+    static func list(orLocal text: String?, mayAssume: Bool = true) throws(UsageError) -> [Endpoint]
+    {
         if let text { return try list(text) }
         var assumed = try Endpoint(standard)
-        assumed.origin = .assumed
+        assumed.origin = mayAssume && !LocalServer.usesOtherAddress ? .assumed : .published
         return [LocalServer.find() ?? assumed]
     }
 

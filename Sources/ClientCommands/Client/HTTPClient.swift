@@ -454,7 +454,7 @@ final class HTTPClient {
         var failure: AddressError?
         for known in order {
             guard let endpoint = known.current else {
-                throw .unreachable("\(known.authority): the server on this host has stopped")
+                throw .unreachable("the server on this host has stopped; --to names another")
             }
             do throws(AddressError) {
                 places += try names.waitForAddresses(

@@ -3,7 +3,7 @@ package import Linux
 
 // Invariants:
 // - a server publishes only if the variable names a file, as the packaged units do
-// - a file counts only while its server runs
+// - a file counts only while its server runs. Afterwards it keeps commands off the standard address
 // - an HTTPS server is recognized by its certificate's fingerprint, whatever name and authority that has
 
 /// The file by which commands find the server on their host: its URL, and for HTTPS a second line with
@@ -36,9 +36,18 @@ package final class LocalServer: Sendable {
 
     /// The server that runs on this host; nil if none has published itself.
     static func find() -> Endpoint? {
-        let paths = Environment.value(variable).map { [$0] } ?? standardPaths
-        return paths.compactMap { PublishedFile.read($0, limit: limit).flatMap(endpoint) }.first
+        paths.compactMap { PublishedFile.read($0, limit: limit).flatMap(endpoint) }.first
     }
+
+    /// Whether a server, running or not, has published another address than the standard one.
+    static var usesOtherAddress: Bool {
+        paths.contains { path in
+            guard let bytes = try? RegularFile.open(path)?.read(0..<limit) else { return false }
+            return bytes != Array("\(Endpoint.standard)\n".utf8)
+        }
+    }
+
+    private static var paths: [String] { Environment.value(variable).map { [$0] } ?? standardPaths }
 
     static func endpoint(in bytes: [UInt8]) -> Endpoint? {
         let lines = bytes.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) }

@@ -13,7 +13,7 @@ struct SavedConnection: Equatable, Sendable {
     static let localServer: String = "this host's server"
 
     func endpoints() throws(UsageError) -> [Endpoint] {
-        try Endpoint.list(orLocal: to == Self.localServer ? nil : to)
+        try Endpoint.list(orLocal: to == Self.localServer ? nil : to, mayAssume: false)
     }
 }
 

@@ -20,6 +20,9 @@ struct ErasureOffer {
     init(_ backup: OpenedBackup, _ arguments: Arguments) throws {
         let newer = backup.newerBackups
         guard !newer.isEmpty, var erasures = LaterErasures(after: backup.directory.disk) else {
+            if arguments.isSet(Self.flag.name) {
+                checklist = ["--\(Self.flag.name) found no newer dated backup beside the source."]
+            }
             return
         }
         for path in newer {

@@ -60,7 +60,7 @@ def is_stored(box, text):
 
 class TestLaterErasures:
     def test_without_the_flag_they_are_only_named(self, box, older):
-        assert "Newer backups" not in restore(box, older.parent)
+        assert "no newer dated backup" in restore(box, older.parent, "--apply-erasures")
         said = restore(box, older)
         assert f"Newer backups have {(box.root / 'erasures').read_text()} erasures" in said and "--apply-erasures" in said, said
         with box.serving(box.root / "data"):
