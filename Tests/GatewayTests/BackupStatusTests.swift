@@ -79,7 +79,9 @@ import Testing
 
     @Test func `an upgraded cluster has a night for its first record`() {
         let next = status(101, upgraded: 100)
-        #expect(next.findings == [] && next.backups?.advice == [])
+        #expect(
+            next.findings == [] && next.backups?.advice.first?.contains("since the upgrade") == true
+        )
         #expect(status(102, upgraded: 100).findings.map(\.name) == ["backup-missing"])
     }
 

@@ -79,11 +79,12 @@ def test_a_backup_token_records_and_can_silence_nothing(site, tmp_path):
 
 
 def test_a_restored_store_needs_a_backup_of_its_own(site, tmp_path):
-    for _ in range(2):
+    for _ in range(3):
         site.advance(2)
         site.run("backup", tmp_path / "backup")
     site.stop()
-    site.offline("restore", tmp_path / "backup", "--data", site.data(), "--replace", "--keep-tokens")
+    done = site.offline("restore", tmp_path / "backup", "--data", site.data(), "--replace", "--keep-tokens")
+    assert "The record of backups to" in done.stdout
     site.restart()
     until(lambda: "since Daybook was restored" in str(doctor(site)["warnings"]), 60, "doctor warns")
     assert (destinations(site), findings(site)) == ([], {})

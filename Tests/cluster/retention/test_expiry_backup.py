@@ -52,11 +52,11 @@ class Story:
         self.copies = 0
         self.post_old(range(300))
         # Later backups take its anchor, so it ends inside a subtree.
-        self.back_up("stale")
+        self.back_up_unrecorded("stale")
         self.post_old(range(300, 600))
         self.held = record(cluster, HELD)[0]["sequence"]
         cluster.run("hold", "add", HELD, "--reason", "a case")
-        self.back_up("anchored")
+        self.back_up_unrecorded("anchored")
         self.post_old(range(600, OLD_COUNT))
         cluster.seal()
         cluster.advance(40)
@@ -73,6 +73,11 @@ class Story:
 
     def back_up(self, name, *flags):
         return back_up(self.cluster, name, *flags)
+
+    def back_up_unrecorded(self, name):
+        """A record would keep the hashes at the backup's end. The proxy passes on no request's body."""
+        with proxy(self.cluster, lambda: None) as address:
+            assert "may be missing from Daybook's status" in self.back_up(name, "--to", address).stderr
 
     def copy(self, name):
         self.copies += 1
@@ -128,7 +133,7 @@ class TestBackupsAfterExpiry:
         assert " expired\n" in verdict and "the expiry of" not in verdict, verdict
 
     def test_a_backup_shrinks_with_its_tree(self, story, root):
-        """A backup shrinks, with its tree, and the next run copies nothing."""
+        """A backup shrinks, with its tree, and the next run copies only its record."""
         shutil.copytree(root / "before", root / "after")
         assert story.back_up("after", "--verify").stderr == ""
         story.check_expired(root / "after")
@@ -138,7 +143,7 @@ class TestBackupsAfterExpiry:
                 for name in ("before", "after")
             )
             assert after < before / 2, f"{prefix}*: {before} bytes became {after}"
-        assert story.back_up("after", "--json").json["segments_copied"] == 0
+        assert story.back_up("after", "--json").json["segments_copied"] == 1
 
     def test_backups_older_than_the_bound_go_on(self, story):
         """Backups older than the bound go on, and say what was not compared."""
