@@ -109,6 +109,8 @@ package struct Restored: Equatable, Sendable {
         package let compacted: [Sequence]
         /// Kept sequences whose events had expired in the source.
         package let expiredEvents: UInt64
+        /// The destinations of regular backups, which the new cluster does not know.
+        package let backupDestinations: [String]
 
         /// Whether the log has secrets under the target key.
         package var needsTargetKey: Bool {
@@ -128,6 +130,7 @@ package struct Restored: Equatable, Sendable {
             storedTargets = directory.targets.rows
             provider = directory.provider
             mailServer = directory.mailServer
+            backupDestinations = directory.backups.rows.filter(\.isRegular).map(\.last.destination)
             sinks = directory.sinks.filter {
                 directory.targets.row(named: $0.name)?.kind != $0.sink?.kind
             }.map(\.name).sorted()

@@ -33,7 +33,13 @@ package struct BackupFindings {
     /// Risks that need no message.
     package var advice: [String] {
         guard backups.isWatched else { return [] }
-        if firstBackupIsLate == false, backups.recordedSince == nil {
+        if firstBackupIsLate == false {
+            guard backups.recordedSince == nil else {
+                return [
+                    "\(absence) A scheduled one appears after its next run. To make one now, "
+                        + "run `\(firstBackup)`."
+                ]
+            }
             return ["\(absence) \(scheduleAdvice)To make one now, run `\(firstBackup)`."]
         }
         let regular = backups.destinations.filter { $0.isRegular && $0.succeededAt != nil }
@@ -77,7 +83,8 @@ package struct BackupFindings {
     }
 
     private var absence: String {
-        backups.restoredAt == nil
+        if backups.recordedSince != nil { return "No backup is on record since the upgrade." }
+        return backups.restoredAt == nil
             ? "Daybook has events, but no backup is on record."
             : "No backup is on record since Daybook was restored."
     }

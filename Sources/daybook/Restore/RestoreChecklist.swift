@@ -103,6 +103,12 @@ struct RestoreChecklist {
     }
 
     private mutating func addReaders(of restored: Restored) {
+        if case let places = restored.losses.backupDestinations, !places.isEmpty {
+            items.append(
+                "The record of backups to \(places.joined(separator: ", ")). Check that each job "
+                    + "still runs and has a valid token: Daybook watches it only after its next run."
+            )
+        }
         for row in restored.losses.rewound {
             let reader: String =
                 row.sink == nil ? "subscription \(row.name)" : "sink \(row.name)"
