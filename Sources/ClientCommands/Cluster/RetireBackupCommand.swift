@@ -16,7 +16,7 @@ package enum RetireBackupCommand {
             flags: Flag.connection + [.json],
             examples: [
                 "daybook retire-backup db1:/var/backups/daybook",
-                "daybook retire-backup db1:/mnt/old --token-file admin-token",
+                "daybook retire-backup db1:/backup/old --token-file admin-token",
             ], isDestructive: { _ in true }, run: run)
     ]
 

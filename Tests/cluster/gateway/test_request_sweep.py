@@ -85,8 +85,8 @@ class Sweep:
             "password": "a wrong password",
             "new_password": "another password",
             "application": "planox2",
-            "first_name": "Ada",
-            "last_name": "King",
+            **dict.fromkeys(("first_name", "last_name"), "Ada"),
+            "destination": "db1:/backup",
             "reason": "a reason",
             "rules": "# none",
             "service": "notifications",
@@ -114,11 +114,8 @@ class Sweep:
         elif "/sinks" in operation.path:
             values["address"] = f"http://{self.address}"
             wanted.append("address")
-        elif operation.path == "/v1/cluster/settings":
-            wanted.append("record_reads")
-        elif "/v1/cluster/backups" in operation.path:
-            values["destination"] = "db1:/backup"
-            wanted.append("sequence")
+        elif operation.path in ("/v1/cluster/settings", "/v1/cluster/backups"):
+            wanted += ["record_reads", "sequence"]
         elif "/targets" in operation.path:
             values |= {"kind": "json", "secret": f"http://{self.address}"}
         elif "/v1/monitor" in operation.path and "cron" in operation.schemas:
