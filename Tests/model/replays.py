@@ -1,5 +1,6 @@
 """Replays and followed streams."""
 
+import contextlib
 import json
 
 import drawn_queries
@@ -87,6 +88,12 @@ def check_replay(world, read):
     if refusals := read.refusals(
         invalid=invalid, denied=resource_is_denied(read) or query.is_beyond(read.reader)
     ):
+        if given.get("follow"):
+            # A removal record that the model lacks can make `after` valid, and that stream never ends.
+            with contextlib.suppress(OSError, wire.Closed), Stream(world, read.reader, read.message()[1]) as stream:
+                if (status := stream.status()) != 503:
+                    expect(status in refusals, True, "an invalid stream is not refused")
+                    return
         expect_status(read.send(world), *refusals)
         return
     if given.get("follow") and given.get("until", model.end + 1) > model.end:

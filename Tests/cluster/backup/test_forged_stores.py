@@ -12,6 +12,7 @@ from support.amounts import ROUND
 from support.forged_store import AUDIT, COMPACTED, ERASED, ForgedStore
 from support.harness import until
 from support.known_forgeries import Signer
+from support.signed_backups import proxy
 from support.wire import ask, bearer, event, json_lines
 
 UNCHANGED = "All of it is as it was written"
@@ -36,8 +37,11 @@ class Stores:
             self.back_up(self.backup)
             self.key = self.get("/tlog/vkey").body.decode().strip()
 
+    def ask(self, method, target):
+        return ask(self.box.port, method, target, headers=bearer(self.token), timeout=120)
+
     def get(self, target):
-        return ask(self.box.port, "GET", target, headers=bearer(self.token), timeout=120)
+        return self.ask("GET", target)
 
     def post(self, names):
         times = (store_mutants.ZONED.decode() + "Z", store_mutants.UNZONED.decode())
@@ -58,7 +62,9 @@ class Stores:
             return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
 
         until(is_signed, 120, "a checkpoint has all events")
-        self.box.run("backup", path, "--verify").expect(0)
+        # The proxy drops the backup's record, so the node has no event beyond the backup's checkpoint.
+        with proxy(self, lambda: None) as address:
+            self.box.run("backup", path, "--verify", "--to", address).expect(0)
 
     def verify(self, path, *flags):
         tree = () if (path / "backup").exists() or path.is_file() else ("--tree", self.backup)
