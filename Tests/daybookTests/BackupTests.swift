@@ -35,7 +35,7 @@ struct BackupTests {
         throws
     {
         #expect(try generation(10).marker.series == .first)
-        let series = #","series":4294967295,"series_began_at":"2026-12-09T00:00:00Z"}"#
+        let series = #","series":4294967295,"series_began_at":"2026-12-09T00:00:00.000000Z"}"#
         let bytes = Array(try generation(10).marker.encoded.dropLast(2)) + Array(series.utf8)
         #expect(BackupMarker(bytes)?.series.number == .max)
         for index in bytes.indices {
