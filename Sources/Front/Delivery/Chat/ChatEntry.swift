@@ -13,6 +13,13 @@ struct ChatEntry: Equatable, Sendable {
     struct Field: Equatable, Sendable {
         let name: String
         let value: String
+        /// People copy a command, so its URLs and paths must not gain invisible characters.
+        var hasCommand: Bool = false
+
+        func inertValue(limit: Int, escapesEntities: Bool = false) -> String {
+            ChatText.inert(
+                value, limit: limit, escapesEntities: escapesEntities, keepsAddresses: hasCommand)
+        }
     }
 
     /// A page of the web console. The operator wrote its URL, except for a percent-encoded unique_id.
@@ -95,12 +102,14 @@ enum ChatText {
     private static let wordJoiner: String = "\u{2060}"
 
     /// One line of at most `limit` bytes. `escapesEntities`: `&`, `<` and `>` are written as in HTML.
-    static func inert(_ text: String, limit: Int, escapesEntities: Bool = false) -> String {
+    static func inert(
+        _ text: String, limit: Int, escapesEntities: Bool = false, keepsAddresses: Bool = false
+    ) -> String {
         var pieces: [String] = []
         var size: Int = 0
         var previous: Unicode.Scalar = " "
         for scalar in text.unicodeScalars {
-            let separator: String = needsJoiner(previous, scalar) ? wordJoiner : ""
+            let separator: String = needsJoiner(previous, scalar, keepsAddresses) ? wordJoiner : ""
             let piece: String = separator + spelling(of: scalar, escapesEntities: escapesEntities)
             pieces.append(piece)
             size += piece.utf8.count
@@ -122,11 +131,12 @@ enum ChatText {
     }
 
     /// Whether the pair could begin a mention, a tag, a link or a card's `{{DATE()}}` function.
-    private static func needsJoiner(_ first: Unicode.Scalar, _ second: Unicode.Scalar) -> Bool {
+    private static func needsJoiner(
+        _ first: Unicode.Scalar, _ second: Unicode.Scalar, _ keepsAddresses: Bool
+    ) -> Bool {
         switch (first, second) {
-        case ("@", _), ("<", _), (":", "/"), ("]", "("), ("{", "{"), ("$", "{"), ("w", "."),
-            ("W", "."):
-            true
+        case ("@", _), ("<", _), ("]", "("), ("{", "{"), ("$", "{"): true
+        case (":", "/"), ("w", "."), ("W", "."): !keepsAddresses
         default: false
         }
     }

@@ -90,7 +90,7 @@ enum NtfyEncoder {
     private static func lines(of entry: ChatEntry, limit: Int) -> [String] {
         let leading = leadingFields.flatMap { name in entry.fields.filter { $0.name == name } }
         let others = entry.fields.filter { !leadingFields.contains($0.name) }
-        return (leading + others).map { "\($0.name): \(ChatText.inert($0.value, limit: limit))" }
+        return (leading + others).map { "\($0.name): \($0.inertValue(limit: limit))" }
     }
 
     /// ntfy responds with the message that it has published.

@@ -47,11 +47,12 @@ enum SlackEncoder {
     }
 
     private static func appendSection(_ entry: ChatEntry, to body: inout [UInt8]) {
-        func inert(_ text: String) -> String {
-            ChatText.inert(text, limit: ChatEntry.valueBytes, escapesEntities: true)
-        }
+        let limit = ChatEntry.valueBytes
         let lines: [String] =
-            [inert(entry.title)] + entry.fields.map { "\($0.name): \(inert($0.value))" }
+            [ChatText.inert(entry.title, limit: limit, escapesEntities: true)]
+            + entry.fields.map {
+                "\($0.name): \($0.inertValue(limit: limit, escapesEntities: true))"
+            }
         JSONWriter.appendRaw(
             #"{"type":"section","text":{"type":"plain_text","emoji":false,"text":"#, to: &body)
         JSONWriter.append(lines.joined(separator: "\n"), to: &body)

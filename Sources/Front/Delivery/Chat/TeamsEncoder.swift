@@ -30,7 +30,7 @@ enum TeamsEncoder {
             appendTitle(ChatText.inert(entry.title, limit: valueBytes), to: &body)
             for field in entry.fields {
                 blocks.element(to: &body)
-                let value: String = ChatText.inert(field.value, limit: valueBytes)
+                let value: String = field.inertValue(limit: valueBytes)
                 appendLine("\(field.name): \(value)", link: nil, to: &body)
             }
             for link in entry.links {

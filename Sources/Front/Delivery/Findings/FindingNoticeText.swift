@@ -44,16 +44,17 @@ struct FindingNoticeText {
             let check = ChatEntry.Field(
                 name: "Check",
                 value:
-                    "A stop or restart can hide this. If in doubt, run\(place): \(finding.command)")
+                    "A stop or restart can hide this. If in doubt, run\(place): \(finding.command)",
+                hasCommand: true)
             return [.init(name: "Ended", value: text(end)), since]
                 + (isClearedByRestart(item) ? [check] : [])
         }
         let parts = split(finding.meaning).enumerated().map { offset, part in
             ChatEntry.Field(name: offset == 0 ? "Details" : "Details \(offset + 1)", value: part)
         }
-        return [.init(name: "Next step", value: "Run\(place): \(finding.command)")] + parts + [
-            since
-        ]
+        let step = ChatEntry.Field(
+            name: "Next step", value: "Run\(place): \(finding.command)", hasCommand: true)
+        return [step] + parts + [since]
     }
 
     private static func text(_ time: Timestamp) -> String {
