@@ -24,8 +24,8 @@ package struct LaterErasures {
         let manifest: Manifest
         let ledger: Ledger
 
-        init?(on disk: some Disk) {
-            if let manifest = try? Manifest.load(from: disk, SHA256()),
+        init?(on disk: some Disk, isNode: Bool = false) {
+            if !isNode, let manifest = try? Manifest.load(from: disk, SHA256()),
                 let last = manifest.segments.last,
                 let table = try? StateTableFile.load(last, from: disk, SHA256()),
                 let ledger = try? StateTable.decode(
@@ -33,7 +33,7 @@ package struct LaterErasures {
             {
                 (self.manifest, self.ledger) = (manifest, ledger)
             } else {
-                guard let log = try? ClosedLog(on: disk, isNode: false) else { return nil }
+                guard let log = try? ClosedLog(on: disk, isNode: isNode) else { return nil }
                 (manifest, ledger) = (log.manifest, log.ledger)
             }
         }
@@ -48,12 +48,13 @@ package struct LaterErasures {
     /// The time of each erasure, in ascending order.
     package var times: [Timestamp] { rows.map(\.erasedAt).sorted() }
 
-    /// Takes a newer backup, the newest first. Returns false if it cannot be read.
-    package mutating func add(_ backup: some Disk) -> Bool {
+    /// Takes a newer backup or a node's directory, the newest first. Returns false if it cannot be read.
+    package mutating func add(_ backup: some Disk, isNode: Bool) -> Bool {
         let cluster = (try? Manifest.load(from: backup, SHA256()))?.clusterID
         if let cluster, clusters.contains(cluster) { return true }
-        guard let newer = State(on: backup) else { return false }
-        clusters.insert(newer.manifest.clusterID)
+        guard let newer = State(on: backup, isNode: isNode) else { return false }
+        // A node may have been rolled back, so its backups still count.
+        if !isNode { clusters.insert(newer.manifest.clusterID) }
         guard newer.ledger.origin == base.ledger.origin else { return true }
         let end = sharedEnd(with: newer.manifest)
         for row in newer.ledger.retention.erased where !base.ledger.retention.isClosed(row.mark) {

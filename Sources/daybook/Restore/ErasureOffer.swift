@@ -4,10 +4,10 @@ import Linux
 import Records
 import Restoration
 
-/// The erasures of newer dated backups, and whether a restore repeats them.
+/// The erasures of newer dated backups and of the replaced store, and whether a restore repeats them.
 struct ErasureOffer {
     static let flag: Flag = Flag.toggle(
-        "apply-erasures", "repeat the erasures of the newer dated backups beside the source"
+        "apply-erasures", "repeat the erasures of newer dated backups, and of a replaced store"
     ).withoutVariable
     /// Further days are not listed.
     private static let shownDays: Int = 14
@@ -17,8 +17,8 @@ struct ErasureOffer {
     private(set) var checklist: [String] = []
 
     /// Asks at a terminal, unless the command line decides.
-    init(_ backup: OpenedBackup, _ arguments: Arguments) throws {
-        let newer = backup.newerBackups
+    init(_ backup: OpenedBackup, replacing oldLog: String?, _ arguments: Arguments) throws {
+        let newer = (oldLog.map { [$0] } ?? []) + backup.newerBackups
         guard !newer.isEmpty, var erasures = LaterErasures(after: backup.directory.disk) else {
             if arguments.isSet(Self.flag.name) {
                 checklist = ["--\(Self.flag.name) found no newer dated backup beside the source."]
@@ -26,14 +26,16 @@ struct ErasureOffer {
             return
         }
         for path in newer {
-            if let disk = try? DirectoryDisk(path: path, isReadOnly: true), erasures.add(disk) {
+            if let disk = try? DirectoryDisk(path: path, isReadOnly: true),
+                erasures.add(disk, isNode: path == oldLog)
+            {
                 continue
             }
             checklist.append("The erasures in \(path), which cannot be read.")
         }
         guard case let times = erasures.times, !times.isEmpty else { return }
         let found =
-            "Newer backups have \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
+            "The backup was followed by \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
         let isAccepted =
             try arguments.value(Self.flag.name) == nil && StandardStream.input.isTerminal
             ? RestoreSource.ask("\(found). Erase those events from the restored store too?")

@@ -73,7 +73,8 @@ enum RestoreCommand {
         let targets = try RestoredTargets(
             arguments, file: keyFile, former: replacement?.oldTargetKey)
         let data = replacement?.staging ?? root
-        let source = try RestoreSource(arguments.positional[0], arguments, output: data)
+        let source = try RestoreSource(
+            arguments.positional[0], arguments, output: data, replacing: replacement?.oldLog)
         defer { source.close() }
         defer { replacement?.discard() }
         try replacement?.begin(from: source)

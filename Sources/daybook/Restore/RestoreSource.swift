@@ -26,7 +26,9 @@ final class RestoreSource {
     private let lock: FileLock?
 
     /// Opens and validates the source, before anything is written. Call `close` afterwards.
-    init(_ path: String, _ arguments: Arguments, output: String) throws {
+    init(_ path: String, _ arguments: Arguments, output: String, replacing oldLog: String? = nil)
+        throws
+    {
         let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
         let backup = try OpenedBackup(
             path, unpackingIn: Self.existingDirectory(above: output))
@@ -43,7 +45,7 @@ final class RestoreSource {
             if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
         } catch { throw Self.failure(error, path, "", output: "") }
         self.dropsDamaged = dropsDamaged
-        erasures = try ErasureOffer(backup, arguments)
+        erasures = try ErasureOffer(backup, replacing: node == nil ? oldLog : nil, arguments)
         isOpen = true
         self.path = path
         self.output = output

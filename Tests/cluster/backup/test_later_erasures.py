@@ -62,7 +62,7 @@ class TestLaterErasures:
     def test_without_the_flag_they_are_only_named(self, box, older):
         assert "no newer dated backup" in restore(box, older.parent, "--apply-erasures")
         said = restore(box, older)
-        assert f"Newer backups have {(box.root / 'erasures').read_text()} erasures" in said and "--apply-erasures" in said, said
+        assert f"followed by {(box.root / 'erasures').read_text()} erasures" in said and "--apply-erasures" in said, said
         with box.serving(box.root / "data"):
             assert "lovelace second" in str(rows(box))
 
@@ -98,6 +98,18 @@ class TestLaterErasures:
             until(lambda: not is_stored(box, b"lovelace"), 120, "the bytes are gone", 0.2)
             box.run("verify", back_up(box)).expect(0)
         box.run("verify", box.root / "data").expect(0)
+
+
+def test_the_erasures_of_the_replaced_store_are_applied(box):
+    data = box.root / "data"
+    with box.serving(data):
+        assert record(box, "kept") == record(box, "lovelace") == 200
+        backup = back_up(box)
+        box.run("erase", "lovelace", "--reason", "asked").expect(0)
+    done = box.run("restore", backup, "--data", data, "--replace", "--apply-erasures").expect(0)
+    assert "followed by 1 erasure" in " ".join(done.stdout.split())
+    with box.serving(data):
+        assert [row["unique_id"] for row in rows(box) if row.get("script_name")] == ["kept"]
 
 
 def test_only_the_first_target_reminds_of_the_key(server):
