@@ -20,6 +20,8 @@ SLOWEST = (
     "upgrade",
     "accidents",
     "model",
+    "packaged_backups",
+    "fresh_debian",
     "package",
     "own_problems",
     "erasing",

@@ -56,6 +56,13 @@ import Testing
         #expect(found(103.6) == ["backup-late"])
     }
 
+    @Test(arguments: 1...5, [BackupReport.Trigger.service, .script])
+    mutating func `an early outage is not learned`(runs: Int, trigger: BackupReport.Trigger) {
+        for day in 0..<runs { run(Double(day), trigger) }
+        run(30, trigger)
+        #expect(found(trigger == .service ? 31.6 : 37.6) == ["backup-late"])
+    }
+
     @Test mutating func `a backup by hand is late only while there is no other`() {
         run(0, .terminal, to: "/once")
         run(0, .terminal, to: "/typo", fails: true)

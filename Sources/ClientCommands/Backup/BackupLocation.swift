@@ -22,7 +22,8 @@ package enum BackupLocation {
         let resolved = (try? Paths.resolved(existing)) ?? existing
         let advice =
             "Is its disk mounted? No backup was made. To start a new backup there, create the "
-            + "directory as the backup user: mkdir -p " + ShellWord.quoted(path)
+            + "directory: sudo install -d -m 700 -o \(SystemUser.effectiveID) "
+            + ShellWord.quoted(path)
         if metrics?.previousSuccess != nil, !missing.isEmpty {
             throw CommandFailure(.local, "\(path) held a backup before, and is gone. \(advice)")
         }

@@ -56,6 +56,11 @@ struct BackupRecorder: Sendable {
             let head = try client.send(request(outcome), idleNanoseconds: Self.waitNanoseconds)
             // Older gateways, and clusters whose upgrade is unfinished, keep no record.
             guard head.status != 200, head.status != 404 else { return }
+            if head.status == 401, trigger == .service {
+                Warnings.print(
+                    "daybook: to get a new token on the server's host, remove "
+                        + "/etc/daybook/backup-token and run `systemctl start daybook-backup`")
+            }
             let body = try client.collectBody(limit: HTTPClient.answerLimit)
             guard !String(decoding: body, as: UTF8.self).contains("daybook upgrade finish") else {
                 return

@@ -69,8 +69,8 @@ package enum BackupStatus {
     /// service counts as nightly and any other job as weekly.
     private static func longestUsual(_ gaps: [Int], _ row: BackupRow) -> Int {
         // A gap that occurs once may be an outage.
-        if gaps.count >= 3 { return gaps[gaps.count - 2] }
-        return row.trigger == .service ? gaps.first ?? day : max(gaps.last ?? 0, 7 * day)
+        let repeated = gaps.dropLast().last ?? day
+        return row.trigger == .service || gaps.count >= 3 ? repeated : max(repeated, 7 * day)
     }
 
     package static func appendMetrics(_ book: BackupBook?, to output: inout [UInt8]) {
