@@ -1,34 +1,14 @@
-"""The package on new Debian systems with their own systemd, and the guides for three hosts and a balancer.
+"""The package on new Debian systems with their own systemd, and the guides for three hosts and a balancer."""
 
-These tests exist only with DAYBOOK_TEST_FRESH=1. They take some minutes, and need root, mmdebstrap,
-systemd-container and iproute2.
-"""
-
-import os
 import re
-import shutil
 
 import pytest
+from support.booted import CLIENT, Network
 from support.guides import guide, replaced
-from support.harness import accepts, is_ready, until
-from support.machine import Booted, finished, run_in
-from support.ports import allocate
-from support.three_hosts import (
-    ADDRESSES,
-    ADMINISTRATOR,
-    APT,
-    CLIENT,
-    DB1,
-    DB2,
-    DB3,
-    DESK,
-    HOSTS,
-    booted_site,
-    prepare,
-)
+from support.harness import until
+from support.three_hosts import ADDRESSES, ADMINISTRATOR, DB1, DB2, DB3, DESK, HOSTS, booted_site
 
-__test__ = bool(os.environ.get("DAYBOOK_TEST_FRESH"))
-
+READY = "curl --fail --silent http://127.0.0.1:7400/health/ready"
 PROCESSES = "systemctl show --property MainPID --value daybook-node daybook-gateway"
 
 
@@ -42,9 +22,8 @@ def join_again(site):
 class TestThreeHosts:
     @pytest.fixture(scope="class")
     @classmethod
-    def site(cls, scratch, fresh_debian, packages):
-        prepare(fresh_debian, scratch / "prepared", packages.older_deb, packages.deb)
-        with booted_site(scratch / "prepared") as site:
+    def site(cls, scratch, base_system, packages):
+        with booted_site(base_system, scratch, packages.older_deb) as site:
             yield site
 
     def test_the_guide_makes_a_cluster_that_takes_events_over_tls(self, site):
@@ -59,26 +38,40 @@ class TestThreeHosts:
             with site.load(f"first-{host}", host):
                 site.until_well()
 
-    def test_an_upgrade_host_by_host_under_load_asks_and_loses_nothing(self, site):
+    def test_an_upgrade_host_by_host_under_load_asks_and_loses_nothing(self, site, packages):
         with site.load("upgrade", *HOSTS) as load:
             for host in HOSTS:
                 before = site.run(PROCESSES, host).split()
-                site.run(f"{APT} install /newer.deb", host)
+                site.systems[host].install(packages.deb)
                 after = site.run(PROCESSES, host).split()
                 assert not {"0", *before} & set(after), f"processes of {host}: {before}, then {after}"
                 site.until_well()
                 load.until_more(50)
         site.run(f"daybook upgrade finish {ADMINISTRATOR}")
 
+    def test_a_reboot_a_pulled_cable_and_a_power_cut_lose_nothing(self, site):
+        with site.load("outages", DB2) as load:
+            site.systems[DB1].reboot()
+            site.until_well()
+            third = site.systems[DB3]
+            for fail, repair in ((third.unplug, third.plug_in), (third.cut_power, third.boot)):
+                fail()
+                assert site.systems[DESK].attempt(f"ssh -o ConnectTimeout=1 {DB3} true").returncode == 255
+                load.until_more(50)
+                repair()
+                site.until_well()
+
     def test_the_backup_service_copies_all_events_and_exports_metrics(self, site):
         site.run("mkdir -p /var/lib/prometheus/node-exporter", DB3)
-        site.run(guide("scp backup-token", "backup"))
+        site.run(guide("scp backup-token", "docs/reference/backups.md"))
         site.run("daybook verify /var/backups/daybook", DB3)
         metrics = site.run("runuser -u nobody cat /var/lib/prometheus/node-exporter/daybook_backup.prom", DB3)
         events = int(re.search(r"(?m)^daybook_backup_events\S* (\d+)", metrics)[1])
         assert events >= len(site.acknowledged), f"{events} of {len(site.acknowledged)} events"
         site.run("test -f /usr/share/doc/daybook/examples/backup.conf", DB3)
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_the_renewal_service_replaces_certificates_also_on_a_host_that_was_down(self, site):
         before = {host: site.certificate(host) for host in HOSTS}
         processes = [site.run(PROCESSES, host) for host in HOSTS]
@@ -100,6 +93,8 @@ class TestThreeHosts:
         assert [site.run(PROCESSES, host) for host in HOSTS] == processes, "the processes"
         assert list(site.home.glob("setup/*.tar")) == [], "archives"
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_a_node_whose_disk_is_lost_refuses_to_start_and_joins_again(self, site):
         with site.load("disk", *HOSTS):
             # The root of a new file system belongs to root.
@@ -109,9 +104,12 @@ class TestThreeHosts:
             site.run("systemctl stop daybook-node; chown root: /var/lib/daybook", DB1)
             join_again(site)
 
-    def test_a_host_that_is_installed_anew_joins_again_and_votes(self, site):
+    @pytest.mark.long
+    @pytest.mark.long_only
+    def test_a_host_that_is_installed_anew_joins_again_and_votes(self, site, packages):
         with site.load("host", *HOSTS):
-            site.run(guide("remove_data", "installing") + f"{APT} install /newer.deb", DB1)
+            site.run(guide("remove_data", "installing"), DB1)
+            site.systems[DB1].install(packages.deb)
             site.run(guide("setup/genesis*", "members"))
             join_again(site)
         # Now every majority needs the new disk.
@@ -119,8 +117,10 @@ class TestThreeHosts:
         with site.load("majority", DB1):
             site.run("systemctl start daybook-node", DB2)
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_clients_of_the_load_balancer_do_not_notice_a_killed_gateway(self, site):
-        site.run(f"{APT} install haproxy\n" + guide("tls issue", "load-balancer"))
+        site.run(guide("tls issue", "load-balancer"))
         settings = guide("listen daybook", "load-balancer")
         site.run(f"cat >> /etc/haproxy/haproxy.cfg <<'END'\n{settings}END\nsystemctl restart haproxy")
         for host in HOSTS:
@@ -135,6 +135,8 @@ class TestThreeHosts:
             load.until_more(500, 60)
         assert load.retries == retries, "requests that clients had to repeat"
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_a_purge_leaves_only_the_backups_and_their_owner(self, site):
         traces = "find /etc /usr /var -name '*daybook*' -prune; getent passwd daybook | cut -d: -f1"
         for host in ADDRESSES:
@@ -151,48 +153,37 @@ class TestUnits:
 
     @pytest.fixture(scope="class")
     @classmethod
-    def port(cls):
-        return allocate(2)
-
-    @pytest.fixture(scope="class")
-    @classmethod
-    def system(cls, scratch, fresh_debian, packages):
-        place = str(scratch / "system")
-        finished(["cp", "--archive", fresh_debian, place])
-        shutil.copy(packages.older_deb, f"{place}/older.deb")
-        shutil.copy(packages.deb, f"{place}/newer.deb")
-        run_in(place, *APT.split(), "install", "/older.deb")
-        with Booted(place) as system:
+    def system(cls, scratch, base_system, packages):
+        with Network(base_system, scratch, ADDRESSES) as network:
+            system = network.new_host(DB1)
+            system.install(packages.older_deb)
             yield system
 
-    def test_systemd_runs_and_reloads_the_service_for_one_host(self, system, port):
-        start = replaced(guide("daybook-serve", "README.md"), {"tools/package --install": ":"})
-        system.run(f"""echo DAYBOOK_LISTEN=127.0.0.1:{port} >> /etc/daybook/serve.conf
-            export DAYBOOK_TO=http://127.0.0.1:{port}
-            {start}""")
-        until(lambda: is_ready(port), 60, "the service is ready")
+    def test_systemd_runs_and_reloads_the_service_for_one_host(self, system):
+        system.run(replaced(guide("daybook-serve", "README.md"), {"tools/package --install": ":"}))
         system.run("systemctl reload daybook-serve")
+        system.until_done(READY)
 
-    def test_an_upgrade_restarts_it_and_nothing_else(self, system, port):
+    def test_an_upgrade_restarts_it_and_nothing_else(self, system, packages):
         state = "systemctl show --property MainPID --value daybook-serve daybook-node daybook-gateway"
         before = system.run(state).split()
-        system.run("dpkg --install /newer.deb")
-        until(lambda: is_ready(port), 60, "the service is ready")
+        system.install(packages.deb)
+        system.until_done(READY)
         after = system.run(state).split()
         assert before[0] != after[0] != "0"
         assert before[1:] == after[1:] == ["0", "0"]
 
-    def test_a_node_and_a_gateway_run_from_a_genesis_that_root_copied(self, system, port):
+    def test_a_node_and_a_gateway_run_from_a_genesis_that_root_copied(self, system):
         system.run(f"""systemctl disable --now daybook-serve
             rm -r /var/lib/daybook/node
             daybook init cluster --genesis /genesis --admin-token-file /admin-token \
-                --members 1=127.0.0.1:{port + 1}
-            echo DAYBOOK_LISTEN=127.0.0.1:{port} >> /etc/daybook/gateway.conf
+                --members 1=127.0.0.1:7401
+            echo DAYBOOK_LISTEN=127.0.0.1:7400 >> /etc/daybook/gateway.conf
             cd /
             {guide("install -m 640")}""")
-        until(lambda: is_ready(port), 60, "the gateway is ready")
+        system.until_done(READY)
 
-    def test_a_purge_stops_them_and_removes_the_links_of_enabled_units(self, system, port):
+    def test_a_purge_stops_them_and_removes_the_links_of_enabled_units(self, system):
         system.run("dpkg --purge daybook")
-        assert system.run("ls /etc/systemd/system/multi-user.target.wants | grep daybook || true") == ""
-        assert not accepts(port)
+        assert system.run("find /etc/systemd/system -name 'daybook*'") == ""
+        assert system.attempt(READY).returncode != 0

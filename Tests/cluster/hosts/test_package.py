@@ -1,7 +1,6 @@
 """Packages of tools/package: reproducible; installed, used, upgraded under load, removed and purged.
 
-They are installed on an overlay over this machine, which stays unchanged. With DAYBOOK_TEST_FRESH=1 the
-overlay is over a new Debian, and apt installs them.
+They are installed on an overlay over this machine, which stays unchanged.
 """
 
 import glob
@@ -29,8 +28,6 @@ from support.ports import allocate
 from support.program import daybook
 from support.wire import CREATE, event, post, replay
 
-FRESH = bool(os.environ.get("DAYBOOK_TEST_FRESH"))
-APT = ("apt-get", "--quiet", "--yes", "--no-install-recommends")
 IMAGE_NAME = "localhost/daybook:latest"
 # The versions of the packages that were made of releases 0.2.0 to 0.4.0.
 RELEASED_PACKAGES = ("0.1.0+750", "0.3.0~dev+1232.commit.41a9b0a6b5f3", "0.4.0~dev+1636.commit.4561cab89c38")
@@ -50,9 +47,14 @@ def sums(packages):
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in files}
 
 
+@pytest.mark.long
+@pytest.mark.long_only
 def test_two_runs_give_the_same_bytes_whatever_the_time_zone_and_the_umask(packages, scratch):
     again = Packages(scratch / "again", environment={"TZ": "Asia/Tokyo"}, umask=0o077)
     assert sums(again) == sums(packages)
+
+
+def test_the_checksums_match_the_packages(packages):
     assert len(sums(packages)) == 5
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=packages.directory, check=True)
 
@@ -294,18 +296,15 @@ def unit(machine, name):
 
 
 def manage(machine, verb, what):
-    """Uses apt on a new system, and dpkg, which is faster, where all dependencies are installed."""
-    machine.run(*((*APT, verb, what) if FRESH else ("dpkg", f"--{verb}", what)))
+    machine.run("dpkg", f"--{verb}", what)
 
 
 class TestInstallation:
     @pytest.fixture(scope="class")
     @classmethod
-    def machine(cls, request, as_root, packages, scratch):
+    def machine(cls, as_root, packages, scratch):
         (scratch / "machine").mkdir()
-        with Machine(
-            scratch / "machine", request.getfixturevalue("fresh_debian") if FRESH else "/"
-        ) as machine:
+        with Machine(scratch / "machine") as machine:
             shutil.copy(packages.older_deb, machine.path("/older.deb"))
             shutil.copy(packages.deb, machine.path("/newer.deb"))
             machine.pretend_systemd()

@@ -1,7 +1,7 @@
 """Systems to install packages on. They need root.
 
 `Machine` is an overlay over another system, with its changes in memory. Programs run in it by chroot, and
-calls of systemctl are recorded. `Booted` runs a system in a directory with its own systemd.
+calls of systemctl are recorded. `support.booted` has hosts with a real systemd.
 """
 
 import contextlib
@@ -11,9 +11,10 @@ import shlex
 import signal
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from unittest import SkipTest
 
-from support.harness import read_text, until
+from support.harness import read_text
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
 CLONE_NEWNET = 0x40000000
@@ -27,60 +28,80 @@ def require_namespaces(*flags):
         raise SkipTest(f"this user may not create namespaces: unshare {' '.join(flags)}")
 
 
-def run_in(root, *command, code=0):
-    """Runs a command in the system of a directory, by chroot."""
-    return finished(["chroot", root, *command], code)
-
-
-def finished(command, code=0):
-    done = subprocess.run(
+def attempt(command: list[str], seconds: float | None = None) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
         command,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         env={**ENVIRONMENT, "DEBIAN_FRONTEND": "noninteractive"},
         text=True,
+        timeout=seconds,
         check=False,
     )
+
+
+def finished(command: list[str], code: int = 0) -> str:
+    done = attempt(command)
     assert done.returncode == code, f"the exit code of {shlex.join(command)}, {done.stdout}"
     return done.stdout
 
 
+@contextlib.contextmanager
+def held(acquire: str, release: str, *wrapper: str) -> Iterator[str]:
+    """Runs the script `acquire`, and yields the one line that it prints when it is done.
+
+    Its shell runs `release` when its input ends: after the block, and also if this process is killed.
+    """
+    script = f"release() {{ set +e; {release}\n}}; trap release EXIT\n{acquire}\nread -r"
+    with subprocess.Popen(
+        [*wrapper, "bash", "-ec", script],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        env=ENVIRONMENT,
+        text=True,
+        start_new_session=True,
+    ) as shell:
+        line = shell.stdout.readline() if shell.stdout else ""
+        assert line, f"this script failed:\n{acquire}"
+        yield line.strip()
+
+
+def overlay(lower: Path, place: Path, *namespaces: str) -> contextlib.AbstractContextManager[str]:
+    """Mounts `place/merged` over `lower`, with its changes in memory.
+
+    Yields the id of the process whose mount namespace has it. `namespaces` are further flags of `unshare`.
+    """
+    script = f"""mount -t tmpfs tmpfs {shlex.quote(str(place))}
+        cd {shlex.quote(str(place))}
+        mkdir -m 755 merged changes work
+        mount -t overlay -o lowerdir={shlex.quote(str(lower))},upperdir=changes,workdir=work overlay merged
+        echo $$"""
+    return held(script, ":", "unshare", "--mount", *namespaces)
+
+
 class Machine:
-    """An overlay over the system `lower`, which stays unchanged. `place` is an empty directory.
+    """An overlay over this system, which stays unchanged. `place` is an empty directory.
 
     Its mounts are in the namespace of a holder process and end with it. `root` reaches them through /proc.
     """
 
-    def __init__(self, place, lower="/"):
-        self.place, self.lower = place, lower
+    def __init__(self, place):
+        self.place = place
 
     def __enter__(self):
-        # It ends with its input, so also if this process is killed.
-        self.holder = subprocess.Popen(
-            ["unshare", "--mount", "sh", "-c", "echo; exec cat"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-        )
-        try:
-            assert self.holder.stdout.readline(), "the holder has no mount namespace"
-            self.mount_overlay()
-        except BaseException:
-            self.__exit__()
-            raise
+        with contextlib.ExitStack() as stack:
+            self.holder = stack.enter_context(overlay(Path("/"), self.place))
+            self.prepare()
+            self.stack = stack.pop_all()
         return self
 
     def __exit__(self, *_):
-        self.holder.communicate()
+        self.stack.close()
 
-    def mount_overlay(self):
-        place, seen = self.place, f"/proc/{self.holder.pid}/root{self.place}"
+    def prepare(self):
+        place, seen = self.place, f"/proc/{self.holder}/root{self.place}"
         self.root, self.changes = f"{seen}/merged", f"{seen}/changes"
-        self.mount("-t", "tmpfs", "tmpfs", place)
-        for name in ("merged", "changes", "work"):
-            os.mkdir(f"{seen}/{name}")
-        layers = f"lowerdir={self.lower},upperdir={place}/changes,workdir={place}/work"
-        self.mount("-t", "overlay", "-o", layers, "overlay", f"{place}/merged")
         self.mount("-t", "proc", "proc", f"{place}/merged/proc")
         self.mount("-t", "tmpfs", "tmpfs", f"{place}/merged/run")
         self.mount("--rbind", "/dev", f"{place}/merged/dev")
@@ -89,7 +110,7 @@ class Machine:
             os.remove(self.path("/var/lib/man-db/auto-update"))
 
     def mount(self, *words):
-        finished(["nsenter", "--target", str(self.holder.pid), "--mount", "mount", *map(str, words)])
+        finished(["nsenter", "--target", self.holder, "--mount", "mount", *map(str, words)])
 
     def path(self, name):
         return self.root + name
@@ -101,7 +122,7 @@ class Machine:
 
     def run(self, *command, code=0):
         """Runs a command as root to its end; returns what it printed."""
-        return run_in(self.root, *command, code=code)
+        return finished(["chroot", self.root, *command], code)
 
     def answer(self, *command, question, answer):
         """Runs a command at a terminal, and answers the question that it asks there."""
@@ -164,66 +185,6 @@ def own_network() -> Iterator[None]:
             yield
         finally:
             assert libc.setns(before.fileno(), CLONE_NEWNET) == 0, "the result of setns"
-
-
-def new_control_groups() -> list[str]:
-    """Groups below those of this process. Systemds that share one kill each other's services."""
-    own = dict(line.split(":", 2)[1:] for line in read_text("/proc/self/cgroup").splitlines())
-    mounts = {"": "unified", "name=systemd": "systemd"} if "name=systemd" in own else {"": ""}
-    parents = [f"/sys/fs/cgroup/{mount}{own[name]}" for name, mount in mounts.items() if name in own]
-    # One name for all, because systemd-nspawn mirrors one hierarchy in the other.
-    unique = f"daybook-{os.urandom(4).hex()}"
-    groups = [os.path.join(parent, unique) for parent in parents]
-    for group in groups:
-        os.mkdir(group)
-    return groups
-
-
-class Booted:
-    """A system in a directory that its own systemd runs; `options` are those of systemd-nspawn."""
-
-    def __init__(self, place, *options):
-        self.place = place
-        self.command = ["unshare", "--mount", "systemd-nspawn", "--quiet", "--register=no", "--keep-unit"]
-        self.command += ["--console=pipe", "--boot", "--directory", place, *options]
-        self.groups = []
-        self.process = None
-        self.leader = None
-
-    def __enter__(self):
-        self.groups = new_control_groups()
-        join = "".join(f"echo $$ > {shlex.quote(group)}/cgroup.procs; " for group in self.groups)
-        self.process = subprocess.Popen(  # pylint: disable=consider-using-with
-            ["sh", "-ec", f"{join}exec {shlex.join(self.command)}"],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-        )
-        children = ["pgrep", "--parent", str(self.process.pid), "--exact", "systemd"]
-        try:
-            self.leader = until(
-                lambda: subprocess.run(children, capture_output=True, text=True, check=False).stdout.split(),
-                60,
-                "systemd runs",
-            )[0]
-            state = "systemctl is-system-running || true"
-            until(lambda: "running" in self.run(state), 60, "the system is up", 0.5)
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
-
-    def __exit__(self, *_):
-        # Asked to end, it shuts the system down.
-        self.process.terminate()
-        self.process.wait(60)
-        for group in self.groups:
-            for directory, _, _ in os.walk(group, topdown=False):
-                os.rmdir(directory)
-
-    def run(self, script):
-        """Runs lines of a shell as root, until one fails; returns what they printed."""
-        return finished(["nsenter", "--target", self.leader, "--all", "/bin/sh", "-ec", script])
 
 
 class Service:

@@ -1,19 +1,33 @@
 """Runs tools/package, and finds what it made."""
 
-import functools
+import fcntl
 import json
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
+from collections.abc import Callable
 from pathlib import Path
 from unittest import SkipTest
 
+from support import releases
 from support.harness import BINARY, ROOT, require
 from support.program import daybook
 
 TOOL = Path(ROOT, "tools", "package")
 NEEDED = ("chrpath", "dpkg-shlibdeps", "lintian", "logrotate", "skopeo", "strip", "umoci")
+# The version of the package of release 0.4.0, and the sources of the files that dpkg and systemd read there.
+RELEASED_VERSION = "0.4.0~dev+1636.commit.4561cab89c38"
+RELEASED_FILES = {
+    "tools/packages/debian/p*": "DEBIAN/{}",
+    "tools/packages/debian/templates": "DEBIAN/{}",
+    "tools/packages/settings/*": "usr/share/daybook/settings/{}",
+    "cluster/systemd/daybook-*": "usr/lib/systemd/system/{}",
+    "cluster/systemd/renew.sh": "usr/share/daybook/{}",
+    "cluster/systemd/sysusers.conf": "usr/lib/sysusers.d/daybook.conf",
+    "cluster/systemd/tmpfiles.conf": "usr/lib/tmpfiles.d/daybook.conf",
+}
 
 
 def require_debian(*programs):
@@ -40,25 +54,60 @@ def inspect_image(*words):
     return json.loads(output("skopeo", "inspect", *words))
 
 
+def made_once(path: Path, make: Callable[[Path], object]) -> Path:
+    """Has `make` create a file or directory, unless another worker or thread did."""
+    with path.with_name(f"{path.name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not path.exists():
+            with tempfile.TemporaryDirectory(dir=path.parent) as work:
+                make(Path(work, path.name))
+                Path(work, path.name).rename(path)
+    return path
+
+
+def pack_uncompressed(files: Path, version: str, deb: Path) -> None:
+    control = files / "DEBIAN" / "control"
+    control.write_text(re.sub(r"(?m)^Version: .*", f"Version: {version}", control.read_text()))
+    output("dpkg-deb", "--root-owner-group", "-Znone", "--build", files, deb)
+
+
 class Packages:
-    """Packs the program under test into `directory`. `options` are those of `daybook`."""
+    """Packs the program under test into `directory`, unless that exists. `options` are those of `daybook`."""
 
     def __init__(self, directory, **options):
         require_debian(*NEEDED)
-        self.directory = directory
-        package("--with-changes", "--binary", BINARY, "--out", directory, **options)
+        self.directory = made_once(
+            directory, lambda out: package("--with-changes", "--binary", BINARY, "--out", out, **options)
+        )
         self.deb, self.tar, self.image = (
             next(directory.glob(name)) for name in ("*.deb", "*.tar.gz", "*-image-*.tar")
         )
 
-    @functools.cached_property
-    def older_deb(self):
-        """The same package as version 0.0.1 with other comments in its settings, quickly packed."""
-        files, made = self.directory.with_name("older"), self.directory.with_name("older.deb")
+    @property
+    def older_deb(self) -> Path:
+        """The same package with a lower version, and other comments in its settings."""
+        return made_once(self.directory.with_name("older.deb"), self.pack_older)
+
+    def pack_older(self, deb: Path) -> None:
+        files = deb.with_name("files")
         output("dpkg-deb", "--raw-extract", self.deb, files)
-        control = files / "DEBIAN" / "control"
-        control.write_text(re.sub(r"(?m)^Version: .*", "Version: 0.0.1", control.read_text()))
         for settings in files.glob("**/daybook/**/*.conf"):
             settings.write_text(settings.read_text() + "# An older comment.\n")
-        output("dpkg-deb", "--root-owner-group", "-Znone", "--build", files, made)
-        return made
+        pack_uncompressed(files, output("dpkg-deb", "--field", self.deb, "Version") + "~older", deb)
+
+    @property
+    def released_deb(self) -> Path:
+        """Release 0.4.0: its own program, units, settings and maintainer scripts, without the manual."""
+        return made_once(self.directory.with_name("released.deb"), self.pack_released)
+
+    def pack_released(self, deb: Path) -> None:
+        release, work, files = releases.BY_VERSION["0.4.0"], deb.parent, deb.with_name("files")
+        output("install", "-D", releases.program(release), files / "usr/bin/daybook")
+        output("git", "-C", ROOT, "archive", "-o", work / "tar", release.commit, "cluster", "tools/packages")
+        output("tar", "-xf", work / "tar", "-C", work)
+        for pattern, target in RELEASED_FILES.items():
+            for source in work.glob(pattern):
+                mode = "755" if source.read_text().startswith("#!") else "644"
+                output("install", "-D", "-m", mode, source, files / target.format(source.name))
+        (files / "DEBIAN" / "control").write_text(output("dpkg-deb", "--field", self.deb) + "\n")
+        pack_uncompressed(files, RELEASED_VERSION, deb)

@@ -6,23 +6,19 @@ desk and the balancer. The network has no way out.
 
 import contextlib
 import json
-import shutil
 import socket
 import ssl
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from support.harness import until
-from support.load import Load, account_for
-from support.machine import Booted, finished, own_network, run_in
+from support.booted import Booted, Network
+from support.load import PAUSE_SECONDS, Load, account_for
 from support.wire import CREATE, JSON_TYPE, Closed, Connection, bearer, event
 
 HOSTS = DB1, DB2, DB3 = ("db1.example.com", "db2.example.com", "db3.example.com")
 DESK = "audit.example.com"
 ADDRESSES = {DB1: "10.0.0.1", DB2: "10.0.0.2", DB3: "10.0.0.3", DESK: "10.0.0.9"}
-CLIENT = "10.0.0.100"
-APT = "apt-get --quiet --yes --no-install-recommends"
 ADMINISTRATOR = f"--to https://{DB2}:7400 --ca setup/ca.pem --token-file setup/admin-token"
 
 
@@ -41,28 +37,14 @@ class Site:
 
     def __init__(self, systems: dict[str, Booted]) -> None:
         self.systems = systems
-        self.home = Path(systems[DESK].place, "root")
+        self.home = systems[DESK].path("/root")
         self.acknowledged = []
 
     def run(self, script: str, host: str = DESK) -> str:
-        return self.systems[host].run(f"cd /root\n{script}")
+        return self.systems[host].run(script)
 
     def until_done(self, script: str, host: str = DESK) -> None:
-        """Repeats a script until it succeeds."""
-        failures = []
-
-        def succeeds() -> bool:
-            try:
-                self.run(script, host)
-            except AssertionError as failure:
-                failures.append(failure)
-                return False
-            return True
-
-        try:
-            until(succeeds, 60, script, 0.3)
-        except AssertionError:
-            raise failures[-1] from None
+        self.systems[host].until_done(script)
 
     def until_well(self) -> None:
         self.until_done(f"daybook doctor {ADMINISTRATOR}")
@@ -111,7 +93,7 @@ class SecureLoad(Load):
                         break
                     self.took(posted, answer.json["data"], begun)
                     number, begun = number + 1, time.monotonic()
-                    if self.stopping.is_set():
+                    if self.stopping.wait(PAUSE_SECONDS if self.count() > self.burst_end else 0):
                         return
                 if answer.status not in (429, 502, 503):
                     self.errors.append(answer.body.decode(errors="replace"))
@@ -120,39 +102,12 @@ class SecureLoad(Load):
             self.again()
 
 
-# The systems
-
-
-def prepare(debian: str, place: Path, old: str, new: str) -> None:
-    """What all hosts have before the guide begins: names, ssh for root, and downloaded packages."""
-    finished(["cp", "--archive", debian, str(place)])
-    shutil.copy(old, place / "older.deb")
-    shutil.copy(new, place / "newer.deb")
-    names = "".join(f"{address} {host}\n" for host, address in ADDRESSES.items())
-    script = f"""{APT} install openssh-server
-        {APT} install --download-only /older.deb haproxy
-        ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
-        cp ~/.ssh/id_ed25519.pub ~/.ssh/authorized_keys
-        echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > ~/.ssh/known_hosts
-        echo '{names}127.0.0.1 localhost' > /etc/hosts
-        : > /etc/resolv.conf"""
-    run_in(str(place), "sh", "-ec", script)
-
-
 @contextlib.contextmanager
-def booted_site(prepared: Path) -> Iterator[Site]:
-    with own_network(), contextlib.ExitStack() as stack:
-        finished(["ip", "link", "add", "name", "site", "up", "type", "bridge"])
-        # A bridge would take the lowest hardware address of its ports, and change it as they come.
-        finished(["ip", "link", "set", "site", "address", "02:00:00:00:00:01"])
-        finished(["ip", "address", "add", f"{CLIENT}/24", "dev", "site"])
-        systems = {}
-        for host, address in ADDRESSES.items():
-            place = str(prepared.with_name(host.split(".")[0]))
-            finished(["cp", "--archive", str(prepared), place])
-            systems[host] = stack.enter_context(Booted(place, "--network-bridge=site"))
-            ip = ["nsenter", "--target", systems[host].leader, "--net", "ip"]
-            finished([*ip, "address", "add", f"{address}/24", "dev", "host0"])
-            finished([*ip, "link", "set", "host0", "up"])
-            systems[host].run(f"{APT} install /older.deb")
+def booted_site(base: Path, directory: Path, package: Path) -> Iterator[Site]:
+    """The hosts as the guide finds them: with names, ssh for root, and the package."""
+    with Network(base, directory, ADDRESSES) as network:
+        systems = {host: network.new_host(host) for host in ADDRESSES}
+        for system in systems.values():
+            system.run("systemctl enable --now ssh")
+            system.install(package)
         yield Site(systems)
