@@ -1,65 +1,29 @@
 """The recovery in docs/reference/backups.md: three hosts, real rclone, and MinIO with Object Lock."""
 
-import contextlib
 import datetime
 import json
-import os
 import re
 import shlex
-import shutil
-import subprocess
 from types import SimpleNamespace
 
 import pytest
 from support.guides import guide
-from support.harness import ROOT, until
+from support.harness import until
 from support.loopback_site import HOSTS, Site
+from support.minio import PATH, minio_server
 from support.ports import allocate
-from support.wire import Closed, ask, event
+from support.wire import event
 
-PATH = f"{ROOT}/.build/s3/bin:{os.environ['PATH']}"
-KEY, SECRET = "recovery-test", "recovery-test-secret"
 BUCKET = "offsite:daybook-backups"
 RCLONE = "rclone --config rclone.conf --retries 1 --low-level-retries 1"
 
 
 @pytest.fixture(scope="class")
-def s3_port(scratch):
-    """MinIO serves there."""
-    if not all(shutil.which(name, path=PATH) for name in ("rclone", "minio")):
-        pytest.skip("rclone and MinIO are not installed: run tools/setup --checks")
-    port = allocate(1)
-
-    def serves():
-        with contextlib.suppress(OSError, Closed):
-            return ask(port, "GET", "/minio/health/cluster").status == 200
-        return False
-
-    settings = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "HOME": str(scratch)}
-    settings |= {"MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "PATH": PATH}
-    command = ["minio", "server", "--quiet", "--address", f"127.0.0.1:{port}", scratch / "s3"]
-    with subprocess.Popen(command, env=settings, stdout=subprocess.DEVNULL) as minio:
-        try:
-            until(serves, 120, "MinIO serves", 0.1)
-            yield port
-        finally:
-            minio.kill()
-
-
-@pytest.fixture(scope="class")
-def site(scratch, s3_port):
-    # What the reader of the guide fills in.
-    environment = {
-        "PATH": PATH,
-        "S3_ENDPOINT": f"http://127.0.0.1:{s3_port}",
-        "S3_REGION": "us-east-1",
-        "S3_KEY": KEY,
-        "S3_SECRET": SECRET,
-        "AWS_EC2_METADATA_DISABLED": "true",
-    }
-    site = Site(scratch, allocate(10), environment)
-    with site.servers:
-        yield site
+def site(scratch):
+    with minio_server(scratch) as account:
+        site = Site(scratch, allocate(10), {**account, "PATH": PATH, "AWS_EC2_METADATA_DISABLED": "true"})
+        with site.servers:
+            yield site
 
 
 @pytest.fixture(scope="class")

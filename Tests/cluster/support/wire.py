@@ -36,8 +36,8 @@ class Closed(Exception):
 class Connection:
     """A client's connection: what it sends is chosen byte by byte."""
 
-    def __init__(self, port, timeout=60):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+    def __init__(self, port, timeout=60, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = b""
 
@@ -140,8 +140,8 @@ def request_bytes(method, target, body=b"", headers=()):
     return ("\r\n".join(lines) + "\r\n\r\n").encode() + body
 
 
-def ask(port, method, target, body=b"", headers=(), timeout=60):
-    with Connection(port, timeout) as connection:
+def ask(port, method, target, body=b"", headers=(), timeout=60, host="127.0.0.1"):
+    with Connection(port, timeout, host) as connection:
         return connection.ask(method, target, body, headers)
 
 
