@@ -67,17 +67,27 @@ struct DoctorTests {
         #expect(try findings().isEmpty)
     }
 
+    private static func node(_ members: String) -> (String, String, String) {
+        (members + ",", "", "")
+    }
+    private static func root(_ members: String) -> (String, String, String) {
+        ("", "", members + ",")
+    }
+    private static func sink(_ members: String) -> (String, String, String) {
+        root(#""sinks":[{"name":"siem",\#(members)}]"#)
+    }
+    private static func backup(_ members: String) -> (String, String, String) {
+        root(
+            #""backups":{"destinations":[{"succeeded_at":"2026-12-01T00:00:00.000000Z",\#(members)}]}"#
+        )
+    }
+
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
     private static func trouble(_ kind: FindingKind) -> (
         second: String, others: String, root: String
     ) {
         let noLeader = #""leader":null,"serves":false,"#
         let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
-        func node(_ members: String) -> (String, String, String) { (members + ",", "", "") }
-        func root(_ members: String) -> (String, String, String) { ("", "", members + ",") }
-        func sink(_ members: String) -> (String, String, String) {
-            root(#""sinks":[{"name":"siem",\#(members)}]"#)
-        }
         return switch kind {
         case .noMajority: ("", #""reachable":false,"#, noLeader)
         case .noLeader: ("", "", noLeader)
@@ -109,6 +119,9 @@ struct DoctorTests {
         case .clockApart: node(#""clock_ahead_ms":-5000"#)
         case .logAhead: ("", #""log_ahead_ms":5000,"#, "")
         case .certificateRunsOut: root(#""certificates":[{"holder":"a","days_left":3}]"#)
+        case .backupMissing: root(#""backups":{},"retention":{"oldest_event":{"sequence":1}}"#)
+        case .backupFailed: backup(#""failure":"full""#)
+        case .backupLate: backup(#""late_at":"2026-12-03T00:00:00.000000Z""#)
         case .compactionFailed:
             root(#""compaction":{"run":{"policy":"latest","state":"no-majority","segments":3}}"#)
         case .retentionSuspended: root(#""retention":{"suspended_by":"restore"}"#)
