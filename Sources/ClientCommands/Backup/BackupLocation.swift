@@ -52,8 +52,9 @@ package enum BackupLocation {
             let status = PathStatus(path), status.modifiedSeconds < last,
             ["/", metrics.file].contains(where: { PathStatus($0)?.device == status.device })
         else { return false }
-        let newest = Generations.list(path).last?.marker ?? BackupMarker(in: path)
-        return newest?.createdSeconds ?? 0 < last
+        // The last one made need not sort last: a lost host's backups may have been copied here.
+        let markers = Generations.list(path).map(\.marker) + [BackupMarker(in: path)]
+        return markers.allSatisfy { $0?.createdSeconds ?? 0 < last }
     }
 
     package static func isMountPoint(_ path: String) -> Bool {
