@@ -21,7 +21,9 @@ package enum RetireBackupCommand {
     ]
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let (name, client) = (arguments.positional[0], try HTTPClient(arguments))
+        // A name that was copied from a chat message has an invisible word joiner after its colon.
+        let name = String(arguments.positional[0].unicodeScalars.filter { $0 != "\u{2060}" })
+        let client = try HTTPClient(arguments)
         if let known = try ClusterView(asking: client).backups?.destinations.map(\.name),
             !known.contains(name)
         {

@@ -4,6 +4,7 @@ A failure has to last a minute before it is sent, so the scenarios run side by s
 """
 
 import contextlib
+import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -174,13 +175,16 @@ def failing_disk(site, fault):
     with fault(site.host) as reason:
         client.post(20)
         site.host.run("systemctl start --no-block daybook-backup")
-        assert reason in until(post_and_look, DEADLINE_SECONDS, "the failure is sent", 2)
+        message = until(post_and_look, DEADLINE_SECONDS, "the failure is sent", 2)
+        assert reason in message
     site.until_idle()
     assert site.host.run(checksums) == before
     older, newer = site.dated_backups(ON_DISK)
     site.host.run(f"daybook verify {older}; daybook verify {newer}")
     site.back_up(client, ON_DISK)
     client.assert_a_user_reads_all_posts()
+    site.daybook(re.search(r"`daybook (retire-backup .*?)`", message)[1])
+    assert site.destinations() == {}
 
 
 # Lost hosts
