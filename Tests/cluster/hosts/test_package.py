@@ -299,6 +299,11 @@ def manage(machine, verb, what):
     machine.run("dpkg", f"--{verb}", what)
 
 
+def prepare_backup(machine, directory):
+    settings = (f"BACKUP_DIRECTORY={directory}", "DAYBOOK_METRICS=/metrics")
+    machine.run("env", *settings, "/usr/share/daybook/backup.sh", "directory")
+
+
 class TestInstallation:
     @pytest.fixture(scope="class")
     @classmethod
@@ -337,6 +342,30 @@ class TestInstallation:
         assert machine.run("runuser", "-u", "daybook", "--", *read) == "secret"
         machine.run("runuser", "-u", "nobody", "--", *read, code=1)
         machine.run("rm", "/etc/daybook/genesis")
+
+    def test_the_backup_service_creates_only_the_directory_of_a_first_backup(self, machine):
+        machine.run("mkdir", "-m", "755", "/shared")
+        machine.write("/metrics", 'daybook_backup_last_success_seconds{directory="/shared/gone"} 1\n', 0o644)
+        for directory in ("/shared", "/shared/nas/new", "/shared/gone", "/shared/new"):
+            prepare_backup(machine, directory)
+        found = machine.run("find", "/shared", "-printf", "%p %u %m\n")
+        assert found == "/shared root 755\n/shared/new daybook 700\n"
+        machine.run("rm", "-r", "/shared", "/metrics")
+
+    def test_the_backup_service_takes_over_copied_backups_and_follows_no_link(self, machine):
+        dated = "copy/2026-12-24T043000Z"
+        script = f"""mkdir -p /shared/{dated} /shared/other && cd /shared
+            touch {dated}/backup copy/lock copy/notes other/backup
+            ln -s /shared/other {dated}/link && ln -s /shared/other copy/2026-12-25T043000Z
+            ln -s copy link && chown -hR 4711 ."""
+        machine.run("sh", "-ec", script)
+        owned = ("find", "/shared", "-user", "daybook", "-printf", "%P\n")
+        prepare_backup(machine, "/shared/link")
+        assert machine.run(*owned) == ""
+        prepare_backup(machine, "/shared/copy")
+        expected = {"copy", "copy/lock", dated, f"{dated}/backup", f"{dated}/link"}
+        assert set(machine.run(*owned).split()) == expected
+        machine.run("rm", "-r", "/shared")
 
     def test_the_python_verifiers_are_installed(self, machine):
         names = sorted(path.name for path in Path(ROOT, "tools").glob("verify_*.py"))
