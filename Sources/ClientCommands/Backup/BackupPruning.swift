@@ -5,15 +5,12 @@ import SegmentLog
 
 // Invariants:
 // - the newest backup is never removed, and no other one unless the newest was just verified
+// - no backup is removed that `--keep` asks for
 // - backups of an unrelated store are neither counted nor removed
 // - nothing is removed for room unless that frees the whole estimated need
 
 /// Chooses the dated backups that go: after a good run, or before it if room is short.
 struct BackupPruning {
-    /// Days after the first advice to lower `--keep` from which runs remove more than it allows. Until
-    /// then the administrator can free room instead; later, new events matter more than old copies.
-    static let overdueDays: Int = 3
-
     /// Backups that `--keep` removes once the new one is there, the oldest first.
     let expired: [Generation]
     /// The number of backups that are too old by the clock, and stay because it may have jumped.
@@ -25,7 +22,6 @@ struct BackupPruning {
     private let protected: [Generation]
     private let all: [Generation]
     private let path: String
-    private let now: Timestamp
 
     /// `all`: the backups in `path` before the one of `archive` is added.
     init(
@@ -47,7 +43,7 @@ struct BackupPruning {
         protectedCount = old.count - expired.count
         heldCount = keeping.superfluous(planned, now: now).count - old.count
         (self.related, self.protected) = (related, protected)
-        (self.all, self.path, self.now) = (all, path, now)
+        (self.all, self.path) = (all, path)
     }
 
     /// The oldest backups whose removal lets `needed` bytes fit. Throws if they must stay.
@@ -62,18 +58,8 @@ struct BackupPruning {
         }
         if chosen.count <= expired.count { return chosen }
         let fitting = related.reversed().prefix { $0 != chosen.last }.count + 1
-        let limit = Int(now.microseconds / 1_000_000) - Self.overdueDays * 86_400
-        guard let since = LastFailure.shortageStart(in: path), since <= limit else {
-            LastFailure.noteShortage(in: path)
-            throw room.failure(
-                needing: needed,
-                advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP). After "
-                    + "\(Self.overdueDays) days without room, the oldest are removed anyway")
-        }
-        Warnings.print(
-            "daybook: warning: removing \(Counted.text(chosen.count, "old backup")) for room, "
-                + "because \(path) holds fewer than --keep asks for")
-        return chosen
+        throw room.failure(
+            needing: needed, advice: "keep fewer backups with --keep \(fitting) (DAYBOOK_KEEP)")
     }
 
     /// nil if all that may go do not free that much. A file is freed with its last link.

@@ -7,8 +7,6 @@ import SegmentLog
 struct LastFailure {
     /// Hidden, because earlier releases refuse a directory of dated backups with unknown files.
     private static let name = ".last-failure"
-    /// An empty file, as old as the first of the runs that failed because `--keep` is too high.
-    private static let shortageName: String = ".no-room"
     /// Characters of the reason. The rest is cut off.
     private static let reasonLimit = 1_000
 
@@ -52,20 +50,8 @@ struct LastFailure {
         }
     }
 
-    /// An earlier note keeps its time.
-    static func noteShortage(in directory: String) {
-        try? DirectoryDisk(path: directory).create(shortageName, byteCount: 0)
-    }
-
-    /// Seconds since 1970; nil if no run since the last good one has noted a shortage.
-    static func shortageStart(in directory: String) -> Int? {
-        PathStatus("\(directory)/\(shortageName)")?.modifiedSeconds
-    }
-
     static func clear(in directory: String) throws(SystemError) {
-        for path in ["\(directory)/\(name)", "\(directory)/\(shortageName)"]
-        where SmallFile.exists(path) {
-            try SmallFile.removeDurably(path)
-        }
+        let path = "\(directory)/\(name)"
+        if SmallFile.exists(path) { try SmallFile.removeDurably(path) }
     }
 }

@@ -62,13 +62,11 @@ class TestFullDisk:
         night(box, full, keep).expect(0, "4 backups kept, 1 removed")
         assert dated(full)[:-1] == before[1:]
 
-    def test_the_oldest_gives_way_after_days_of_failures(self, box, full):
+    def test_days_of_failures_remove_nothing_that_is_to_be_kept(self, box, full):
         before = dated(full)
-        # The first failure only announces it, however old the backups are.
-        for days in (4, 2):
-            night(box, full, **clock_after(days)).expect(4, "removed anyway")
-        night(box, full, **clock_after(5)).expect(0, "removing 1 old backup for room")
-        assert dated(full)[:-1] == before[1:]
+        for days in (0, 30):
+            night(box, full, **clock_after(days)).expect(4, "keep fewer backups")
+        assert dated(full) == before
 
     def test_nothing_gives_way_while_the_newest_is_damaged(self, box, full):
         before = dated(full)
