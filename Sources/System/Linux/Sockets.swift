@@ -67,25 +67,32 @@ package struct ListeningSocket: ~Copyable, Sendable {
 /// A connected, or connecting, non-blocking byte stream, in plain bytes or by TLS.
 package struct StreamSocket: ~Copyable, Sendable {
     package let descriptor: FileDescriptor
-    private let tls: TLSSession?
+    private let session: TLSSession?
+    private var tls: TLSSession? { session?.isBypassed == true ? nil : session }
 
     /// Least room that a read makes behind the bytes that are there.
     package static let leastReadBytes = 4_096
 
     package init(_ descriptor: consuming FileDescriptor) {
         self.descriptor = descriptor
-        tls = nil
+        session = nil
     }
 
     private init(_ descriptor: consuming FileDescriptor, _ tls: TLSSession) {
         self.descriptor = descriptor
-        self.tls = tls
+        session = tls
     }
 
     /// The same stream by TLS, as the end that accepted it.
     package consuming func accepting(by context: TLSContext) throws(TLSFailure) -> StreamSocket {
         try secured(by: context, accepts: true, expects: nil)
     }
+
+    /// Lets an accepted TLS stream go on unencrypted if it begins like an HTTP request. Call it
+    /// before the first read.
+    package func detectPlainHTTP() { session?.detectsPlainHTTP = true }
+
+    package var isEncrypted: Bool { tls != nil }
 
     /// The same stream by TLS, as the end that connects. The certificate must be that of `name`, a
     /// DNS name or address, where one is given.
@@ -151,6 +158,7 @@ package struct StreamSocket: ~Copyable, Sendable {
     ) throws(SystemError) -> Transfer {
         precondition(limit > 0, "a read of \(limit) bytes")
         let room = min(max(bytes.capacity - bytes.count, Self.leastReadBytes, bytes.count), limit)
+        guard session?.detectProtocol() ?? true else { return .wouldBlock }
         if let tls { return tls.read(into: &bytes, room: room) }
         let number = descriptor.number
         var result = 0

@@ -1,4 +1,5 @@
 internal import COpenSSL
+internal import Glibc
 
 /// TLS on one connected socket; the handshake happens inside the first reads and writes.
 ///
@@ -12,6 +13,10 @@ internal import COpenSSL
     private(set) var writeAwaitsPeer = false
     /// Why the connection ended, when TLS ended it.
     private(set) var failure: String?
+    /// Whether the peer's first byte has yet to decide between TLS and plain HTTP.
+    var detectsPlainHTTP: Bool = false
+    /// The peer speaks plain HTTP, so the socket does not use this session.
+    private(set) var isBypassed: Bool = false
 
     /// `descriptor` stays open as long as this. A client names whom it expects, when the context
     /// verifies names.
@@ -58,6 +63,17 @@ internal import COpenSSL
         return unsafe TLSCertificate(certificate, file: "")
     }
 
+    /// False while the first byte is awaited. A method begins with a capital, and no TLS record does.
+    func detectProtocol() -> Bool {
+        guard detectsPlainHTTP else { return true }
+        var first: UInt8 = 0
+        let count = unsafe recv(SSL_get_fd(pointer), &first, 1, Int32(MSG_PEEK))
+        if count < 0, errno == EAGAIN || errno == EINTR { return false }
+        detectsPlainHTTP = false
+        isBypassed = (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(first)
+        return true
+    }
+
     /// As `StreamSocket.read`; an error of TLS ends the connection.
     func read(into bytes: inout [UInt8], room: Int) -> Transfer {
         ERR_clear_error()
@@ -75,6 +91,7 @@ internal import COpenSSL
     /// As `StreamSocket.write`; an error of TLS ends the connection.
     func write(_ bytes: [UInt8], from offset: Int) -> Transfer {
         ERR_clear_error()
+        detectsPlainHTTP = false
         writeAwaitsPeer = false
         let result = unsafe bytes.withUnsafeBytes { buffer in
             let rest = unsafe UnsafeRawBufferPointer(rebasing: buffer[offset...])
