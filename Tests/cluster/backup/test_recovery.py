@@ -79,7 +79,7 @@ class TestRecoveryGuide:
         append(site, "db1.example.com", [f"monday-{number}" for number in range(300)])
         until_done(site, step("-o log.vkey"))
         until_done(site, step("-o log.vkey").replace("log.vkey", "note").replace("/vkey", "/checkpoint"))
-        site.run(step("scp backup-token"))
+        site.run(guide("scp backup-token"))
         site.run(step("COMPLIANCE"))
         set_up_upload(site)
         append(site, "db2.example.com", [f"tuesday-{number}" for number in range(300)])
@@ -113,10 +113,10 @@ class TestRecoveryGuide:
             (site.desk / name).write_bytes(contents)
         output = site.run(f"BEFORE={story.before:%Y-%m-%dT%H:%M:%SZ}\n" + step("copyto"))
         assert "No file is damaged" in output and "are those that daybook/" in output, output
-        output = site.run(step("setup --restore"))
+        output = site.run(guide("setup --restore"))
         assert "Not restored" in output, output
-        site.run(step("restored.tar"))
-        until_serving(site, step("daybook status"))
+        site.run(guide("restored.tar"))
+        until_serving(site, guide("status --to https://db1"))
         for host in HOSTS:
             found = rows(site, host)
             assert found[: len(story.expected)] == story.expected, f"the events at {host}"
@@ -128,7 +128,7 @@ class TestRecoveryGuide:
         )
 
     def test_the_new_cluster_is_backed_up_to_the_same_bucket(self, site):
-        site.run(step("scp backup-token"))
+        site.run(guide("scp backup-token"))
         known = set(site.run(f"{RCLONE} lsf {BUCKET}").split())
         set_up_upload(site)
         (new,) = set(site.run(f"{RCLONE} lsf {BUCKET}").split()) - known

@@ -1,11 +1,11 @@
-"""docs/guides/sites.md, command by command: a remote copy, and the loss of a minority and a majority."""
+"""docs/guides/sites.md for a cluster of `daybook setup`: a remote copy, and the loss of a minority and a majority."""
 
 import contextlib
 import datetime
 import json
 
 import pytest
-from support.guides import guide
+from support.guides import guide, replaced
 from support.harness import until
 from support.loopback_site import Site
 from support.ports import allocate
@@ -31,7 +31,15 @@ def since():
 
 
 def step(site, words):
-    return guide(words, "sites").replace(":7401", f":{site.port + 1}").replace(":7500", f":{site.port + 5}")
+    """A block of the guide, as if it ran on a host of the new cluster."""
+    block = guide(words, "sites").replace(":7500", f":{site.port + 5}")
+    settings = "export DAYBOOK_TO=https://new1.example.com:7400 DAYBOOK_CA=new-setup/ca.pem\n"
+    return settings + block.replace("/var/lib/daybook/admin-token", "new-setup/admin-token")
+
+
+def add_learner(site, host):
+    changes = {"db4": host, ":7401": f":{site.port + 1}", "daybook member promote": "#"}
+    site.run(replaced(guide("--add-host db4"), changes))
 
 
 def client(host, setup="setup", token=None):
@@ -100,10 +108,9 @@ def test_a_lost_node_is_replaced_and_does_no_harm_when_it_returns(site):
     stop(site, "db3")
     append(site, "db2", "without")
     # A new leader refuses changes of members until it has heard from the voters.
-    settings, removal, addition = step(site, "member delete 3").partition("daybook member delete 3\n")
-    until_done(site, settings + removal)
-    site.run(settings + addition)
-    until_done(site, settings + step(site, "member promote 5"))
+    until_done(site, f"daybook member delete 3 {client('db1')}")
+    add_learner(site, "db5")
+    until_done(site, f"daybook member promote 4 {client('db1')}")
     start(site, "db3")
     stop(site, "db1")
     append(site, "db5", "replaced")
@@ -114,7 +121,7 @@ def test_a_lost_node_is_replaced_and_does_no_harm_when_it_returns(site):
 class TestLossOfTheMainSite:
     def test_a_learner_at_a_second_site_has_the_log_and_no_vote(self, site):
         found(site)
-        site.run(step(site, "--add-host copy"))
+        add_learner(site, "copy")
         append(site, "copy", "copied")
         rows = site.run(f"daybook replay --resource all {client('db1')} > rows; wc -l < rows")
         until(
@@ -130,13 +137,15 @@ class TestLossOfTheMainSite:
         stop(site, "copy")
         append(site, "db1", "stranded")
         stop(site, *MAIN_SITE)
-        start(site, "copy")
-        site.run(step(site, "root@copy.example.com 'systemctl"))
-        site.run(step(site, "-C survivor"))
-        output = site.run(step(site, "setup --restore"))
+        changes = {
+            "backup.tar": f"{site.host(ADDRESSES['copy'])}/var/lib/daybook/node",
+            "--out setup": "--out new-setup",
+            "setup/": "new-setup/",
+            **dict(zip((f"{name}." for name in MAIN_SITE), (f"{name}." for name in NEW_SITE), strict=True)),
+        }
+        output = site.run(replaced(guide("setup --restore") + guide("restored.tar"), changes))
         assert "the log of node 4 ends at" in output, output
-        for host in NEW_SITE:
-            until_done(site, step(site, "status --to https://new1").replace("new1", host))
+        until_serving(site, NEW_SITE, "new-setup")
         append(site, "new2", "later", "new-setup")
         expect_events(site, "new3", ["first", "copied", "later"], "new-setup")
 

@@ -13,10 +13,15 @@ PROCESSES = "systemctl show --property MainPID --value daybook-node daybook-gate
 
 
 def join_again(site):
-    *steps, promotion = guide("runuser", "members").replace("\\\n", "").splitlines()
+    *steps, promotion = guide("init node --join").replace("\\\n", "").splitlines()
     site.run("\n".join(steps))
     site.until_done(f"{steps[0]}\n{promotion}")
     site.until_well()
+
+
+def balancer_step(words):
+    """A block of the balancer's guide, with the files and units of `daybook setup`."""
+    return re.sub(r"/var/lib/daybook(/tls)?", "setup", guide(words, "load-balancer")).replace("serve", "gateway")
 
 
 class TestThreeHosts:
@@ -63,7 +68,7 @@ class TestThreeHosts:
 
     def test_the_backup_service_copies_all_events_and_exports_metrics(self, site):
         site.run("mkdir -p /var/lib/prometheus/node-exporter", DB3)
-        site.run(guide("scp backup-token", "docs/reference/backups.md"))
+        site.run(guide("scp backup-token"))
         site.run("daybook verify /var/backups/daybook", DB3)
         metrics = site.run("runuser -u nobody cat /var/lib/prometheus/node-exporter/daybook_backup.prom", DB3)
         events = int(re.search(r"(?m)^daybook_backup_events\S* (\d+)", metrics)[1])
@@ -110,7 +115,7 @@ class TestThreeHosts:
         with site.load("host", *HOSTS):
             site.run(guide("remove_data", "installing"), DB1)
             site.systems[DB1].install(packages.deb)
-            site.run(guide("setup/genesis*", "members"))
+            site.run(guide("setup/genesis*"))
             join_again(site)
         # Now every majority needs the new disk.
         site.run("systemctl stop daybook-node", DB2)
@@ -120,13 +125,13 @@ class TestThreeHosts:
     @pytest.mark.long
     @pytest.mark.long_only
     def test_clients_of_the_load_balancer_do_not_notice_a_killed_gateway(self, site):
-        site.run(guide("tls issue", "load-balancer"))
+        site.run(balancer_step("tls issue"))
         settings = guide("listen daybook", "load-balancer")
         site.run(f"cat >> /etc/haproxy/haproxy.cfg <<'END'\n{settings}END\nsystemctl restart haproxy")
         for host in HOSTS:
-            site.run(guide("TRUSTED_PROXY", "load-balancer").replace(DB1, host))
+            site.run(balancer_step("TRUSTED_PROXY"), host)
             site.run(": > /var/log/daybook/access.log", host)
-        site.until_done(guide("daybook status", "load-balancer"))
+        site.until_done(balancer_step("daybook status"))
         with site.load("balancer", DESK) as load:
             for host in HOSTS:
                 site.until_done(f"grep -qF {CLIENT} /var/log/daybook/access.log", host)

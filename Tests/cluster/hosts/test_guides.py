@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from support import receivers
-from support.guides import guide, replaced
+from support.guides import BY_HAND, guide, replaced
 from support.harness import BINARY, ROOT, is_ready, until
 from support.local_cluster import RUN, LocalCluster
 from support.ports import allocate
@@ -68,10 +68,10 @@ class TestLocalCluster:
         terminal.run(guide("cluster/run start", "README.md"), "2026-11-02 06:00:00")
 
     def test_the_cluster_guide_repeats_a_post_and_loses_nodes(self, terminal):
-        post = terminal.run(guide("cluster/run start")).splitlines()[-1]
+        post = terminal.run(guide("cluster/run start", "cluster")).splitlines()[-1]
         terminal.run(post, '"duplicate":false')
         terminal.run(post, '"duplicate":true')
-        terminal.run(replaced(guide("kill 1"), {"daybook": "retry daybook"}), "first-event")
+        terminal.run(replaced(guide("kill 1", "cluster"), {"daybook": "retry daybook"}), "first-event")
         terminal.run("cluster/run restart 1")
         terminal.run_until_done(post)
 
@@ -101,7 +101,7 @@ def on_loopback(words: str, page: str, port: int) -> str:
 
 
 def test_servers_and_members_by_hand(terminal, servers):
-    def block(words: str, page: str = "members") -> str:
+    def block(words: str, page: str = BY_HAND) -> str:
         return on_loopback(words, page, terminal.port)
 
     def until_reachable(nodes: list[int]) -> None:
@@ -114,12 +114,12 @@ def test_servers_and_members_by_hand(terminal, servers):
         until(lambda: reachable() == nodes, 60, f"the reachable voters are {nodes}", 0.2)
 
     terminal.variables["DAYBOOK_TOKEN_FILE"] = "admin-token"
-    terminal.run(block("init cluster", "cluster"))
-    start = block("init node --genesis genesis", "cluster")
+    terminal.run(block("init cluster"))
+    start = block("init node --genesis genesis --node 1")
     nodes = {node: servers.enter_context(ExitStack()) for node in (1, 2, 3)}
     for node, stack in nodes.items():
         stack.enter_context(terminal.started(re.sub(r"(?<=node[ -])1", str(node), start)))
-    servers.enter_context(terminal.serving(block("gateway --genesis genesis", "cluster"), terminal.port))
+    servers.enter_context(terminal.serving(block("gateway --genesis genesis --listen"), terminal.port))
     terminal.run(block("member list"))
     until_reachable([1, 2, 3])
     terminal.run_until_done(block("--address 10.0.0.4:7401\n"))

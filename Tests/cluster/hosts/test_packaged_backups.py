@@ -126,7 +126,7 @@ def restore_without_tokens_and_growth(site):
         if systemctl start daybook-backup; then exit 1; fi
         rm /etc/daybook/backup-token""")
 
-    host.run(guide("make-ca --dir setup") + guide("member move 1").partition("for node")[0])
+    host.run(guide("make-ca --dir setup") + guide("member move 1 --address db1").partition("for node")[0])
     host.run("systemctl reset-failed; systemctl start daybook-backup")
     assert_timer(site, "enabled", "active")
     assert len(site.dated_backups()) == 3

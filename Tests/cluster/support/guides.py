@@ -7,9 +7,10 @@ from pathlib import Path
 from support.harness import ROOT
 
 BLOCK = re.compile(r"(?ms)^ *```\w*\n(.*?)^ *```$")
+BY_HAND = "docs/reference/manual-clusters.md"
 
 
-def guide(words: str, page: str = "cluster") -> str:
+def guide(words: str, page: str = BY_HAND) -> str:
     """The only code block of a page that contains these words. `page` is a guide's name, or a path."""
     path = Path(ROOT, page if page.endswith(".md") else f"docs/guides/{page}.md")
     blocks: list[str] = [block for block in BLOCK.findall(path.read_text(encoding="utf-8")) if words in block]
