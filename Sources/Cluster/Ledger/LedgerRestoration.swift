@@ -25,6 +25,7 @@ extension Ledger {
         begin(genesis, origin: origin ?? genesis.clusterID)
         if known.version > rules.version { rules = known }
         answers = CommandAnswers()
+        directory.invitations = InvitationBook()
         alerts.restart()
         let last = restoreEvent ?? Sequence(max(seal.nextSequence.value, 1) - 1)
         let unsent: [OwedMail] = directory.mail.owed

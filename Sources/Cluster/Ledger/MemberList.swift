@@ -57,5 +57,9 @@ extension Ledger {
             throw .malformed(entry.header.index, offset: EntryHeader.encodedSize)
         }
         self.membership.set(membership, at: entry.header.index)
+        for row in directory.invitations.rows where self.membership.row(row.node)?.role != .learner
+        {
+            derive(.invitation(.end(row.node)), at: entry.header.timestamp)
+        }
     }
 }

@@ -24,4 +24,5 @@ enum StateSection: UInt8 {
     case mailServer = 140
     case findings = 150
     case backups = 162
+    case invitations = 163
 }

@@ -113,10 +113,11 @@ package enum DirectoryChange: Equatable, Sendable {
     /// The recipients of Daybook's own problems; nil for the default. From `LogRules.v6` on.
     case notify([String]?)
     case backup(BackupChange)
+    case invitation(InvitationChange)
 
     package var needsSixthRules: Bool {
         switch self {
-        case .notify, .setMailServer, .backup: true
+        case .notify, .setMailServer, .backup, .invitation: true
         default: false
         }
     }
@@ -190,6 +191,7 @@ package enum DirectoryChange: Equatable, Sendable {
         case 123: self = .setMailServer(try cursor.flag(bytes) ? MailServer(&cursor, bytes) : nil)
         case 124: self = .notify(try cursor.flag(bytes) ? cursor.recipients(bytes) : nil)
         case 125: self = .backup(try BackupChange(&cursor, bytes))
+        case 126: self = .invitation(try InvitationChange(&cursor, bytes))
         default: return nil
         }
     }
@@ -228,6 +230,9 @@ package enum DirectoryChange: Equatable, Sendable {
             if let recipients { bytes.append(texts: recipients) }
         case .backup(let change):
             bytes.append(125)
+            change.append(to: &bytes)
+        case .invitation(let change):
+            bytes.append(126)
             change.append(to: &bytes)
         default: appendRest(to: &bytes)
         }

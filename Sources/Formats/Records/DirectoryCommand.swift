@@ -188,7 +188,7 @@ extension DirectoryCommand.Change {
     package var isDerived: Bool {
         switch self {
         case .directory(.mail(let change)): change.isDerived
-        case .directory(.knowOwners): true
+        case .directory(.knowOwners), .directory(.invitation(.end)): true
         default: false
         }
     }

@@ -31,6 +31,7 @@ package struct Directory: Equatable, Sendable {
     package internal(set) var monitors: MonitorBook = .init()
     package internal(set) var findings: FindingBook = .init()
     package internal(set) var backups: BackupBook = .init()
+    package internal(set) var invitations: InvitationBook = .init()
     package internal(set) var targets: TargetBook = .init()
     package internal(set) var mailServer: MailServer?
     package internal(set) var provider: IdentityProvider?

@@ -21,6 +21,7 @@ extension Directory {
         try readMailServerSection(&cursor, bytes)
         try findings.readSection(&cursor, bytes)
         try backups.readSection(&cursor, bytes)
+        try invitations.readSection(&cursor, bytes)
         try cursor.finish()
     }
 
@@ -40,6 +41,7 @@ extension Directory {
         appendMailServerSection(to: &bytes)
         findings.appendSection(to: &bytes)
         backups.appendSection(to: &bytes)
+        invitations.appendSection(to: &bytes)
         return bytes
     }
 

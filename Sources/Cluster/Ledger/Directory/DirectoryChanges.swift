@@ -86,6 +86,7 @@ extension Directory {
         case .recordReads(let isOn): recordsReads = isOn
         case .notify(let recipients): findings.notify = recipients
         case .backup(let change): backups.apply(change)
+        case .invitation(let change): invitations.apply(change)
         case .createSubscription(let row): return create(row, at: time)
         case .deleteSubscription(let id):
             subscriptionTable.remove(id)

@@ -46,6 +46,10 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
     case providerChanged = 122
     /// The user is linked, or passwords are off.
     case noPassword = 123
+    /// The node is no learner, or has no valid invitation with this secret.
+    case unknownInvitation = 124
+    /// The invitation is bound to the key of another host.
+    case invitationUsed = 125
 }
 
 extension Directory {
@@ -56,6 +60,10 @@ extension Directory {
     ) throws(DirectoryObjection) {
         if case .directory(.createSession(let row, _)) = change { return try judge(row, at: now) }
         if case .directory(.signIn(let signIn)) = change { return try judge(signIn, at: now) }
+        if case .directory(.invitation(.fetch(let node, let secret, let key))) = change {
+            return try invitations.validateFetch(
+                of: node, secretDigest: secret, keyDigest: key, at: now)
+        }
         switch standing(of: author, at: now) {
         case .usable: break
         case .expired: throw .expired
@@ -186,7 +194,8 @@ extension Directory {
         case .mail(.read(let id)):
             guard mail.notification(id) != nil else { throw .unknownNotification }
         case .target(let change): try validate(change)
-        case .notify, .backup: guard author.administersCluster else { throw .permission }
+        case .notify, .backup, .invitation(.create):
+            guard author.administersCluster else { throw .permission }
         case .recordReads: guard knowsOwners else { throw .permission }
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
@@ -195,7 +204,7 @@ extension Directory {
             try monitors.validate(change) { reaches(author, change.permission, of: $0) }
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
-        case .mail, .knowOwners, .useSubscriptions, .leases: throw .permission
+        case .mail, .knowOwners, .useSubscriptions, .leases, .invitation: throw .permission
         default: preconditionFailure("\(change) is judged elsewhere")
         }
     }
@@ -314,6 +323,7 @@ extension DirectoryChange {
         case .mail(.read): ("notifications", "read")
         case .mail, .knowOwners: ("alerts", "update")
         case .target(let change): change.permission
+        case .invitation: ("members", "create")
         case .backup(.report): ("cluster", "backup")
         case .notify, .recordReads, .setProvider, .setMailServer, .backup: ("cluster", "settings")
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")

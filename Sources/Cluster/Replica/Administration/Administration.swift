@@ -148,6 +148,7 @@ struct Administration {
         }
         startEstimate(log, &turn)
         nameDisks(&log, &turn)
+        promoteInvited(&log, &turn)
     }
 
     /// The answer to a request, when there is one.

@@ -162,6 +162,9 @@ extension ReplicatedLog {
             return ledger.rules.version < .v5 ? .refused : nil
         case _ where change.needsFifthRules && ledger.rules.version < .v5: return .refused
         case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
+        case .invitation(let change):
+            let isLearner = memberRows.contains { $0.id == change.node && $0.role == .learner }
+            return isLearner ? nil : .objected(.unknownInvitation)
         case .changeSink where ledger.rules.version < .v4: return .refused
         case .changeSink(_, .resume(let from)) where from > ledger.nextSequence: return .refused
         case .createSession(_, .some) where ledger.rules.version < .v4: return .refused

@@ -63,6 +63,30 @@ extension Administration {
         else { return }
         log.propose(rows, &turn)
     }
+
+    /// Promotes an invited learner, but only if that leads to an odd number of voters: from an odd
+    /// number, two must have caught up. The rule keeps no state, so any leader finishes a pair.
+    func promoteInvited(_ log: inout ReplicatedLog, _ turn: inout Turn) {
+        guard log.serves, !log.ledger.directory.invitations.rows.isEmpty,
+            !requests.contains(where: \.isMemberChange)
+        else { return }
+        var ready: [(node: NodeID, rows: [Membership.Row])] = []
+        for invitation in log.ledger.directory.invitations.rows {
+            guard log.consensus.isReachable(invitation.node, now: turn.now),
+                case .propose(let rows) = judge(.promote(invitation.node), log, now: turn.now)
+            else { continue }
+            ready.append((invitation.node, rows))
+        }
+        guard ready.count > log.voters.count % 2 else { return }
+        let (node, rows) = ready[0]
+        var record = FiledRecord(
+            MemberChange.promote(node).action, subject: "\(node)",
+            writtenBy: InvitationChange.writer)
+        record.changes = SettingChanges(
+            from: log.memberRow(node)?.settings, to: rows.first { $0.id == node }?.settings)
+        log.propose(record, by: TokenID(0), &turn)
+        log.propose(rows, &turn)
+    }
 }
 
 extension MemberChange {

@@ -52,9 +52,30 @@ extension Refusal {
         case .unknownTarget: self = Self.fault("name", .unknownID, "no such target")
         case .otherKey: self = Self.fault("secret", .conflict, "encrypted with another key")
         case .malformed: self = Self.fault("rules", .unrecognized, "rules that can be read")
+        case .unknownInvitation:
+            if case .directory(.invitation(.create)) = change {
+                self = Self.fault("node", .unknownID, "no such learner")
+            } else {
+                self = .unknownInvitation
+            }
+        case .invitationUsed: self = .invitationUsed
         case .needed:
             self = Self.fault("id", .notAllowed, "without it nothing could be deployed again")
         }
+    }
+
+    static var unknownInvitation: Refusal {
+        Refusal(
+            .invalidToken,
+            "The invitation has expired, was replaced by a newer one, or its host has joined "
+                + "already. `daybook host invite` makes a new one.")
+    }
+
+    static var invitationUsed: Refusal {
+        Refusal(
+            .permissionDenied,
+            "Another host has used this invitation, and received the cluster's keys. If that was "
+                + "not one of yours, follow \"A stolen host\" in the runbooks.")
     }
 
     static var passwordsOff: Refusal {
