@@ -4,7 +4,7 @@ package import Linux
 // Invariants:
 // - a server publishes only if the variable names a file, as the packaged units do
 // - a file counts only while its server runs. Afterwards it keeps commands off the standard address
-// - an HTTPS server is recognized by its certificate's fingerprint, whatever name and authority that has
+// - an HTTPS server is recognized by its key's fingerprint, whatever its certificate says
 
 /// The file by which commands find the server on their host: its URL, and for HTTPS a second line with
 /// the SHA-256 of its certificate in hexadecimal.

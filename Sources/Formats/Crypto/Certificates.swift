@@ -34,8 +34,12 @@ package enum CertificateAuthority {
     /// Seconds that an authority is valid.
     package static let authoritySeconds = 10 * 365 * 86_400
 
-    /// A new authority, valid for ten years.
-    package static func make(name: String) throws(CertificateFailure) -> CertifiedKey {
+    /// A new authority, valid for ten years. With `webConstraints`, such as
+    /// `permitted;DNS:example.com`, it vouches only for TLS servers of those names (RFC 5280 section
+    /// 4.2.1.10).
+    package static func make(name: String, webConstraints: [String] = []) throws(CertificateFailure)
+        -> CertifiedKey
+    {
         guard let key = unsafe OwnedKey(daybook_new_key()) else {
             throw CertificateFailure("a key")
         }
@@ -47,16 +51,94 @@ package enum CertificateAuthority {
                 (NID_key_usage, "critical,keyCertSign,cRLSign"),
                 (NID_subject_key_identifier, "hash"),
             ])
+        if !webConstraints.isEmpty {
+            try certificate.extend(
+                issuer: certificate,
+                [
+                    (NID_name_constraints, "critical," + webConstraints.joined(separator: ",")),
+                    (NID_ext_key_usage, "serverAuth"),
+                ])
+        }
         try certificate.sign(as: certificate, with: key)
         return CertifiedKey(certificate: try certificate.pem(), key: try key.pem())
     }
 
+    /// The same self-signed authority, valid for ten years from now. Name and key stay, so either
+    /// certificate verifies all that the authority issues.
+    package static func extended(_ authority: CertifiedKey) throws(CertificateFailure)
+        -> CertifiedKey
+    {
+        guard hasSigned(authority.certificate, authority: authority.certificate) else {
+            throw CertificateFailure("the authority", reason: "only its issuer can extend it")
+        }
+        let certificate = try Draft(pem: authority.certificate)
+        try certificate.setSerialAndValidity(seconds: authoritySeconds)
+        try certificate.sign(as: certificate, with: OwnedKey(pem: authority.key))
+        return CertifiedKey(certificate: try certificate.pem(), key: authority.key)
+    }
+
+    /// Whether the first certificate of `authority` has signed `certificate`. Dates do not count.
+    package static func hasSigned(_ certificate: [UInt8], authority: [UInt8]) -> Bool {
+        compare(certificate, authority) {
+            unsafe X509_verify($0.pointer, X509_get0_pubkey($1.pointer)) == 1
+        }
+    }
+
+    /// Whether the names in `certificate` are within the constraints of `authority`, if it has any.
+    package static func permits(_ certificate: [UInt8], authority: [UInt8]) -> Bool {
+        compare(certificate, authority) { certificate, authority in
+            let found = unsafe X509_get_ext_d2i(authority.pointer, NID_name_constraints, nil, nil)
+            guard let constraints = unsafe found?.assumingMemoryBound(to: NAME_CONSTRAINTS.self)
+            else { return true }
+            defer { unsafe NAME_CONSTRAINTS_free(constraints) }
+            // This call decodes the names, which the check needs.
+            _ = unsafe X509_check_purpose(certificate.pointer, -1, 0)
+            return unsafe NAME_CONSTRAINTS_check(certificate.pointer, constraints) == X509_V_OK
+        }
+    }
+
+    /// The authority with nothing but its unencrypted key in `key`. Fails unless it can issue.
+    package static func checked(_ authority: CertifiedKey) throws(CertificateFailure)
+        -> CertifiedKey
+    {
+        guard
+            compare(
+                authority.certificate, authority.certificate,
+                by: { own, _ in unsafe X509_check_ca(own.pointer) != 0 })
+        else {
+            throw CertificateFailure("the certificate", reason: "it is not that of an authority")
+        }
+        let plain = CertifiedKey(
+            certificate: authority.certificate, key: try OwnedKey(pem: authority.key).pem())
+        let probe = try issue(by: plain, name: "probe", hosts: [], seconds: 0)
+        guard hasSigned(probe.certificate, authority: plain.certificate) else {
+            throw CertificateFailure("the key", reason: "it belongs to another certificate")
+        }
+        return plain
+    }
+
+    /// False if either certificate is unreadable.
+    private static func compare(_ one: [UInt8], _ other: [UInt8], by test: (Draft, Draft) -> Bool)
+        -> Bool
+    {
+        defer { ERR_clear_error() }
+        guard let first = try? Draft(pem: one), let second = try? Draft(pem: other) else {
+            return false
+        }
+        return withExtendedLifetime((first, second)) { test(first, second) }
+    }
+
     /// A key that `authority` vouches for under `name`, for both ends of connections to `hosts`: DNS
-    /// names and addresses.
+    /// names and addresses. The key is new unless `keptKey` is given.
     package static func issue(
-        by authority: CertifiedKey, name: String, hosts: [String], seconds: Int
+        by authority: CertifiedKey, name: String, hosts: [String], seconds: Int,
+        keptKey: [UInt8]? = nil
     ) throws(CertificateFailure) -> CertifiedKey {
-        guard let key = unsafe OwnedKey(daybook_new_key()) else {
+        let holderKey =
+            if let keptKey { try? OwnedKey(pem: keptKey) } else {
+                unsafe OwnedKey(daybook_new_key())
+            }
+        guard let key = holderKey else {
             throw CertificateFailure("a key")
         }
         let issuer = try Draft(pem: authority.certificate)
@@ -139,24 +221,29 @@ package enum CertificateAuthority {
         unsafe pointer = read
     }
 
-    /// Valid from five minutes ago, for clocks that are behind.
     init(subject: String, key: OwnedKey, seconds: Int) throws(CertificateFailure) {
         guard let made = unsafe X509_new() else { throw CertificateFailure("a certificate") }
         unsafe pointer = made
         let text = Array(subject.utf8)
         let name = unsafe X509_get_subject_name(pointer)
-        var serial = RandomBytes.make(count: 16)
-        serial[0] &= 0x7F
-        let number = unsafe BN_bin2bn(serial, Int32(serial.count), nil)
-        defer { unsafe BN_free(number) }
         guard unsafe X509_set_version(pointer, 2) == 1,
-            unsafe BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer)) != nil,
-            unsafe X509_gmtime_adj(X509_getm_notBefore(pointer), -300) != nil,
-            unsafe X509_gmtime_adj(X509_getm_notAfter(pointer), seconds) != nil,
             unsafe X509_NAME_add_entry_by_NID(
                 name, NID_commonName, MBSTRING_UTF8, text, Int32(text.count), -1, 0) == 1,
             unsafe X509_set_pubkey(pointer, key.pointer) == 1
         else { throw CertificateFailure("a certificate for \(subject)") }
+        try setSerialAndValidity(seconds: seconds)
+    }
+
+    /// Validity begins a day ago, for clocks that are behind.
+    func setSerialAndValidity(seconds: Int) throws(CertificateFailure) {
+        var serial = RandomBytes.make(count: 16)
+        serial[0] &= 0x7F
+        let number = unsafe BN_bin2bn(serial, Int32(serial.count), nil)
+        defer { unsafe BN_free(number) }
+        guard unsafe BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer)) != nil,
+            unsafe X509_gmtime_adj(X509_getm_notBefore(pointer), -86_400) != nil,
+            unsafe X509_gmtime_adj(X509_getm_notAfter(pointer), seconds) != nil
+        else { throw CertificateFailure("the dates of a certificate") }
     }
 
     deinit { unsafe X509_free(pointer) }

@@ -131,27 +131,7 @@ extension ClusterExamination {
     }
 
     mutating func lookAtCertificates() {
-        for row in view.certificates {
-            let (isExternal, days) = (row.externalIssuer != nil, row.daysLeft)
-            guard isExternal ? row.isRenewalOverdue == true : days < Self.certificateDays
-            else { continue }
-            let (file, date) = (row.file, RFC3339.date(row.expiresAt))
-            let remedy =
-                isExternal
-                ? "Get a new one from its issuer, \"\(row.externalIssuer ?? "")\", and reload "
-                    + "the gateway. The command applies if you use certbot."
-                : "Renew it on the machine that has the CA key."
-            findings.append(
-                Finding(
-                    .certificateRunsOut, subject: row.holder,
-                    problem: "The certificate of \(row.holder)"
-                        + (file.isEmpty ? "" : " in \(file)")
-                        + (days < 0 ? " has run out, on \(date)." : " runs out on \(date)."),
-                    meaning: "Once it has expired, new connections fail. No event is lost. "
-                        + remedy,
-                    host: isExternal ? "the host of the gateway" : nil,
-                    command: isExternal ? "certbot renew" : "daybook tls renew --dir setup"))
-        }
+        findings += view.certificates.compactMap(\.finding)
     }
 
     // MARK: Clocks

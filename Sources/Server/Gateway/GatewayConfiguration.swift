@@ -20,6 +20,8 @@ package struct GatewayConfiguration: Sendable {
     package var security = PeerSecurity.plain
     /// HTTPS; nil for plain HTTP.
     package var web: TLSContext?
+    /// Set on a host that issues its own certificates.
+    package var renewal: Locked<RenewalState>?
     /// How it hands mail over; nil where it leaves that to others.
     package var mail: MailDelivery?
     /// How it reaches the receivers of sinks.

@@ -71,13 +71,15 @@ extension GatewayServer {
 
     /// Its own, and those of nodes. A link knows the one that it began with, the node's status a renewed one.
     private var certificates: [CertificateRow] {
-        [CertificateRow](ownCertificates)
+        let rows =
+            [CertificateRow](ownCertificates)
             + links.links.compactMap { link in
                 guard let shown = link.connection?.socket.certificate else { return nil }
                 let told = cluster.nodes.first { $0.id == link.peer }?.status?.certificateEnd ?? 0
                 return CertificateRow(
                     holder: shown.name, file: "", end: told > 0 ? told : shown.end)
             }
+        return configuration.renewal?.withLock { $0 }.annotate(rows) ?? rows
     }
 
     func readiness(_ verbose: Bool) -> Response {

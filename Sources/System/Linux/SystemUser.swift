@@ -25,6 +25,12 @@ package struct SystemUser: Sendable {
         groupID = unsafe entry.pointee.pw_gid
     }
 
+    /// nil if no user has this number. Not thread-safe.
+    package init?(id: UInt32) {
+        guard let entry = unsafe getpwuid(id) else { return nil }
+        self.init(unsafe String(cString: entry.pointee.pw_name))
+    }
+
     /// Runs `body` with this user's permissions, in all threads. Only root can become another user.
     package func impersonate<Value>(_ body: () -> Value) throws(SystemError) -> Value {
         let (ownUser, ownGroup) = (geteuid(), getegid())

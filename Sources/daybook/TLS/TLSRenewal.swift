@@ -6,7 +6,7 @@ import Records
 
 /// `daybook tls renew`: new certificates in the place of those that run out soon.
 enum TLSRenewal {
-    private static let standardMargin: UInt64 = 60
+    static let standardMargin: UInt64 = 60
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let directory = arguments.value("dir") ?? "."

@@ -42,6 +42,11 @@ package struct CertificateView: StatusObject {
     package var daysLeft: Int64 = 0
     package var externalIssuer: String?
     package var isRenewalOverdue: Bool?
+    /// Whether its host renews it unasked.
+    package var renewsItself: Bool?
+    package var renewalError: String?
+    /// Set for the authority that the clients of self-certifying hosts trust.
+    package var isWebAuthority: Bool?
 
     package init() {}
 
@@ -52,6 +57,9 @@ package struct CertificateView: StatusObject {
         coder.member("days_left", &daysLeft)
         coder.optional("external_issuer", &externalIssuer)
         coder.optional("renewal_overdue", &isRenewalOverdue)
+        coder.optional("renews_itself", &renewsItself)
+        coder.optional("renewal_error", &renewalError)
+        coder.optional("web_authority", &isWebAuthority)
     }
 }
 

@@ -44,7 +44,7 @@ package struct TLSFiles: Equatable, Sendable {
     package private(set) var certificates: [TLSCertificate] = []
     /// The file of the authorities that it trusts; nil for those of the system.
     private(set) var authority: String?
-    /// The fingerprint of the only certificate that it accepts, if it trusts no authorities.
+    /// The fingerprint of the only key that it accepts, if it trusts no authorities.
     private var pinned: [UInt8] = []
 
     private init() throws(TLSFailure) {
@@ -98,7 +98,7 @@ package struct TLSFiles: Equatable, Sendable {
         return context
     }
 
-    /// A client that accepts only the certificate with this fingerprint, whatever its names and dates.
+    /// A client that accepts only a certificate whose key has this fingerprint, whatever its names and dates.
     package static func client(pinning fingerprint: [UInt8]) throws(TLSFailure) -> TLSContext {
         let context = try TLSContext()
         context.pinned = fingerprint
@@ -118,7 +118,7 @@ package struct TLSFiles: Equatable, Sendable {
         return context
     }
 
-    /// SHA-256 of the certificate that it presents; empty without one.
+    /// SHA-256 of the public key that it presents, which a renewal can keep; empty without one.
     package var fingerprint: [UInt8] {
         unsafe Self.fingerprint(of: SSL_CTX_get0_certificate(pointer))
     }
@@ -126,7 +126,7 @@ package struct TLSFiles: Equatable, Sendable {
     private static func fingerprint(of certificate: OpaquePointer?) -> [UInt8] {
         guard let certificate = unsafe certificate else { return [] }
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-        let result = unsafe X509_digest(certificate, EVP_sha256(), &digest, nil)
+        let result = unsafe X509_pubkey_digest(certificate, EVP_sha256(), &digest, nil)
         return result == 1 ? digest : []
     }
 

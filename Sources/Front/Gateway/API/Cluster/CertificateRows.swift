@@ -6,7 +6,8 @@ package struct CertificateRow: Equatable, Sendable {
     static let schema: Schema = .object([
         .required("holder", .text()), .optional("file", .text()), .required("expires_at", .time),
         .required("days_left", .number), .optional("external_issuer", .text()),
-        .optional("renewal_overdue", .flag),
+        .optional("renewal_overdue", .flag), .optional("renews_itself", .flag),
+        .optional("renewal_error", .text()), .optional("web_authority", .flag),
     ])
 
     /// The common name in it, such as `daybook node 2`.
@@ -17,7 +18,11 @@ package struct CertificateRow: Equatable, Sendable {
     package let end: Int64
 
     /// Set if Daybook did not issue it, so `daybook tls renew` leaves it alone.
-    package let external: ExternalIssuer?
+    package var external: ExternalIssuer?
+    package var renewsItself: Bool = false
+    /// The reason why its last renewal failed.
+    package var renewalError: String?
+    package var isWebAuthority: Bool = false
 
     package struct ExternalIssuer: Equatable, Sendable {
         package let name: String
@@ -46,6 +51,9 @@ package struct CertificateRow: Equatable, Sendable {
         view.daysLeft = (end - seconds) / 86_400
         view.externalIssuer = external?.name
         view.isRenewalOverdue = external.map { seconds >= $0.warningTime }
+        view.renewsItself = renewsItself ? true : nil
+        view.renewalError = renewalError.map { showsFile ? $0 : "the host's log says why" }
+        view.isWebAuthority = isWebAuthority ? true : nil
         return view
     }
 }

@@ -1,0 +1,81 @@
+import Bytes
+import ClientCommands
+import Linux
+import Records
+import Server
+
+/// Keeps the certificates of a running `serve` valid.
+final class CertificateRenewal: Sendable {
+    /// The time between two looks. The wall clock counts, so one that is set causes a look at once.
+    private static let periodMicroseconds: Int64 = 60_000_000
+
+    let state: Locked<RenewalState> = .init(RenewalState())
+    private let certificates: HostCertificates
+    private let names: [String]
+    private let node: NodeID?
+    /// The files as the server has loaded them.
+    private let loaded: Locked<[[UInt8]?]> = .init([])
+
+    /// Issues what is missing or due: for HTTPS unless `names` is empty, and for peers if there is a
+    /// `node`. Fails only if a certificate is still missing, so a full disk does not prevent a start.
+    init(_ certificates: HostCertificates, names: [String], node: NodeID?) throws {
+        self.certificates = certificates
+        self.names = names
+        self.node = node
+        look()
+        for (file, error) in state.withLock({ $0.errors }).sorted(by: <)
+        where !SmallFile.exists(file) {
+            throw CommandFailure(.local, "cannot issue \(file): \(error)")
+        }
+    }
+
+    /// Looks every minute on a thread of its own, and calls `reload` after a change.
+    func start(reload: @escaping @Sendable () -> Void) throws(SystemError) {
+        guard !names.isEmpty || node != nil else { return }
+        _ = try Thread.start(name: "certificates") { [self] in
+            var last: Int64 = 0
+            while true {
+                Thread.sleep(milliseconds: 1_000)
+                let now = Clock.wallMicroseconds()
+                guard abs(now - last) >= Self.periodMicroseconds else { continue }
+                last = now
+                if look() { reload() }
+            }
+        }
+    }
+
+    /// Renews what is due, and says whether the files have changed since the last look.
+    @discardableResult func look() -> Bool {
+        var next = RenewalState()
+        if !names.isEmpty { lookAtWeb(&next) }
+        if let node {
+            // The gateway's certificate is issued last, and its row in the status stands for both.
+            let file = certificates.gateway.certificate
+            next.coversNodes = true
+            next.files.formUnion([file, certificates.gateway.authority].compactMap { $0 })
+            do { try certificates.renewPeers(of: node) } catch { next.errors[file] = "\(error)" }
+        }
+        let known = state.withLock { exchange(&$0, with: next) }.errors
+        for (file, error) in next.errors.sorted(by: <) where known[file] != error {
+            _ = StandardStream.error.offer("daybook: cannot renew \(file): \(error)\n")
+        }
+        let contents = (next.files.sorted() + [certificates.node.certificate]).map {
+            try? SmallFile.read($0, limit: TLSCommand.limit)
+        }
+        return loaded.withLock { exchange(&$0, with: contents) } != contents
+    }
+
+    private func lookAtWeb(_ next: inout RenewalState) {
+        let file = certificates.web.certificate
+        do {
+            guard try certificates.renewWeb(names: names) else { return }
+        } catch { next.errors[file] = "\(error)" }
+        next.files.insert(file)
+        next.webAuthority = try? TLSCertificate(reading: certificates.webAuthority)
+        if let start = next.webAuthority?.start, start > Clock.wallMicroseconds() / 1_000_000 {
+            next.errors[file] =
+                "its authority is not valid before \(TLSRenewal.date(start)). If this host's clock is "
+                + "right, run `daybook tls renew --dir \(ShellWord.quoted(certificates.directory))`"
+        }
+    }
+}
