@@ -65,6 +65,8 @@ package struct HTTPConnection: ~Copyable, Sendable {
     package var allowedOrigin: String?
     /// Sent in headers of the next response; gone with it.
     package var handling: RequestHandling = .init()
+    /// Makes the current or next response the connection's last.
+    package var closesAfterResponse: Bool = false
 
     var phase = Phase.head
     /// The current request's first byte.
@@ -87,7 +89,6 @@ package struct HTTPConnection: ~Copyable, Sendable {
     var isHeldBack = false
     var hasInputEnded = false
     var hasProbed = false
-    var closesAfterResponse = false
     /// Whether the response that is being streamed is the connection's last one.
     var isLastResponse = false
     /// Whether an answer was broken off that only the connection's end would have ended.

@@ -35,7 +35,7 @@ package final class GatewayServer {
     /// clients do not wait for them, however many there are.
     let unidentified: Poller
     /// Of the first loop, which accepts for all.
-    let listener: Listener?
+    private(set) var listener: Listener?
     let inbox: Mailbox<Message>
     let passwords: WorkerThreads
     /// Passwords that are hashed or wait for it.
@@ -84,6 +84,8 @@ package final class GatewayServer {
     var standstill = Standstill()
     /// Told to stop, it ends when neither mail nor events are being handed over, and then at the latest.
     var stopsBy: Instant?
+    /// Set from the order to stop until the requests under way are finished.
+    private var drain: Drain?
     var isStopping: Bool { stopsBy != nil }
 
     /// Listens; the links to the nodes are opened by the first turn.
@@ -152,7 +154,14 @@ package final class GatewayServer {
     /// Something that ends the gateway from another thread.
     package var stopper: @Sendable () -> Void {
         let loops = loops
-        return { loops.stop() }
+        return {
+            // The other loops get the last connections before they hear of the stop.
+            loops.places[0].inbox.put { first, now in
+                first.acceptAll(now: now)
+                first.listener = nil
+                loops.stop()
+            }
+        }
     }
 
     /// Something that gives connections to come another certificate, from another thread.
@@ -217,9 +226,7 @@ package final class GatewayServer {
                 links.sendFrames(now: now)
             }
             if hasServedOthers { Thread.rest() }
-            if let stopsBy, now >= stopsBy || !features.all.contains(where: \.isDelivering) {
-                return stop(now: now)
-            }
+            if advanceStop(now: now) { return stop(now: now) }
             if now >= nextSweep { sweep(now: now) }
         }
     }
@@ -254,8 +261,27 @@ package final class GatewayServer {
 
     func beginStop(now: Instant) {
         for work in features.all { work.close() }
-        stopsBy = stopsBy ?? now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
-        for case let connection? in slots { tickProofWait(connection, now: now) }
+        guard !isStopping else { return }
+        stopsBy = now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
+        drain = Drain(now: now)
+        for case let connection? in slots {
+            connection.http.closesAfterResponse = true
+            tickProofWait(connection, now: now)
+        }
+    }
+
+    /// True when the loop may end.
+    private func advanceStop(now: Instant) -> Bool {
+        guard let stopsBy else { return false }
+        guard let drain else {
+            return now >= stopsBy || !features.all.contains(where: \.isDelivering)
+        }
+        if drain.isOver(slots, cluster, now: now) {
+            self.drain = nil
+            // One more turn records the refusals among the last requests.
+            inbox.put { $0.beginStop(now: $1) }
+        }
+        return false
     }
 
     private func stop(now: Instant) {
@@ -272,7 +298,7 @@ package final class GatewayServer {
         let now = Self.now
         guard waiting.isEmpty, responded.isEmpty else { return 0 }
         var deadline = min(
-            nextSweep, stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
+            nextSweep, drain?.deadline ?? stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
             links.deadline ?? nextSweep)
         for work in features.all {
             deadline = min(deadline, work.deadline(self, now: now) ?? deadline)

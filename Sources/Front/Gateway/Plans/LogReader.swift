@@ -95,6 +95,8 @@ package struct ReaderContext: Sendable {
 package struct StreamState: Sendable {
     /// It may wait for events for ever. A page of a subscription waits for a limited time.
     package let isEndless: Bool
+    /// It waits for new events at the end of the log, with or without a limit.
+    package let follows: Bool
     package let awaitsQuerySent: Bool
     /// It waits for a node, and has sent nothing yet.
     package let awaitsFirstSlice: Bool

@@ -67,7 +67,8 @@ package struct Replay: LogReader {
     package var stream: StreamState? {
         let (page, silence) = (output.form.pageDeadline, output.keepAliveAt)
         return StreamState(
-            isEndless: follows && !output.form.isPage, awaitsQuerySent: unwritten != nil,
+            isEndless: follows && !output.form.isPage, follows: follows,
+            awaitsQuerySent: unwritten != nil,
             awaitsFirstSlice: phase != .streaming && isAsking,
             nextTick: page.map { min($0, silence ?? $0) } ?? silence)
     }
