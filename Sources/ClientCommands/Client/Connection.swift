@@ -83,15 +83,16 @@ extension HTTPClient {
     func answer(
         to request: HTTPRequest, idleNanoseconds: UInt64 = idleNanoseconds, limit: Int = answerLimit
     ) throws(CommandFailure) -> [UInt8] {
-        for _ in endpoints.dropFirst() {
+        var attempts = 1
+        while true {
             do throws(CommandFailure) {
                 return try answerOnce(to: request, idleNanoseconds, limit: limit)
             } catch {
-                guard isWorthAnother else { throw error }
+                guard isWorthAnother, attempts < addressCount else { throw error }
+                attempts += 1
                 drop()
             }
         }
-        return try answerOnce(to: request, idleNanoseconds, limit: limit)
     }
 
     private func answerOnce(to request: HTTPRequest, _ idleNanoseconds: UInt64, limit: Int)

@@ -13,6 +13,8 @@ struct Endpoint: Equatable, Sendable {
     let host: String
     /// Where a proxy serves the gateway, such as `/daybook`; usually empty.
     let path: String
+    /// Advice in case nothing listens there; set if a browser would take the URL to mean port 443.
+    let portHint: String?
     var origin: Origin = .given
     /// SHA-256 of the only certificate that counts, in place of name and authority.
     var fingerprint: [UInt8]?
@@ -56,7 +58,7 @@ struct Endpoint: Equatable, Sendable {
         var endpoints: [Endpoint] = []
         for part in parts {
             let endpoint = try Endpoint(String(part.drop { $0 == " " }))
-            if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
+            if !endpoints.contains(where: { $0.url == endpoint.url }) { endpoints.append(endpoint) }
         }
         return endpoints
     }
@@ -87,6 +89,10 @@ struct Endpoint: Equatable, Sendable {
         authority = parts.hostAndPort(
             defaultPort: path.isEmpty ? Self.standardPort : isSecure ? 443 : 80)
         host = parts.host
+        portHint =
+            isSecure && path.isEmpty && parts.port == nil
+            ? "the default port is \(Self.standardPort), so for a proxy write https://\(parts.authority):443"
+            : nil
     }
 
     /// False also for the gateway's own paths, which people copy from a browser or a script.

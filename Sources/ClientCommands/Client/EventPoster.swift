@@ -113,7 +113,7 @@ final class EventPoster {
     private func pause(after refusal: ServiceRefusal, notice: Notice) throws {
         refusalCount += 1
         client.turnToNext()
-        guard refusalCount.isMultiple(of: client.endpoints.count) else { return }
+        guard refusalCount.isMultiple(of: client.addressCount) else { return }
         try pause(
             because: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds,
             notice: notice)

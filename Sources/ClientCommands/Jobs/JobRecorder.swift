@@ -78,8 +78,7 @@ final class JobRecorder {
             sender.sendStop(ended, stored: stored)
             return true
         }
-        let seconds: UInt64 = options.waitSeconds ?? RunOptions.standardWaitSeconds
-        _ = job.result(of: sending, milliseconds: Int32(seconds) * 1_000)
+        wait(for: sending)
         let delivery: RunDelivery? = sender.delivery
         guard let stored else {
             return report(delivery, spoolProblem: "it does not respond", spool: nil)
@@ -95,6 +94,14 @@ final class JobRecorder {
         let wasTaken: Bool = closing.result(withinMilliseconds: Self.diskMilliseconds) ?? false
         if wasTaken, delivery == nil || delivery?.failure != nil { return }
         report(delivery, spoolProblem: stored.problem, spool: stored.spool?.path)
+    }
+
+    private func wait(for sending: BackgroundTask<Bool>) {
+        let seconds = options.waitSeconds ?? RunOptions.standardWaitSeconds
+        _ = job.result(of: sending, milliseconds: Int32(seconds) * 1_000)
+        guard options.waitSeconds == nil, sender.awaitsFailover else { return }
+        let rest = RunOptions.failoverWaitSeconds - seconds
+        _ = job.result(of: sending, milliseconds: Int32(rest) * 1_000)
     }
 
     /// `delivery`: nil if there was no response in time.

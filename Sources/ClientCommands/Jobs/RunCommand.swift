@@ -49,7 +49,8 @@ package enum RunCommand {
         .value(
             "wait", "SECONDS",
             "how long to wait for Daybook after the job (default: "
-                + "\(RunOptions.standardWaitSeconds)), or without progress in --flush (default: "
+                + "\(RunOptions.standardWaitSeconds), or \(RunOptions.failoverWaitSeconds) if one of several "
+                + "addresses responds), or without progress in --flush (default: "
                 + "\(RunOptions.standardFlushSeconds))", variable: "DAYBOOK_RUN_WAIT"),
         .toggle("flush", "send the runs that wait in the spool, and run no job"),
         .toggle(

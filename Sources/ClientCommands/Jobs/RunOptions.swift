@@ -5,6 +5,9 @@ import Records
 /// running: it gives a warning, and the default.
 struct RunOptions: Sendable {
     static let standardWaitSeconds: UInt64 = 2
+    /// The default once one of several addresses has responded. It covers a silent host, a gateway's
+    /// 3 s to notice that it is cut off, and several rounds of an election.
+    static let failoverWaitSeconds: UInt64 = 10
     static let standardFlushSeconds: UInt64 = 10
     static let longestWaitSeconds: UInt64 = 86_400
     static let standardSpoolLimit: UInt64 = 10_000

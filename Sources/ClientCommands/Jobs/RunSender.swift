@@ -5,12 +5,15 @@ import Linux
 final class RunSender: Sendable {
     private static let firstRetryMilliseconds: Int32 = 500
     private static let longestRetryMilliseconds: Int32 = 30_000
-    /// After this time without a response, the stop is also sent on a second connection.
+    /// After this time without a response, the stop is also sent on another connection.
     private static let repeatMilliseconds: Int32 = 1_000
+    /// Attempts at the stop that are under way during a failover. The next waits for one to end.
+    private static let attemptLimit: Int = 8
 
     private let connection: BackgroundTask<JobConnection>
     private let spooled: BackgroundTask<SpooledRun>
     private let jobEnded: Mailbox<Bool>
+    private let stopResults: Mailbox<RunDelivery>
     private let stopDelivery: Locked<RunDelivery?> = Locked(nil)
     /// Held during a pass over the spool: the stop's thread must not end the process in the middle of one.
     private let pass: Locked<Bool> = Locked(false)
@@ -21,10 +24,17 @@ final class RunSender: Sendable {
         self.connection = connection
         self.spooled = spooled
         jobEnded = try Mailbox()
+        stopResults = try Mailbox()
     }
 
     /// What became of the whole run; nil while that is unknown.
     var delivery: RunDelivery? { stopDelivery.withLock { $0 } }
+
+    /// Whether the stop is unconfirmed, and another host or a new leader may soon take it.
+    var awaitsFailover: Bool {
+        ConnectionRace.hasReachedOneOfSeveral
+            && delivery.map { $0.failure?.code == .notReady } ?? true
+    }
 
     var reasonForDelay: String {
         connection.result(withinMilliseconds: 0) == nil
@@ -52,35 +62,46 @@ final class RunSender: Sendable {
     /// `stored`: nil if the spool hangs.
     func sendStop(_ run: JobRun, stored: SpooledRun?) {
         jobEnded.put(true)
-        let first: BackgroundTask<RunDelivery>? = try? BackgroundTask(name: "send-stop") { [self] in
-            attemptStop(run, stored: stored)
-        }
-        // A gateway holds its response while alert mail is being sent, but confirms a duplicate at once.
-        if first?.result(withinMilliseconds: Self.repeatMilliseconds) == nil,
-            attemptStop(run, stored: stored) != .recorded
-        {
-            _ = first?.result()
-        }
+        deliverStop(run, stored: stored)
         guard delivery?.failure == nil, let client = try? JobClient(connection.result()) else {
             return
         }
         sendWaiting(in: stored?.spool, client)
     }
 
-    private func attemptStop(_ run: JobRun, stored: SpooledRun?) -> RunDelivery {
-        let delivery: RunDelivery
-        do throws(CommandFailure) {
-            delivery = try JobClient(connection.result()).deliver(run)
-        } catch {
-            delivery = .deferred(error)
+    /// A gateway holds its response while alert mail is being sent, but confirms a duplicate at once.
+    /// So a slow attempt gets a second one. A failover gets one a second until the process ends.
+    private func deliverStop(_ run: JobRun, stored: SpooledRun?) {
+        var (started, pending) = (0, 0)
+        var results: [RunDelivery] = []
+        repeat {
+            if results.isEmpty, started < 2 || awaitsFailover && pending < Self.attemptLimit {
+                startAttempt(run)
+                started += 1
+                pending += 1
+            }
+            results = []
+            stopResults.waitAndTake(into: &results, milliseconds: Self.repeatMilliseconds)
+            pending -= results.count
+            for result in results {
+                stopDelivery.withLock { $0 = result }
+                stored?.settle(result)
+                if result.failure == nil { return }
+            }
+        } while pending > 0 || awaitsFailover
+    }
+
+    private func startAttempt(_ run: JobRun) {
+        let attempt: @Sendable () -> Void = { [self] in
+            do throws(CommandFailure) {
+                stopResults.put(try JobClient(connection.result()).deliver(run))
+            } catch {
+                stopResults.put(.deferred(error))
+            }
         }
-        let isNews: Bool = stopDelivery.withLock { (known: inout RunDelivery?) -> Bool in
-            guard known == nil || known?.failure != nil else { return false }
-            known = delivery
-            return true
+        do throws(SystemError) { _ = try Thread.start(name: "send-stop", attempt) } catch {
+            attempt()
         }
-        if isNews { stored?.settle(delivery) }
-        return delivery
     }
 
     private func sendWaiting(in spool: Spool?, _ client: JobClient) {
