@@ -12,9 +12,16 @@ fi
 daybook tls renew --dir "$directory"
 
 # A broken connection must not leave a key without its certificate, so the archive arrives first.
+# An administrator's own web.pem stays, also on a host whose release lacks `tls unpack`.
 install='set -e; archive=$(mktemp); trap "rm $archive" EXIT; cat > "$archive"
     test "$(cksum < "$archive")" = "$sum"
-    tar -xf "$archive" -C /etc/daybook
+    if daybook tls unpack --help 2>/dev/null | grep -q unpack; then
+        daybook tls unpack "$archive" --dir /etc/daybook
+    elif openssl verify -no_check_time -trusted /etc/daybook/ca.pem /etc/daybook/web.pem; then
+        tar -xf "$archive" -C /etc/daybook
+    else
+        tar -xf "$archive" -C /etc/daybook --exclude web.pem --exclude web.key
+    fi
     systemctl try-reload-or-restart daybook-node daybook-gateway'
 
 status=0

@@ -15,7 +15,8 @@ struct TLSRemedy {
         host = reason.contains("has expired") ? endpoint.host : nil
         if reason.contains("has expired") {
             advice =
-                "Renew its certificate, with `daybook tls renew` or from its issuer, "
+                "A host that certifies itself logs why it cannot renew. Otherwise "
+                + "renew its certificate, with `daybook tls renew` or from its issuer, "
                 + "and then reload it. If the certificate is valid, the "
                 + "clock of this host is wrong."
             command = "systemctl reload daybook-gateway"
@@ -37,6 +38,11 @@ struct TLSRemedy {
                 + "the system's authorities. Leave out --ca and DAYBOOK_CA, also in "
                 + "backup.conf and saved logins."
             command = "DAYBOOK_CA= daybook doctor --to \(url)"
+        } else if reason.contains("(the issuer \"daybook web authority ") {
+            advice =
+                "Its certificate is from a cluster's own authority. Copy /var/lib/daybook/tls/ca.pem "
+                + "from one of its hosts, and name it with --ca."
+            command = "daybook doctor --to \(url) --ca ca.pem"
         } else if reason.contains("(the issuer \"daybook ") {
             advice =
                 "Its certificate is from a cluster's own authority. Name that cluster's ca.pem "

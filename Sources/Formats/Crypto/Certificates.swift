@@ -97,6 +97,14 @@ package enum CertificateAuthority {
         }
     }
 
+    /// Whether `certificate` covers this DNS name or address.
+    package static func isFor(host: String, _ certificate: [UInt8]) -> Bool {
+        compare(certificate, certificate) { own, _ in
+            if isAddress(host) { return unsafe X509_check_ip_asc(own.pointer, host, 0) == 1 }
+            return unsafe X509_check_host(own.pointer, host, 0, 0, nil) == 1
+        }
+    }
+
     /// The authority with nothing but its unencrypted key in `key`. Fails unless it can issue.
     package static func checked(_ authority: CertifiedKey) throws(CertificateFailure)
         -> CertifiedKey

@@ -20,9 +20,10 @@ struct AddHosts {
     /// Hosts that have a folder already.
     private let known: [HostFiles]
 
-    /// `port`: nil for that of the first host that exists.
+    /// `port`: nil for that of the first host that exists. `shared`: nil for the names that all have.
     static func run(
-        _ names: String, in directory: String, port: UInt16?, days: Int, _ arguments: Arguments
+        _ names: String, in directory: String, port: UInt16?, days: Int, shared: [String]?,
+        _ arguments: Arguments
     ) throws -> ExitCode {
         for flag in ["hosts", "restore", "until", "keep-tokens", "drop-damaged", "target-key"]
         where arguments.origins[flag] == .flag {
@@ -30,7 +31,8 @@ struct AddHosts {
         }
         let setup = try AddHosts(directory, port: port)
         let first = try arguments.number("node", in: 1...UInt64(UInt32.max))
-        let hosts = try setup.plan(try SetupHosts.names(in: names), from: first)
+        let hosts = try setup.plan(
+            try SetupHosts.names(in: names), from: first, shared: shared ?? setup.sharedNames)
         try setup.write(hosts, days: days)
         StandardStream.output.write(Printable.lines(setup.nextSteps(hosts)))
         HostFiles.warnIfPrivileged(setup.port)
@@ -57,7 +59,9 @@ struct AddHosts {
             }
             let web = try? TLSCertificate(reading: "\(folder)/web.pem")
             known.append(
-                HostFiles(node: node, host: web?.hosts.first?.lowercased() ?? name, port: own))
+                HostFiles(
+                    node: node, host: web?.hosts.first?.lowercased() ?? name, port: own,
+                    sharedNames: Array((web?.hosts ?? []).dropFirst())))
         }
         let first = known.min { $0.node < $1.node }
         guard let port = port ?? first?.port ?? Self.port(of: founders.first) else {
@@ -92,8 +96,16 @@ struct AddHosts {
         return NodeID(number)
     }
 
+    private var sharedNames: [String] {
+        Set(known.flatMap(\.sharedNames)).sorted().filter { name in
+            known.allSatisfy { $0.host == name || $0.sharedNames.contains(name) }
+        }
+    }
+
     /// Numbers the hosts from `first`, or after the highest number that the directory knows.
-    private func plan(_ names: [String], from first: UInt64?) throws -> [HostFiles] {
+    private func plan(_ names: [String], from first: UInt64?, shared: [String]) throws
+        -> [HostFiles]
+    {
         guard (1...Limits.members).contains(names.count) else {
             throw UsageError("--add-host takes 1 to \(Limits.members) hosts")
         }
@@ -103,7 +115,7 @@ struct AddHosts {
         return try names.enumerated().map { offset, name in
             guard let number = UInt32(exactly: (first ?? UInt64(highest) + 1) + UInt64(offset))
             else { throw UsageError("there is no node number left: give a lower --node") }
-            let host = HostFiles(node: NodeID(number), host: name, port: port)
+            let host = HostFiles(node: NodeID(number), host: name, port: port, sharedNames: shared)
             for path in [folder(of: host), folder(of: host) + ".tar"] where SmallFile.exists(path) {
                 throw UsageError(
                     "\(path) already exists: remove it to create the host's files again")
@@ -152,13 +164,14 @@ struct AddHosts {
             return """
                 node \(host.node) on \(host.host): \(folder(of: host)).tar
                   here: daybook member add \(host.node) --address \(address)\(hint)
-                  on the host: tar -xf \(HostFiles.folder(of: host.host)).tar -C \(HostFiles.directory)
+                  on the host: daybook tls unpack \(HostFiles.folder(of: host.host)).tar
                     systemctl enable --now daybook-node daybook-gateway
                   here, once it has caught up: daybook member promote \(host.node)
 
                 """
         }.joined()
             + "Settings that you added to other hosts' .conf files are not in the archives. Delete\n"
-            + "the archives once they are unpacked.\n"
+            + "the archives once they are unpacked. Keep a copy of \(directory) off the cluster's hosts:\n"
+            + "without its ca.key, no host can be replaced and no certificate renewed.\n"
     }
 }

@@ -27,6 +27,37 @@ struct HostArchive {
         return archive
     }
 
+    /// A larger archive is refused.
+    static let byteLimit = 16 << 20
+
+    /// The files of the archive at `path`, by name; `-` is standard input.
+    static func files(at path: String) throws -> [String: [UInt8]] {
+        let bytes =
+            try path == "-"
+            ? StandardStream.input.readAll(limit: byteLimit)
+            : SmallFile.read(path, limit: byteLimit)
+        guard let files = files(in: bytes) else {
+            throw CommandFailure(.local, "\(path) is incomplete, or not a host's archive")
+        }
+        return files
+    }
+
+    /// nil unless the archive is complete, and has only plain files without a directory.
+    static func files(in bytes: [UInt8]) -> [String: [UInt8]]? {
+        var (files, rest) = ([String: [UInt8]](), bytes[...])
+        while !rest.starts(with: TarWriter.end) {
+            guard let header = TarHeader(Array(rest.prefix(TarBlock.byteCount))),
+                header.isPlainFile,
+                !header.name.utf8.contains(UInt8(ascii: "/"))
+            else { return nil }
+            rest = rest.dropFirst(TarBlock.byteCount)
+            files[header.name] = Array(rest.prefix(header.byteCount))
+            rest = rest.dropFirst(
+                header.byteCount + TarWriter.padding(after: header.byteCount).count)
+        }
+        return files
+    }
+
     /// The certificates and keys in `folder`. Fails if an archive has no room for a name.
     static func memberNames(in folder: String) throws -> [String] {
         let names = try SmallFile.names(in: folder).filter {

@@ -17,8 +17,14 @@ struct HostFiles {
     let host: String
     /// Of the gateway; the node has the next one.
     let port: UInt16
+    /// Names that all hosts answer to.
+    var sharedNames: [String] = []
 
     var nodePort: UInt16 { port + 1 }
+
+    private var holders: [CertificateHolder] {
+        CertificateHolder.peers(of: node) + [.web([host] + sharedNames.filter { $0 != host })]
+    }
 
     /// Warns if the packaged services, which have no privileges, cannot listen on a gateway's port.
     static func warnIfPrivileged(_ port: UInt16) {
@@ -48,7 +54,7 @@ struct HostFiles {
         let keyPath = LogKeyFile.path(beside: "\(directory)/genesis")
         let key =
             SmallFile.exists(keyPath) ? try SmallFile.read(keyPath, limit: TLSCommand.limit) : nil
-        let pairs = try certify(by: authority, days: days)
+        let pairs = try holders.map { ($0.file, try $0.certify(by: authority, days: days)) }
         let folder = "\(directory)/\(Self.folder(of: host))"
         try SmallFile.createDirectory(folder)
         for (name, pair) in pairs { try TLSCommand.write(pair, TLSCommand.paths(folder, name)) }
@@ -65,27 +71,6 @@ struct HostFiles {
         archive.append("gateway.conf", Array((gatewaySettings + gatewayLine).utf8))
         archive.append(FirstStart.fileName, firstStart)
         try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
-    }
-
-    /// Certificates and keys by the names of their files.
-    func certify(
-        by authority: CertifiedKey, days: Int
-    ) throws(CertificateFailure) -> [(name: String, pair: CertifiedKey)] {
-        let seconds = days * 86_400
-        func issue(_ name: String, _ hosts: [String]) throws(CertificateFailure) -> CertifiedKey {
-            try CertificateAuthority.issue(
-                by: authority, name: name, hosts: hosts, seconds: seconds)
-        }
-        return [
-            ("node", try issue(PeerSecurity.name(of: node), [])),
-            ("gateway", try issue(PeerSecurity.gatewayPrefix + "\(node)", [])),
-            ("web", try issue(Self.commonName(of: host), [host])),
-        ]
-    }
-
-    /// A common name has at most 64 characters (RFC 5280, ub-common-name); clients look at the others.
-    private static func commonName(of host: String) -> String {
-        host.utf8.count <= 64 ? host : "daybook"
     }
 
     /// Where a server listens: at its own address, or at all of the host when that is a name, which may

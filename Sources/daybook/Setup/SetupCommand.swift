@@ -16,10 +16,12 @@ enum SetupCommand {
             try arguments.number("port", in: 1...UInt64(UInt16.max - 1))
                 ?? UInt64(standardPort))
         let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        let shared = try arguments.value("shared-name").map(SetupHosts.names)
         if let names = arguments.value("add-host") {
             return try AddHosts.run(
                 names, in: arguments.value("out") ?? standardDirectory,
-                port: arguments.value("port") == nil ? nil : port, days: days, arguments)
+                port: arguments.value("port") == nil ? nil : port, days: days, shared: shared,
+                arguments)
         }
         guard arguments.origins["node"] != .flag else {
             throw UsageError("--node needs --add-host")
@@ -44,7 +46,9 @@ enum SetupCommand {
         defer { source?.close() }
         let restored: Restored?
         do {
-            restored = try make(hosts, in: directory, port: port, days: days, from: source, targets)
+            restored = try make(
+                hosts, in: directory, port: port, days: days, shared: shared ?? [], from: source,
+                targets)
         } catch let error as SystemError {
             throw CommandFailure(
                 .local,
@@ -110,12 +114,12 @@ enum SetupCommand {
 
     /// Writes all files. The archives come last: they are of no use without the others.
     private static func make(
-        _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int,
+        _ hosts: SetupHosts, in directory: String, port: UInt16, days: Int, shared: [String],
         from source: RestoreSource?, _ targets: RestoredTargets
     ) throws -> Restored? {
         let authority = try CertificateAuthority.make(name: "daybook cluster")
         let files = hosts.names.enumerated().map { place, host in
-            HostFiles(node: NodeID(UInt32(place + 1)), host: host, port: port)
+            HostFiles(node: NodeID(UInt32(place + 1)), host: host, port: port, sharedNames: shared)
         }
         try SmallFile.createDirectory(directory)
         try TLSCommand.write(authority, TLSCommand.paths(directory, "ca"))
@@ -170,13 +174,13 @@ enum SetupCommand {
         return """
             a cluster of \(hosts.names.count) hosts is in \(directory)\(contents)
             \(even)next, on each host as root, with the package installed and that host's archive:
-              tar -xf \(HostFiles.folder(of: hosts.names[0])).tar -C \(HostFiles.directory)\(unpack)
+              daybook tls unpack \(HostFiles.folder(of: hosts.names[0])).tar\(unpack)
               systemctl enable --now daybook-node daybook-gateway
             then, from here:
               daybook status --to https://\(first) --ca \(directory)/ca.pem \\
                 --token-file \(directory)/admin-token
-            Keep \(directory) in a safe place: its keys give full access to the cluster. Delete the
-            archives once they are unpacked:
+            Keep \(directory) in a safe place off these hosts: its keys give full access to the
+            cluster, and replacing a host needs them. Delete the archives once they are unpacked:
               rm \(archives.joined(separator: " "))
 
             """
@@ -196,6 +200,9 @@ extension SetupCommand {
                 + "restored.tar for all hosts and lists what the backup does not restore.",
             flags: [
                 .value("hosts", "HOST,…", "names or addresses of the hosts, three or five"),
+                .value(
+                    "shared-name", "NAME",
+                    "a name for all hosts, which their HTTPS certificates include"),
                 .value("out", "DIR", "output directory to create (default: daybook-setup)"),
                 .value(
                     "port", "N",

@@ -40,9 +40,35 @@ enum TLSCommand {
         return .done
     }
 
+    static func replacePeerAuthority(_ arguments: Arguments) throws -> ExitCode {
+        let directory = HostCertificates(data: arguments.value("data") ?? HostFiles.data).directory
+        guard let host = HostCertificates(existing: directory) else {
+            throw CommandFailure(
+                .local,
+                "no certificates of `daybook serve` can be read in \(directory): run this as "
+                    + "root on a host that has invited or joined")
+        }
+        try host.replacePeerAuthority(from: arguments.value("dir") ?? ".")
+        StandardStream.output.write(
+            """
+            this host changes to the new authority within a minute, or at a reload
+            next: do the same on every remaining host. Open connections stay, also a removed host's, so
+            then run on one host at a time:
+              systemctl restart daybook-serve
+
+            """)
+        return .done
+    }
+
     /// That of `make-ca` or `daybook setup`.
     static func authority(in directory: String) throws -> CertifiedKey {
         let files = paths(directory, "ca")
+        guard SmallFile.exists(files.certificate) else {
+            throw CommandFailure(
+                .local,
+                "\(files.certificate) cannot be found: name the authority's directory with --dir, "
+                    + "or create an authority with `daybook tls make-ca`")
+        }
         return CertifiedKey(
             certificate: try SmallFile.read(files.certificate, limit: limit),
             key: try SmallFile.read(files.key, limit: limit))
@@ -131,6 +157,22 @@ extension TLSCommand {
                 "daybook tls issue --dir tls --web --host audit.example.com --host 10.0.0.5",
             ], run: TLSCommand.issue),
         renewalCommand,
+        TLSUnpacking.command,
+        Command(
+            words: ["tls", "replace-peer-ca"],
+            summary: "give this host a new authority for peers, to lock another host out",
+            details: "Takes DIR/ca.pem and DIR/ca.key from `daybook tls make-ca`. Run it on every "
+                + "remaining host,\nand then restart one host at a time. Clients notice nothing of the new authority.",
+            flags: [
+                directory,
+                .value(
+                    "data", "DIR", "data directory of `daybook serve` (default: \(HostFiles.data))"),
+            ],
+            examples: [
+                "daybook tls replace-peer-ca --dir new-ca",
+                "daybook tls replace-peer-ca --dir new-ca --data /srv/daybook",
+            ],
+            run: TLSCommand.replacePeerAuthority),
     ]
 
     static let directory = Flag.value("dir", "DIR", "directory of the certificates (default: .)")

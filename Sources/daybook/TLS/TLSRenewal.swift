@@ -12,6 +12,9 @@ enum TLSRenewal {
         let directory = arguments.value("dir") ?? "."
         let margin = try arguments.number("within", in: 1...3_650) ?? standardMargin
         let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        if let host = HostCertificates(existing: directory) {
+            return try extendAuthority(of: host, withinDays: Int64(margin))
+        }
         let authority = try TLSCommand.authority(in: directory)
         let known = try TLSCertificate(reading: "\(directory)/ca.pem")
         let renewal = Renewal(
@@ -26,8 +29,9 @@ enum TLSRenewal {
             guard !renewed.isEmpty else { continue }
             let archive = try HostArchive.certificates(
                 in: folder, authority: authority.certificate)
+            let first = try renewFirstArchive(of: folder, with: archive)
             try SmallFile.writeDurably("\(folder).tar", archive.bytes, mode: 0o600)
-            report += renewed + ["  in \(folder).tar for the host"]
+            report += renewed + ["  in \(folder).tar for the host"] + first
         }
         if known.end < renewal.limit {
             report.append(
@@ -39,8 +43,39 @@ enum TLSRenewal {
             report.isEmpty
                 ? "nothing in \(directory) runs out within \(Counted.text(margin, "day"))\n"
                 : report.map { $0 + "\n" }.joined()
-                    + "next: unpack or copy them to their hosts, and there:\n"
+                    + "next: copy them to their hosts, install archives with `daybook tls unpack`, and run:\n"
                     + "  systemctl reload daybook-node daybook-gateway\n")
+        return .done
+    }
+
+    /// A host's first archive may still be unused. It gets the new certificates and a name of its own,
+    /// because a host that runs must not unpack it again. Returns the line to report.
+    private static func renewFirstArchive(of folder: String, with renewed: HostArchive) throws
+        -> [String]
+    {
+        let path = "\(folder).first.tar"
+        let found = ["\(folder).tar", path].compactMap { try? HostArchive.files(at: $0) }
+        guard let old = found.first(where: { $0[FirstStart.fileName] != nil }) else { return [] }
+        var archive = renewed
+        let replaced = HostArchive.files(in: renewed.bytes) ?? [:]
+        for name in old.keys.sorted() where replaced[name] == nil {
+            archive.append(name, old[name] ?? [])
+        }
+        try SmallFile.writeDurably(path, archive.bytes, mode: 0o600)
+        return ["  if the host has never started, give it \(path) instead; otherwise delete that"]
+    }
+
+    /// The server renews everything else in a host's own directory.
+    private static func extendAuthority(of host: HostCertificates, withinDays days: Int64) throws
+        -> ExitCode
+    {
+        let isExtended = try host.extendWebAuthority(withinDays: days)
+        let end = date(try TLSCertificate(reading: host.webAuthority).end)
+        StandardStream.output.write(
+            isExtended
+                ? "extended \(host.webAuthority) until \(end): give it to the clients before their copy runs out\n"
+                : "\(host.webAuthority) is valid until \(end), and the server renews its own certificates\n"
+        )
         return .done
     }
 
@@ -67,7 +102,8 @@ private struct Renewal {
             let paths = TLSCommand.paths(folder, name)
             guard SmallFile.exists(paths.key) else { continue }
             let present = try TLSCertificate(reading: paths.certificate)
-            guard present.end < limit, present.issuer == issuer else { continue }
+            let isDue = present.end < limit || present.start > Clock.wallMicroseconds() / 1_000_000
+            guard isDue, present.issuer == issuer else { continue }
             // A later run would not archive what this one has renewed, so fail before that.
             if isArchived, report.isEmpty { _ = try HostArchive.memberNames(in: folder) }
             let made = try CertificateAuthority.issue(
@@ -88,7 +124,8 @@ extension TLSCommand {
         details:
             "Issues new certificates and keys for the same names. In a directory from "
             + "`daybook setup`,\n"
-            + "also writes an archive for each host with renewed certificates.",
+            + "also writes an archive for each host with renewed certificates. In the folder tls of\n"
+            + "`daybook serve`, extends the authority that clients trust.",
         flags: [
             directory,
             .value("within", "DAYS", "renew certificates that expire within DAYS (default: 60)"),
