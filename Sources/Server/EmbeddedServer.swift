@@ -1,73 +1,86 @@
 package import Linux
-import SegmentLog
-import Synchronization
+import Records
 
 /// A node and a gateway in one process, joined by a socket pair: `daybook serve`.
 package enum EmbeddedServer {
-    /// What ends the node, once it has recovered.
-    private typealias Started = Result<@Sendable () -> Void, NodeFailure>
-
     /// Runs both on this thread and one more until they are stopped, and throws what the first of
-    /// them failed with. `onStart` is told the gateway's port, what ends the run, and what gives it
-    /// another certificate.
+    /// them failed with. The gateway's first member is that node. `onStart` is told the gateway's
+    /// port, what ends the run, and what gives it another certificate.
     package static func run(
         _ node: NodeConfiguration, _ gateway: GatewayConfiguration,
         onStart: (
             UInt16, @escaping @Sendable () -> Void, @escaping @Sendable (TLSContext) -> Void
         ) throws -> Void
     ) throws {
+        var (node, gateway) = (node, gateway)
+        let port = try InProcessPort(node: gateway.members[0].id)
+        (node.inProcessPort, gateway.inProcessPort) = (port, port)
         let gatewayServer = try GatewayServer(gateway)
-        let outcome = try Mailbox<String?>(isBlocking: true)
-        let stopper = gatewayServer.stopper
-        var nodeStopper: @Sendable () -> Void = {}
-        try StreamSocket.pair().split { nodeEnd, gatewayEnd in
-            try gatewayServer.adopt(gatewayEnd)
-            nodeStopper = try startNode(node, nodeEnd, outcome, stopper)
-        }
-        try onStart(try gatewayServer.localPort(), stopper, gatewayServer.renewer)
+        let nodeThread = try NodeThread()
+        try nodeThread.start(node, onFailure: gatewayServer.stopper)
+        try onStart(try gatewayServer.localPort(), gatewayServer.stopper, gatewayServer.renewer)
         try gatewayServer.run()
-        nodeStopper()
-        var outcomes: [String?] = []
-        outcome.waitAndTake(into: &outcomes)
-        if let failure = outcomes.compactMap({ $0 }).first { throw NodeFailure(failure) }
+        try nodeThread.stop()
+    }
+}
+
+/// Runs a node through all its repairs and reopenings.
+private final class NodeThread: Sendable {
+    private struct State: Sendable {
+        /// Ends the node's present run; nil before the first.
+        var stopper: (@Sendable () -> Void)?
+        var isStopping: Bool = false
     }
 
-    /// Starts the node's thread.
-    private static func startNode(
-        _ configuration: NodeConfiguration, _ socket: consuming StreamSocket,
-        _ outcome: Mailbox<String?>, _ stopGateway: @escaping @Sendable () -> Void
-    ) throws -> @Sendable () -> Void {
-        let started = try Mailbox<Started>(isBlocking: true)
-        let end = Mutex<StreamSocket?>(socket)
-        let thread = try Thread.start(name: "node") {
+    private let state: Locked<State> = .init(State())
+    private let started: Mailbox<NodeFailure?>
+    private let ended: Mailbox<NodeFailure?>
+
+    init() throws(SystemError) {
+        started = try Mailbox(isBlocking: true)
+        ended = try Mailbox(isBlocking: true)
+    }
+
+    /// Returns once the node runs or has begun a repair. Neither needs another member.
+    func start(_ configuration: NodeConfiguration, onFailure: @escaping @Sendable () -> Void) throws
+    {
+        _ = try Thread.start(name: "node") { [self] in
             do {
-                try runNode(configuration, end.withLock { $0.take() }, started)
-                outcome.put(nil)
+                try NodeServer.run(configuration, onStart: noteRun)
+                ended.put(nil)
             } catch {
-                let error = NodeDirectory.explained(error, in: configuration.directory)
-                started.put(.failure(NodeFailure("\(error)")))
-                outcome.put("\(error)")
-                stopGateway()
+                let failure = NodeFailure(
+                    "\(NodeDirectory.explained(error, in: configuration.directory))")
+                started.put(failure)
+                ended.put(failure)
+                onFailure()
             }
         }
-        _ = consume thread
-        var results: [Result<@Sendable () -> Void, NodeFailure>] = []
-        started.waitAndTake(into: &results)
-        return try results[0].get()
+        try Self.wait(for: started)
     }
 
     /// The directory is free on return.
-    private static func runNode(
-        _ configuration: NodeConfiguration, _ socket: consuming StreamSocket?,
-        _ started: Mailbox<Started>
-    ) throws {
-        let server = try Supervisor.present.during("checks the end of the log") {
-            try NodeServer(configuration)
+    func stop() throws {
+        let stopper = state.withLock { state in
+            state.isStopping = true
+            return state.stopper
         }
-        if let socket { try server.adopt(socket) }
-        started.put(.success(server.stopper))
-        guard try server.run() == .stopped else {
-            throw NodeFailure("the node must reopen its files: start the server again")
+        stopper?()
+        try Self.wait(for: ended)
+    }
+
+    private func noteRun(_ stopper: @escaping @Sendable () -> Void) {
+        let before = state.withLock { state in
+            defer { state.stopper = stopper }
+            return state
         }
+        if before.stopper == nil { started.put(nil) }
+        if before.isStopping { stopper() }
+    }
+
+    private static func wait(for outcome: Mailbox<NodeFailure?>) throws {
+        var failures: [NodeFailure?] = []
+        outcome.waitAndTake(into: &failures)
+        if let failure = failures[0] { throw failure }
     }
 }

@@ -21,7 +21,8 @@ final class OutboundLink {
     static let longestBackoffNanoseconds: UInt64 = 1_000_000_000
 
     let peer: NodeID
-    let address: String
+    /// Changes only for a link inside this process, which does not use it.
+    var address: String
     let security: PeerSecurity
     var state: State
     private var backoffNanoseconds = OutboundLink.firstBackoffNanoseconds
@@ -32,8 +33,9 @@ final class OutboundLink {
     static let openingNanoseconds: UInt64 = 6_000_000_000
     /// When the attempt to connect began.
     var attemptedAt = Instant.zero
-    /// One end of a pair inside this process: never silent, and never opened again.
-    var isAdopted = false
+    /// Set if the node is in this process.
+    private let inProcessPort: InProcessPort?
+    var isInProcess: Bool { inProcessPort != nil }
     /// The directory as the node told it last, until it is taken over.
     var directory: Directory?
     /// What has come of one that is longer than a frame.
@@ -50,7 +52,9 @@ final class OutboundLink {
     /// What the peer refused with, so that it is said once and not at every attempt.
     var lastRefusal: String?
 
-    init(peer: NodeID, address: String, security: PeerSecurity) {
+    init(peer: NodeID, address: String, security: PeerSecurity, inProcessPort: InProcessPort? = nil)
+    {
+        self.inProcessPort = inProcessPort?.node == peer ? inProcessPort : nil
         self.peer = peer
         self.address = address
         self.security = security
@@ -93,9 +97,9 @@ final class OutboundLink {
         switch state {
         case .waiting, .open: nil
         case .connecting:
-            isAdopted ? nil : attemptedAt.advanced(byNanoseconds: Self.connectingNanoseconds)
+            isInProcess ? nil : attemptedAt.advanced(byNanoseconds: Self.connectingNanoseconds)
         case .greeting:
-            isAdopted ? nil : attemptedAt.advanced(byNanoseconds: Self.openingNanoseconds)
+            isInProcess ? nil : attemptedAt.advanced(byNanoseconds: Self.openingNanoseconds)
         }
     }
 
@@ -107,6 +111,11 @@ final class OutboundLink {
         attemptedAt = now
         cause = "its name is being looked up"
         do {
+            if let inProcessPort {
+                cause = nil
+                state = .connecting(try inProcessPort.connect(token: token(), poller: poller))
+                return
+            }
             let addresses = try names.addresses(of: address)
             guard !addresses.isEmpty else { return backOff(now: now) }
             cause = nil
@@ -145,7 +154,7 @@ final class OutboundLink {
         guard welcome.node == peer else {
             return "\(welcome.node.map { "node \($0)" } ?? "no node") answers there"
         }
-        return isAdopted ? nil : security.objection(connection.socket, to: welcome)
+        return isInProcess ? nil : security.objection(connection.socket, to: welcome)
     }
 
     /// Remembers why the peer refuses. False when that is known already.

@@ -30,7 +30,6 @@ final class EmbeddedService {
                 node: NodeID(1), incarnation: Identifier(high: 3, low: 4))
         }
         var node = NodeConfiguration(directory: directory)
-        node.inProcess = true
         node.settings.log.segmentBytes = 64 * 1_024
         let gateway = GatewayConfiguration(
             listen: "127.0.0.1:0", clusterID: genesis.clusterID, members: genesis.members,

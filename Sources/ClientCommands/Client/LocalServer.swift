@@ -10,9 +10,8 @@ package import Linux
 /// the SHA-256 of its certificate in hexadecimal.
 package final class LocalServer: Sendable {
     package static let variable: String = "DAYBOOK_ADDRESS_FILE"
-    private static let standardPaths: [String] = [
-        "/run/daybook-serve/address", "/run/daybook-gateway/address",
-    ]
+    private static let servePath: String = "/run/daybook-serve/address"
+    private static let standardPaths: [String] = [servePath, "/run/daybook-gateway/address"]
     /// Bytes of the file. A longer one is ignored.
     private static let limit: Int = 1_024
 
@@ -32,6 +31,10 @@ package final class LocalServer: Sendable {
             _ = StandardStream.error.offer(
                 "daybook: warning: commands on this host may need --to: \(error)\n")
         }
+    }
+
+    package static var isServeUnitRunning: Bool {
+        PublishedFile.read(servePath, limit: limit) != nil
     }
 
     /// The server that runs on this host; nil if none has published itself.

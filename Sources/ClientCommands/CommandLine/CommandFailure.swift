@@ -10,6 +10,8 @@ package enum ExitCode: Int32, Sendable {
     case notReady = 3
     /// A file or the terminal failed here.
     case local = 4
+    /// This host runs other units. systemd calls the code CONFIG, and the units do not restart on it.
+    case wrongUnit = 78
 }
 
 /// Why a command cannot go on.

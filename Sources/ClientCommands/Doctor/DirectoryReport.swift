@@ -68,7 +68,10 @@ enum DirectoryReport {
             problem: "\(path) is not the disk that the cluster has on record for node \(node).",
             meaning:
                 "This directory does not hold what the node acknowledged, so its vote does not "
-                + "count. Remove the node and add it again.",
-            command: "daybook member remove \(node)\(flags)")
+                + "count. "
+                + (directory.memberRoot.map(HostReplacement.steps)
+                    ?? "Remove the node and add it again."),
+            command: directory.memberRoot != nil
+                ? HostReplacement.command(member.address) : "daybook member remove \(node)\(flags)")
     }
 }

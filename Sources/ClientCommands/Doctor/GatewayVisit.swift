@@ -43,9 +43,10 @@ struct GatewayVisit {
     mutating func diagnosis() throws -> DoctorReport {
         let endpoints = gateways.endpoints
         let states = endpoints.map { ($0, Self.state(of: $0, security)) }
+        let anyAnswers = states.contains { if case .silent = $0.1 { false } else { true } }
         let silent = states.compactMap { endpoint, state -> Finding? in
             guard case .silent(let reason) = state else { return nil }
-            return Self.silence(of: endpoint, reason, isOnly: endpoints.count == 1)
+            return Self.silence(of: endpoint, reason, isOnly: !anyAnswers)
         }
         let answering =
             states.filter { $0.1 == .ready }.map(\.0)
@@ -74,6 +75,7 @@ struct GatewayVisit {
         diagnosis.findings += silent + unready(states, diagnosis.serves)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
+        diagnosis.findings = diagnosis.findings.map(examination.adaptedToUnits)
         if let retention = view.retention, retention.schedule.rule.policy != nil {
             diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention))")
         }
@@ -186,7 +188,8 @@ struct GatewayVisit {
                 HTTPRequest(target: "/health/ready"), idleNanoseconds: Self.silenceNanoseconds)
             let body = try client.collectBody(limit: 65_536)
             guard head.status != 200 else { return .ready }
-            return .unready(String(decoding: body.prefix(500), as: UTF8.self))
+            let text = String(decoding: body.prefix(500), as: UTF8.self)
+            return text.contains("expects HTTPS") ? .silent("it expects HTTPS") : .unready(text)
         } catch {
             return .silent("\(error)")
         }
@@ -232,8 +235,8 @@ struct GatewayVisit {
     private static func restart(of endpoint: Endpoint) -> (advice: String, command: String) {
         guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
             return (
-                " On a single server, the service is daybook-serve. If you started Daybook by hand, "
-                    + "start it that way again.", "systemctl restart daybook-gateway"
+                " In a cluster from `daybook setup`, the service is daybook-gateway. If you started "
+                    + "Daybook by hand, start it that way again.", "systemctl restart daybook-serve"
             )
         }
         let service: String? = ["daybook-gateway", "daybook-serve"].first {
@@ -244,11 +247,13 @@ struct GatewayVisit {
         )
     }
 
-    /// The same address with https://, if it broke off a plain request and presents a certificate.
+    /// The same address with https://, if it refused a plain request and presents a certificate.
     private static func secureEndpoint(insteadOf endpoint: Endpoint, _ reason: String) -> Endpoint?
     {
         guard !endpoint.isSecure,
-            ["was closed", "ECONNRESET", "no HTTP response"].contains(where: { reason.contains($0) }
+            ["expects HTTPS", "was closed", "ECONNRESET", "no HTTP response"].contains(where: {
+                reason.contains($0)
+            }
             ),
             let secure = try? Endpoint.list("https://" + endpoint.authority + endpoint.path).first,
             let system = try? TLSContext.client(authority: nil)

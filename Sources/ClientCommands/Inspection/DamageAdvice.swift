@@ -65,8 +65,10 @@ struct DamageAdvice {
         let name =
             own.contains { $0.file == FileName.identity } ? "identity-missing" : "files-damaged"
         let advice: (meaning: String, command: String)
-        if members.count > 1 || members.isEmpty && directory.serveRoot == nil {
-            if own.isEmpty, shared.isEmpty { return minor }
+        if members.count > 1
+            || members.isEmpty && (directory.serveRoot == nil || directory.memberRoot != nil)
+        {
+            if own.isEmpty, shared.isEmpty { return forMemberGenesis(problem) + minor }
             let peers = PeerAdvice(directory: directory, members: members)
             advice = own.isEmpty && !isEdited ? peers.fetch(isAtStart: !opens) : peers.rejoin
         } else {
@@ -120,6 +122,18 @@ struct DamageAdvice {
     }
 
     // MARK: Files without events
+
+    /// A separate node does not read the genesis.
+    private func forMemberGenesis(_ fault: String) -> [StoreProblem] {
+        guard let root = directory.memberRoot else { return [] }
+        return [
+            StoreProblem(
+                .failure, fault,
+                meaning:
+                    "No event is affected. GENESIS stands for a copy of that file from another member.",
+                command: Self.copy("GENESIS", to: "\(root)/\(StoredFile.genesisName)"))
+        ]
+    }
 
     private func forStray(_ name: String) -> StoreProblem {
         StoreProblem(

@@ -116,7 +116,8 @@ struct HostChecks {
                 "\(path) has events that differ from those of the majority of the nodes.",
                 "The node serves nothing until it has copied the log from the other nodes, which "
                     + "must be running. Its journal names the first event that differs.",
-                "journalctl -u daybook-node --grep", "majority")
+                "journalctl -u daybook-\(directory.memberRoot == nil ? "node" : "serve") --grep",
+                "majority")
         }
         guard let cluster = directory.identity?.clusterID,
             let copy = RestoredCopy.leftover(beside: path, of: cluster)

@@ -1,4 +1,5 @@
 import Bytes
+import Diagnosis
 import Linux
 import Records
 import SegmentLog
@@ -14,9 +15,14 @@ struct PeerAdvice {
     /// `isAtStart`: a start meets the damage by itself. Elsewhere the scrubber has to find it.
     func fetch(isAtStart: Bool) -> (meaning: String, command: String) {
         let meaning = "The node fetches the damaged part from its peers, which must be running,"
-        let command = "daybook node --data \(path)"
+        let command =
+            directory.memberRoot.map { "daybook serve --data \(ShellWord.quoted($0))" }
+            ?? "daybook node --data \(path)"
         return isAtStart
-            ? ("\(meaning) when you start it with its usual user and settings.", command)
+            ? (
+                "\(meaning) when you start it with its usual user and settings.",
+                directory.memberRoot == nil ? command : "systemctl restart daybook-serve"
+            )
             : (
                 "\(meaning) when it next reads it. \(DamageAdvice.scrubbing)",
                 "\(command) --scrub-period-s 1"
@@ -26,6 +32,13 @@ struct PeerAdvice {
     var rejoin: (meaning: String, command: String) {
         let node = directory.identity?.nodeID
         let address = members.first { $0.id == node }?.address
+        if let root = directory.memberRoot {
+            return (
+                "Never copy this node's own files from another node. \(HostReplacement.steps(root)) "
+                    + "If the other hosts are no majority, `daybook restore` makes a new cluster "
+                    + "from this directory instead.", HostReplacement.command(address)
+            )
+        }
         let genesis = KeyChecks(directory).nearbyGenesis
         let id = node.map { "\($0)" } ?? "ID"
         let steps = [

@@ -30,10 +30,14 @@ package enum StoreLayout {
             self = .found(found)
         } else if let mount = BackupLocation.absentMount(for: path) {
             self = .missing(.unmounted(path, below: mount))
+        } else if names.contains(StoredFile.joiningName) {
+            self = .missing(.unfinishedJoin(path))
         } else if let trace = names.first(where: {
             traces.contains(StoredFile(named: $0)) || $0 == StoredFile.stagingFolder
         }) {
-            self = .missing(.withoutLog(path, but: trace))
+            let isMember =
+                StoreDirectory.wasMember(path) && !names.contains(StoredFile.stagingFolder)
+            self = .missing(isMember ? .memberWithoutLog(path) : .withoutLog(path, but: trace))
         } else {
             self = .new
         }
@@ -127,6 +131,13 @@ package struct StoreDirectory {
             ? SmallFile.parent(of: disk.path) : disk.path
     }
 
+    /// The `serveRoot` of a host that has run as a member; nil for all other stores.
+    var memberRoot: String? { serveRoot.flatMap { Self.wasMember($0) ? $0 : nil } }
+
+    package static func wasMember(_ root: String) -> Bool {
+        SmallFile.exists("\(root)/tls/node.pem")
+    }
+
     package func has(_ name: String) -> Bool { SmallFile.exists(file(name)) }
 
     /// The path of one of the log's files.
@@ -137,7 +148,7 @@ package struct StoreDirectory {
     }
 
     /// Whether a process holds the lock. False if this user may not try it.
-    var isInUse: Bool {
+    package var isInUse: Bool {
         // Taking the lock would create the file.
         guard !isBackup, has(BackupFiles.lock) else { return false }
         do throws(SystemError) {

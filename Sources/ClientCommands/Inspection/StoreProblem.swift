@@ -44,6 +44,23 @@ package struct StoreProblem: Equatable {
             command: "mount \(ShellWord.quoted(mount))")
     }
 
+    static func unfinishedJoin(_ path: String) -> StoreProblem {
+        StoreProblem(
+            .refusal, name: "store-missing",
+            "\(path) has no log yet: its host has not finished joining.",
+            meaning: "Repeat the command with the same invitation.", command: "daybook host join")
+    }
+
+    package static func memberWithoutLog(_ path: String) -> StoreProblem {
+        StoreProblem(
+            .refusal, name: "store-missing",
+            "\(path) has no log, but its host is set up as a member of a cluster.",
+            meaning:
+                "If the log was moved or is not mounted, bring it back. \(HostReplacement.steps(path)) "
+                + "Restore a backup only if no majority of the hosts is left.",
+            command: HostReplacement.command(nil))
+    }
+
     static func withoutLog(_ path: String, but trace: String) -> StoreProblem {
         StoreProblem(
             .refusal, name: "store-missing",

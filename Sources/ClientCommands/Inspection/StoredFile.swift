@@ -50,6 +50,8 @@ package enum StoredFile: CaseIterable, Sendable {
     package static let tokenName: String = "admin-token"
     package static let keyCopyName: String = "genesis.\(FileName.logKey)"
     package static let targetKeyName: String = "genesis.target-key"
+    /// The file by which `host join` lets the next start of `serve` make a joining disk.
+    package static let joiningName: String = "joining"
     /// The genesis while `serve` founds a store.
     package static let newGenesisName: String = "genesis.new"
     /// The folder in which `restore --replace` builds a store.

@@ -56,6 +56,9 @@ package struct ClusterExamination {
     var nodes: [NodeView] { view.nodes }
     private var voters: [NodeView] { view.voters }
     private var isOneProcess: Bool { view.isOneProcess }
+    /// Other hosts are taken to run the same units as the gateway's. If one does not, the wrong unit
+    /// refuses to start there, and names the right one.
+    var isServe: Bool { view.isServe || isOneProcess }
 
     /// What was looked at, for people.
     package var seen: String {
@@ -70,10 +73,11 @@ package struct ClusterExamination {
     }
 
     /// The `--data` of the packaged service. The status does not say where a node keeps its data.
-    var usualDirectory: String { isOneProcess ? "/var/lib/daybook" : "/var/lib/daybook/node" }
+    var usualDirectory: String { isServe ? "/var/lib/daybook" : "/var/lib/daybook/node" }
 
-    /// The finding with advice that fits `daybook serve`.
-    private static func forOneProcess(_ finding: Finding) -> Finding {
+    /// The finding with advice that fits `daybook serve`, if the gateway is part of one.
+    package func adaptedToUnits(_ finding: Finding) -> Finding {
+        guard isServe else { return finding }
         let words: [Substring] = finding.command.split(
             separator: " ", omittingEmptySubsequences: false)
         let command: String = words.map {
@@ -84,8 +88,10 @@ package struct ClusterExamination {
         var adapted = Finding(
             name: finding.name, node: finding.node, problem: finding.problem,
             meaning: finding.meaning
-                + " If you started `daybook serve` by hand, \(byHand) instead of running this command.",
-            host: "the server", command: command)
+                + (isOneProcess
+                    ? " If you started `daybook serve` by hand, \(byHand) instead of running this command."
+                    : ""),
+            host: isOneProcess ? "the server" : finding.host, command: command)
         adapted.subject = finding.subject
         return adapted
     }
@@ -116,7 +122,7 @@ package struct ClusterExamination {
         lookAtDeliveries()
         lookAtReleases()
         lookAtSettings()
-        if isOneProcess { findings = findings.map(Self.forOneProcess) }
+        findings = findings.map(adaptedToUnits)
         findings.sort { $0.severity == "critical" && $1.severity != "critical" }
     }
 
@@ -242,9 +248,13 @@ package struct ClusterExamination {
                     problem:
                         "\(title(node)) has lost entries that it had acknowledged: its disk was "
                         + "replaced or rolled back.",
-                    meaning: "Its vote does not count. Remove it, add it again and promote it. "
-                        + "`daybook member --help` has the commands.",
-                    command: daybook("member remove \(id(node))")))
+                    meaning: "Its vote does not count. "
+                        + (isServe
+                            ? HostReplacement.steps(usualDirectory)
+                            : "Remove it, add it again and promote it. `daybook member --help` has the commands."),
+                    command: isServe
+                        ? HostReplacement.command(node.address)
+                        : daybook("member remove \(id(node))")))
         } else if node.isCutOff {
             findings.append(cutOff(node))
         } else if node.isStalled == true {

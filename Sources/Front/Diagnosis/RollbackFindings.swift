@@ -17,14 +17,18 @@ extension ClusterExamination {
             node.refusedDisks.isEmpty
             ? "the leader's log contradicts, as after a rollback of the other disks."
             : "\(LinkText.nodes(node.refusedDisks)) acknowledged and then lost: disks were rolled back."
+        let rejoining =
+            isServe
+            ? "and let the host join again with \(HostReplacement.command(node.address))"
+            : "remove the node from the cluster, and add it again with a new directory from "
+                + "daybook init node --join"
         return Finding(
             .logDiverged, node: id(node),
             problem: "\(title(node)) has committed entries that \(cause)",
             meaning: "Its directory may be the only copy of some acknowledged events, so do not "
                 + "wipe it. Stop the node, restart the other nodes and the gateways, and give the "
                 + "command the stopped node's directory. \(Self.recoverySteps) Then delete the separate "
-                + "store, remove the node from the cluster, and add it again with a new directory from "
-                + "daybook init node --join.",
+                + "store, \(rejoining).",
             host: host(node), command: Self.recoveryCommand(usualDirectory))
     }
 }

@@ -4,6 +4,9 @@ package import Records
 
 /// How a gateway is run.
 package struct GatewayConfiguration: Sendable {
+    /// The clients that may use plain HTTP on the port of HTTPS.
+    package enum PlainClients: Sendable { case nobody, loopback, all }
+
     /// `host:port` of its HTTP.
     package var listen: String
     package var clusterID: Identifier
@@ -20,6 +23,7 @@ package struct GatewayConfiguration: Sendable {
     package var security = PeerSecurity.plain
     /// HTTPS; nil for plain HTTP.
     package var web: TLSContext?
+    package var plainClients: PlainClients = .nobody
     /// Set on a host that issues its own certificates.
     package var renewal: Locked<RenewalState>?
     /// How it hands mail over; nil where it leaves that to others.
@@ -28,8 +32,6 @@ package struct GatewayConfiguration: Sendable {
     package var sinks: SinkDelivery = .init()
     /// The key of stored targets. The file may be missing.
     package var targetKey: TargetKeyFile?
-    /// Whether it makes a missing key while no target is stored. Only a cluster's one gateway may.
-    package var makesTargetKey: Bool = false
     /// The path of the genesis file as a word for a shell, for advice about the target key.
     package var genesisWord: String = "FILE"
     /// nil for no heartbeat.
@@ -40,8 +42,8 @@ package struct GatewayConfiguration: Sendable {
     package var accessLog: AccessLog?
     /// Whether the events are generated samples. The console then says so.
     package var isDemo: Bool = false
-    /// The only node runs in the same process, as under `daybook serve`.
-    package var isOneProcess: Bool = false
+    /// Set under `serve`.
+    var inProcessPort: InProcessPort?
     /// Event loops, each on a thread of its own.
     package var loopCount = 1
     /// Of each loop.

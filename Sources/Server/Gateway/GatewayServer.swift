@@ -142,7 +142,8 @@ package final class GatewayServer {
     }
 
     private static func listen(_ configuration: GatewayConfiguration) throws -> Listener {
-        let listener = try Listener(configuration.listen, by: configuration.names)
+        let listener = try Listener(
+            configuration.listen, by: configuration.names, hasTLS: configuration.web != nil)
         listener.socket.reserveDescriptors(configuration.connectionLimit)
         try listener.socket.limitBuffers(
             received: GatewayLimits.receivedBytes, unsent: GatewayLimits.unsentBytes)
@@ -175,9 +176,6 @@ package final class GatewayServer {
         }
     }
 
-    /// Takes over one end of a connection inside this process, to the only node.
-    package func adopt(_ socket: consuming StreamSocket) throws { try links.adopt(socket) }
-
     var leaderStatus: NodeStatus? {
         let leader = cluster.leader
         return cluster.nodes.first { $0.id == leader }?.status
@@ -207,7 +205,7 @@ package final class GatewayServer {
                 default: takeClient(event, now: now)
                 }
             }
-            try links.open(now: now)
+            links.open(now: now)
             cluster.erasedThrough = loops.newestErasure(knowing: cluster.erasedThrough)
             reportUses(now: now)
             cluster.endTurn(now: now)
@@ -330,7 +328,9 @@ package final class GatewayServer {
         let limit = max(1, configuration.connectionLimit / loops.places.count)
         guard metrics.connections < limit || makeRoom(now: now) else { return }
         if let web {
-            try open(try socket.accepting(by: web), now: now)
+            let secured = try socket.accepting(by: web)
+            secured.detectPlainHTTP()
+            try open(secured, now: now)
         } else {
             try open(socket, now: now)
         }

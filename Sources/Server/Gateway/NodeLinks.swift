@@ -29,10 +29,19 @@ final class NodeLinks {
             role: .gateway, clusterID: configuration.clusterID, node: nil,
             incarnation: Identifier(high: 0, low: 0))
         known = KnownMembers(configuration.members, overrides: configuration.addresses)
-        links = configuration.members.map {
-            OutboundLink(peer: $0.id, address: $0.address, security: configuration.security)
-        }
+        links = configuration.members.map { Self.link(to: $0, configuration) }
     }
+
+    private static func link(to member: Member, _ configuration: GatewayConfiguration)
+        -> OutboundLink
+    {
+        OutboundLink(
+            peer: member.id, address: member.address, security: configuration.security,
+            inProcessPort: configuration.inProcessPort)
+    }
+
+    /// Whether the cluster's only node runs in this process.
+    var isOneProcess: Bool { links.count == 1 && links[0].isInProcess }
 
     /// When the next link is to be opened.
     var deadline: Instant? {
@@ -45,29 +54,18 @@ final class NodeLinks {
         reportNoNode(now: now)
     }
 
-    /// Takes over one end of a connection inside this process, to the only node.
-    func adopt(_ socket: consuming StreamSocket) throws {
-        links[0].isAdopted = true
-        links[0].state = .connecting(
-            try FrameConnection(
-                socket: socket, token: takeLinkToken(), isConnecting: true, poller: loop.poller))
-    }
-
     private func takeLinkToken() -> UInt64 {
         defer { nextLinkToken += 1 }
         return nextLinkToken
     }
 
     /// Begins to connect to the nodes whose time has come.
-    func open(now: Instant) throws {
+    func open(now: Instant) {
         for link in links {
             if let deadline = link.openingDeadline, deadline <= now { drop(link, now: now) }
             guard case .waiting(let until) = link.state, until <= now else { continue }
             link.reportAbsence(to: loop.log, now: now)
-            guard !link.isAdopted else {
-                throw NodeFailure("the node in this process has ended its connection")
-            }
-            if link.attemptedAt != .zero, known.failedToReach(link.peer) {
+            if !link.isInProcess, link.attemptedAt != .zero, known.failedToReach(link.peer) {
                 retarget(link, now: now)
                 continue
             }
@@ -81,8 +79,7 @@ final class NodeLinks {
         guard let member = known.members.first(where: { $0.id == link.peer }),
             let index = links.firstIndex(where: { $0 === link })
         else { return }
-        links[index] = OutboundLink(
-            peer: member.id, address: member.address, security: loop.configuration.security)
+        links[index] = Self.link(to: member, loop.configuration)
         links[index].state = .waiting(
             until: now.advanced(byNanoseconds: OutboundLink.longestBackoffNanoseconds / 2))
     }
@@ -92,7 +89,7 @@ final class NodeLinks {
 
     /// Logs once a minute what to do when no node has answered since the start.
     private func reportNoNode(now: Instant) {
-        guard loop.place == 0, let due = noNodeWarningAt, due <= now else { return }
+        guard loop.place == 0, !isOneProcess, let due = noNodeWarningAt, due <= now else { return }
         noNodeWarningAt = now.advanced(byNanoseconds: 60_000_000_000)
         loop.log.write(
             .warning, "no node has answered since the start",
@@ -172,8 +169,10 @@ final class NodeLinks {
                 loop.core.features.subscriptionUses.reportAgain()
             }
             if status.serves { adoptDirectory(of: link) }
+            // A joining node has outdated addresses until its log names it.
+            if link.isInProcess, !status.members.contains(where: { $0.id == link.peer }) { break }
             // The link that is being read stays: `take` changes the links afterwards.
-            if !link.isAdopted, known.heard(status) { areLinksOutdated = true }
+            if known.heard(status) { areLinksOutdated = true }
         case .directoryPart: link.directoryBytes += bytes[payload]
         case .directory:
             let directory = link.directoryBytes + bytes[payload]
@@ -209,10 +208,9 @@ final class NodeLinks {
         loop.core.state.logRules = max(loop.core.state.logRules, status.rules.version)
         loop.cluster.erasedThrough = loop.loops.newestErasure(knowing: loop.cluster.erasedThrough)
         loop.core.state.erasedThrough = loop.cluster.erasedThrough
-        // A node in this process stands still with it.
-        let isOwn: Bool = links.first?.isAdopted ?? false
+        // A cluster in this process stands still with it.
         if let time = status.currentAt(
-            madeAt: isOwn ? now : loop.standstill.earliestArrival(now: now))
+            madeAt: isOneProcess ? now : loop.standstill.earliestArrival(now: now))
         {
             loop.core.state.heardAt = max(loop.core.state.heardAt, time)
         }
@@ -232,6 +230,9 @@ final class NodeLinks {
     private func linkMembers() {
         areLinksOutdated = false
         let members: [Member] = known.members
+        for link in links where link.isInProcess {
+            link.address = members.first { $0.id == link.peer }?.address ?? link.address
+        }
         let isGone = { (link: OutboundLink) in
             !members.contains { $0.id == link.peer && $0.address == link.address }
         }
@@ -244,10 +245,7 @@ final class NodeLinks {
         }
         links.removeAll(where: isGone)
         for member in members where !links.contains(where: { $0.peer == member.id }) {
-            links.append(
-                OutboundLink(
-                    peer: member.id, address: member.address, security: loop.configuration.security)
-            )
+            links.append(Self.link(to: member, loop.configuration))
         }
         loop.cluster.follow(members.map(\.id))
     }
@@ -292,7 +290,7 @@ final class NodeLinks {
             for link in links { link.heardAt = now }
         }
         for link in links where link.connection != nil {
-            guard !link.isAdopted else { continue }
+            guard !isOneProcess else { continue }
             if now.nanoseconds(since: link.heardAt) > Self.silenceNanoseconds {
                 drop(link, now: now)
             }

@@ -47,7 +47,8 @@ extension GatewayServer {
         view.signInError = tellsAccess ? features.provider.failureReason(self) : nil
         view.libraryError = showsAddresses ? libraryProblem : nil
         view.erasuresWaitSince = features.warnings.erasure?.since
-        view.isOneProcess = configuration.isOneProcess
+        view.isOneProcess = links.isOneProcess
+        view.isServe = configuration.inProcessPort != nil
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })

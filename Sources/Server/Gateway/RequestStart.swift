@@ -28,11 +28,26 @@ extension GatewayServer {
         connection.http.allowedOrigin = origin
         let preflight = origin.flatMap { _ in CrossOrigin.preflight(head, bytes.span, .standard) }
         let answer =
-            refusal ?? preflight
+            refusal ?? refusalOfPlainHTTP(connection) ?? preflight
             ?? core.refusalOfOtherLog(head, in: bytes.span, requestID: connection.requestID)
         guard let answer else { return true }
         respond(answer, on: connection, now: now)
         return false
+    }
+
+    /// The status is 503, because clients keep their events after it, and drop them after a 400.
+    private func refusalOfPlainHTTP(_ connection: ClientConnection) -> Response? {
+        guard web != nil, !connection.socket.isEncrypted else { return nil }
+        switch configuration.plainClients {
+        case .all: return nil
+        case .loopback where connection.peer.isLoopback: return nil
+        case .loopback, .nobody: break
+        }
+        let bytes = connection.http.bytes
+        return core.state.refuse(
+            Refusal(.notReady, "This port expects HTTPS. Change http:// to https:// in the URL."),
+            on: Route.Surface(ofPath: connection.http.head.path, in: bytes.span),
+            requestID: connection.requestID)
     }
 
     /// The line of what is no request, or was not whole in time.

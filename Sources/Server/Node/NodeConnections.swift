@@ -66,7 +66,9 @@ final class NodeConnections {
         self.names = names
         self.log = log
         poller = try Poller()
-        listener = try address.map { try Listener($0, by: names, security) }
+        listener = try address.map {
+            try Listener($0, by: names, hasTLS: !security.certificates.isEmpty, security)
+        }
         guard let listener else { return }
         try poller.register(
             listener.socket.descriptor, token: Self.listenToken, interest: .read)

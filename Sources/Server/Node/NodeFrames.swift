@@ -2,6 +2,7 @@ import Ledger
 import PeerWire
 import Records
 import Replica
+import SegmentLog
 
 // What a running node does with the frames of nodes and gateways, and its links to the members.
 
@@ -79,7 +80,13 @@ extension NodeServer: NodeSpeaker {
         replica.elsewhere = addresses.filter { given in
             replica.members.contains { $0.id == given.id && $0.address != given.address }
         }
-        connections.link(to: replica.members.filter { $0.id != handshake.node }.map(reached))
+        // A joining host's first entries have outdated addresses, such as the founder's loopback
+        // one. Without links, it answers on the connections that the members open.
+        let isNew =
+            inProcessPort != nil && identity.isJoining
+            && !replica.members.contains { $0.id == handshake.node }
+        connections.link(
+            to: isNew ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
         connections.drop(for: self, now: now) { hello in
             handshake.objection(to: hello).map { HandshakeRefusal(.other, $0) }
                 ?? replica.memberObjection(to: hello)

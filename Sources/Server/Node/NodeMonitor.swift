@@ -18,7 +18,7 @@ package final class NodeMonitor: Sendable {
     package init(
         listen address: String, web: TLSContext?, of node: NodeConfiguration, version: String
     ) throws {
-        socket = try Listener.bind(address, by: node.names)
+        socket = try Listener.bind(address, by: node.names, hasTLS: web != nil)
         self.web = Locked(web)
         security = node.security
         self.version = version

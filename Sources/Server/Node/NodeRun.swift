@@ -35,7 +35,8 @@ extension NodeServer {
                 continue
             }
             try onStart(server.stopper)
-            Supervisor.present.ready("listens")
+            // `serve` is ready when its gateway is.
+            if configuration.inProcessPort == nil { Supervisor.present.ready("listens") }
             ending = try server.run()
             configuration.addresses = server.addresses
         }

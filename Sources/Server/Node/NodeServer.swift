@@ -22,12 +22,12 @@ package struct NodeFailure: Error, CustomStringConvertible, Sendable {
 /// How one node is run.
 package struct NodeConfiguration: Sendable {
     package var directory: String
-    /// Where it listens; nil for its own address in the log; see `inProcess` for no port at all.
+    /// Where it listens; nil for its own address in the log, or under `serve` for no port at all.
     package var listen: String?
     /// Members that have moved, this one too, and where they are reached until the log says so.
     package var addresses: [Member] = []
-    /// No port is opened; the connections are those that are handed over.
-    package var inProcess = false
+    /// Set under `serve`.
+    var inProcessPort: InProcessPort?
     /// What names of peers mean.
     package var names = AddressBook()
     package var settings = ReplicaSettings()
@@ -38,12 +38,14 @@ package struct NodeConfiguration: Sendable {
 
     package init(directory: String) { self.directory = directory }
 
+    var opensPort: Bool { inProcessPort == nil || listen != nil }
+
     /// Where a member is that has moved.
     func address(of node: NodeID) -> String? { addresses.first { $0.id == node }?.address }
 
     /// nil if no port is opened.
     func listenAddress(of node: NodeID, among members: [Member]) throws(NodeFailure) -> String? {
-        guard !inProcess else { return nil }
+        guard opensPort else { return nil }
         let recorded = members.first { $0.id == node }?.address
         guard let found = listen ?? address(of: node) ?? recorded else {
             throw NodeFailure(
@@ -67,6 +69,7 @@ package final class NodeServer {
     }
 
     static let mailboxToken: UInt64 = 1
+    private static let inProcessToken: UInt64 = 2
     /// To the service manager.
     static let loopName = "node"
 
@@ -80,6 +83,7 @@ package final class NodeServer {
     var fatalFailure: NodeFailure?
     let connections: NodeConnections
     let logThread: LogThread
+    private(set) var inProcessPort: InProcessPort?
     let reader: ReaderThread
     let maintenance: MaintenanceThread
     private let space: SpaceThread
@@ -172,16 +176,26 @@ package final class NodeServer {
         connections = try NodeConnections(
             address, by: configuration.names, configuration.security, log: log)
         if let address { log.write(.info, "listens", [("address", address)]) }
+        tokenCheck = configuration.tokenCheck
+        try watchMailboxes(configuration)
+    }
+
+    private func watchMailboxes(_ configuration: NodeConfiguration) throws {
         try connections.poller.register(
             inbox.wakeup.descriptor, token: Self.mailboxToken, interest: .read)
-        tokenCheck = configuration.tokenCheck
+        guard let port = configuration.inProcessPort else { return }
+        inProcessPort = port
+        try connections.poller.register(
+            port.waiting.wakeup.descriptor, token: Self.inProcessToken, interest: .read)
+        if !configuration.opensPort, replica.members.contains(where: { $0.id != identity.nodeID }) {
+            log.write(
+                .error, "the other members cannot reach this node",
+                [("fix", "set --host-name and --node-listen")])
+        }
     }
 
     static var now: Instant { Instant(nanoseconds: Clock.monotonicNanoseconds()) }
     static var wall: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }
-
-    /// Takes over the other end of a connection inside this process.
-    package func adopt(_ socket: consuming StreamSocket) throws { try connections.adopt(socket) }
 
     /// Something that ends the loop from another thread.
     package var stopper: @Sendable () -> Void {
@@ -223,6 +237,8 @@ package final class NodeServer {
             for event in ready {
                 if event.token == Self.mailboxToken {
                     hasMail = true
+                } else if event.token == Self.inProcessToken {
+                    try inProcessPort?.accept(into: connections)
                 } else {
                     connections.take(event, for: self, now: now)
                 }

@@ -241,9 +241,9 @@ package struct SocketPair: ~Copyable, Sendable {
     package let second: StreamSocket
 
     /// Gives each end an owner of its own.
-    package consuming func split(
-        _ body: (consuming StreamSocket, consuming StreamSocket) throws -> Void
-    ) rethrows {
+    package consuming func split<Value>(
+        _ body: (consuming StreamSocket, consuming StreamSocket) throws -> Value
+    ) rethrows -> Value {
         try body(first, second)
     }
 }

@@ -28,8 +28,7 @@ enum ServerSettings {
             return found
         }
         check {
-            let files = try TLSFlags.webFiles(
-                arguments, listen: ServerCommands.listenAddress(arguments))
+            let files = try MemberFlags(arguments).configuredWeb
             _ = try files.map { files throws(TLSFailure) in try TLSContext.web(files) }
         }
         check { _ = try ServerCommands.gatewaySettings(arguments) }
@@ -60,6 +59,7 @@ enum ServerSettings {
         let commands: [Command] = CommandTable.commands
         let others: [String] = [
             "DAYBOOK_TOKEN", ServerCommands.defaultListenVariable, LocalServer.variable,
+            UnitChoice.variable,
         ]
         let known: Set<String> = Set(commands.flatMap(\.flags).map(\.variable) + others)
         let flags: [Flag] = commands.first { $0.name == server }?.flags ?? []

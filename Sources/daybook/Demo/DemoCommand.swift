@@ -32,7 +32,7 @@ enum DemoCommand {
         let failure: Locked<String?> = Locked(nil)
         try SmallFile.createDirectory(directory)
         defer { remove(directory) }
-        try ServerCommands.runEmbedded(settings, isDemo: true) { url, tokenPath, stop in
+        try ServeCommand.run(settings, isDemo: true) { url, tokenPath, stop in
             let file: [UInt8] = try SmallFile.read(tokenPath, limit: 1_024)
             let token = String(decoding: file.prefix { $0 != 0x0A }, as: UTF8.self)
             let thread = try Thread.start(name: "samples") {

@@ -1,6 +1,6 @@
 import ClientCommands
 
-/// The help and flags of `serve`, `node`, `gateway` and `init`, which `ServerCommands` runs.
+/// The help and flags of `serve`, `node`, `gateway` and `init`.
 enum ServerCommandTable {
     static let commands: [Command] = [
         Command(
@@ -16,13 +16,14 @@ enum ServerCommandTable {
                 electionTimeout, compactEvery, compactPolicy,
                 segmentBytes, scrubPeriod, uncompressedSegments, columns, fetchRate,
                 checkpointPeriod,
-            ] + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all + WitnessFlags.all
+            ] + MemberFlags.all + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all
+                + WitnessFlags.all
                 + OutboundFlags.all + HeartbeatFlags.all,
             examples: [
                 "daybook serve --data ./daybook-data",
                 "daybook serve --data /var/lib/daybook --listen 0.0.0.0:7400 \\\n"
                     + "    --tls-certificate web.pem --tls-key web.key",
-            ], run: server("serve", ServerCommands.serve)),
+            ], run: server("serve", ServeCommand.run)),
         Command(
             words: ["node"], summary: "run a storage node",
             flags: [

@@ -10,9 +10,9 @@ import Replica
 import SegmentLog
 import Server
 
-/// The commands that run or make parts of a cluster: init, node, gateway, serve.
+/// The commands that run or make parts of a cluster: init, node, gateway.
 enum ServerCommands {
-    private static func required(_ arguments: Arguments, _ flag: String) throws -> String {
+    static func required(_ arguments: Arguments, _ flag: String) throws -> String {
         guard let value = arguments.value(flag) else { throw NodeFailure("--\(flag) is missing") }
         return value
     }
@@ -70,6 +70,7 @@ enum ServerCommands {
 
     static func runNode(_ arguments: Arguments) throws {
         let directory = try required(arguments, "data")
+        try UnitChoice.checkNodeOrGateway()
         try StartCheck.prepareNode(directory)
         try StartCheck.advising(on: directory) { try runNode(in: directory, arguments) }
     }
@@ -85,12 +86,14 @@ enum ServerCommands {
         configuration.settings.signer = try LogKeyFile.read(for: configuration.directory)
         _ = try Process.raiseDescriptorLimit()
         let signals = try Signals.Watch()
-        renew(configuration.security, signals)
+        signals.onHangUp { [security = configuration.security] in
+            CertificateReload.peers([security])
+        }
         if let address = arguments.value("http-listen") {
             let monitor = try NodeMonitor(
                 listen: address, web: try web.map(TLSContext.web), of: configuration,
                 version: Version.text)
-            renew(web, signals, monitor.renew)
+            signals.onHangUp { CertificateReload.web(web, monitor.renew) }
             configuration.monitor = monitor
         }
         try NodeServer.run(configuration) { try signals.stop($0) }
@@ -174,10 +177,12 @@ enum ServerCommands {
     static func runGateway(_ arguments: Arguments) throws {
         // In front of all else: the access log has a thread.
         let signals = try Signals.Watch()
+        try UnitChoice.checkNodeOrGateway()
         let (_, genesis) = try Founding.readGenesis(try required(arguments, "genesis"))
         let given = try arguments.value("nodes").map { try nodes($0, of: genesis) }
         var configuration = try gatewayConfiguration(
-            arguments, clusterID: genesis.clusterID, members: given ?? genesis.members)
+            arguments, clusterID: genesis.clusterID, members: given ?? genesis.members,
+            web: try webFiles(arguments))
         configuration.addresses = given ?? []
         configuration.targetKey = try TargetKeyCommand.file(
             arguments, genesis: try required(arguments, "genesis"))
@@ -193,44 +198,14 @@ enum ServerCommands {
         let local = LocalServer(url: url(of: configuration, port: try server.localPort()))
         defer { withExtendedLifetime(local) {} }
         local.publish(configuration.web)
-        renew(try webFiles(arguments), signals, server.renewer, publishing: local)
-        renew(configuration.security, signals)
+        let (web, renewer) = (try webFiles(arguments), server.renewer)
+        signals.onHangUp { CertificateReload.web(web, renewer, publishing: local) }
+        signals.onHangUp { [security = configuration.security] in
+            CertificateReload.peers([security])
+        }
         if let log = configuration.accessLog { signals.onHangUp { log.reopen() } }
         Supervisor.present.ready("listens on \(configuration.listen)")
         try server.run()
-    }
-
-    /// Reads the certificates inside the cluster anew at SIGHUP, for connections to come.
-    private static func renew(_ security: PeerSecurity, _ signals: Signals.Watch) {
-        guard case .mutual(let certificates) = security else { return }
-        signals.onHangUp {
-            do throws(TLSFailure) {
-                try certificates.renew()
-                _ = StandardStream.error.offer(
-                    "daybook: reloaded the peer certificate\n")
-            } catch {
-                _ = StandardStream.error.offer(
-                    "daybook: cannot reload the peer certificate, keeping the old one: \(error)\n")
-            }
-        }
-    }
-
-    /// Reads the certificate of HTTPS anew at SIGHUP; one that cannot be read changes nothing.
-    private static func renew(
-        _ files: TLSFiles?, _ signals: Signals.Watch,
-        _ renewer: @escaping @Sendable (TLSContext) -> Void, publishing local: LocalServer? = nil
-    ) {
-        guard let files else { return }
-        signals.onHangUp {
-            do throws(TLSFailure) {
-                let context = try TLSContext.web(files)
-                renewer(context)
-                local?.publish(context)
-            } catch {
-                _ = StandardStream.error.offer(
-                    "daybook: cannot reload the HTTPS certificate, keeping the old one: \(error)\n")
-            }
-        }
     }
 
     /// Changes where `serve` and `gateway` listen by default. The image sets it: DAYBOOK_LISTEN would
@@ -263,15 +238,15 @@ enum ServerCommands {
         return zip(genesis.members, addresses).map { Member(id: $0.id, address: $1) }
     }
 
-    private static func gatewayConfiguration(
-        _ arguments: Arguments, clusterID: Identifier, members: [Member]
+    static func gatewayConfiguration(
+        _ arguments: Arguments, clusterID: Identifier, members: [Member], web: TLSFiles?
     ) throws -> GatewayConfiguration {
         var configuration = GatewayConfiguration(
             listen: listenAddress(arguments), clusterID: clusterID,
             members: members, version: Version.text)
         // As for other programs on the machine.
         if let path = Environment.value("TZDIR"), !path.isEmpty { configuration.zones = path }
-        configuration.web = try webFiles(arguments).map { files throws(TLSFailure) in
+        configuration.web = try web.map { files throws(TLSFailure) in
             try .web(files)
         }
         configuration.settings = try gatewaySettings(arguments)
@@ -304,64 +279,7 @@ enum ServerCommands {
         return settings
     }
 
-    // MARK: serve
-
-    /// One process: a one-node cluster and its gateway, joined by a socket pair.
-    static func serve(_ arguments: Arguments) throws {
-        let greeting = ServeGreeting(directory: try required(arguments, "data"))
-        try runEmbedded(arguments, isDemo: false, greeting: greeting) { url, _, _ in
-            greeting.print(url: url)
-        }
-    }
-
-    /// Runs what `serve` runs, until a signal or `stop` ends it. `ready` is called once the gateway
-    /// listens, and no request is served before it returns.
-    static func runEmbedded(
-        _ arguments: Arguments, isDemo: Bool, greeting: ServeGreeting? = nil,
-        ready: (_ url: String, _ tokenPath: String, _ stop: @escaping @Sendable () -> Void) throws
-            -> Void
-    ) throws {
-        let signals = try Signals.Watch()
-        let directory = try required(arguments, "data")
-        let genesisPath = directory + "/genesis"
-        let tokenPath = directory + "/admin-token"
-        let data = try StartCheck.prepareServe(directory, isDemo: isDemo)
-        let (_, genesis) = try Founding.readGenesis(genesisPath)
-        var gatewayConfiguration = try gatewayConfiguration(
-            arguments, clusterID: genesis.clusterID, members: genesis.members)
-        gatewayConfiguration.share(descriptors: try Process.raiseDescriptorLimit())
-        gatewayConfiguration.fitToHost(loops: 1)
-        gatewayConfiguration.isDemo = isDemo
-        gatewayConfiguration.isOneProcess = true
-        gatewayConfiguration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
-        gatewayConfiguration.genesisWord = TargetKeyCommand.word(genesisPath)
-        gatewayConfiguration.makesTargetKey = true
-        var nodeConfiguration = NodeConfiguration(directory: data)
-        nodeConfiguration.inProcess = true
-        nodeConfiguration.tokenCheck = greeting?.makeTokenCheck()
-        nodeConfiguration.settings = try replicaSettings(arguments)
-        let files = try webFiles(arguments)
-        var local: LocalServer?
-        defer { withExtendedLifetime(local) {} }
-        try StartCheck.advising(on: directory) {
-            nodeConfiguration.settings.signer = try LogKeyFile.read(for: data)
-            try EmbeddedServer.run(nodeConfiguration, gatewayConfiguration) {
-                port, stopper, renewer in
-                try signals.stop(stopper)
-                let url = url(of: gatewayConfiguration, port: port)
-                local = LocalServer(url: url)
-                local?.publish(gatewayConfiguration.web)
-                renew(files, signals, renewer, publishing: local)
-                // Closing the terminal ends a demo.
-                if isDemo { signals.onHangUp(stopper) }
-                if let log = gatewayConfiguration.accessLog { signals.onHangUp { log.reopen() } }
-                Supervisor.present.ready("listens on \(listenAddress(arguments))")
-                try ready(url, tokenPath, stopper)
-            }
-        }
-    }
-
-    private static func url(of gateway: GatewayConfiguration, port: UInt16) -> String {
+    static func url(of gateway: GatewayConfiguration, port: UInt16) -> String {
         "\(gateway.web == nil ? "http" : "https")://\(reachableHost(of: gateway.listen)):\(port)"
     }
 

@@ -7,21 +7,36 @@ import Server
 
 /// Decides from the inspection of their directory whether `serve` and `node` start.
 enum StartCheck {
-    /// Returns the directory of the log, which is founded if `root` is new.
-    static func prepareServe(_ root: String, isDemo: Bool) throws -> String {
+    /// Returns the directory of the log, which is founded if `root` is new, and the number of its node.
+    /// A member never founds: its disk is lost, and a new cluster would take its clients' events.
+    static func prepareServe(_ root: String, isDemo: Bool, isMember: Bool) throws -> (
+        path: String, node: NodeID
+    ) {
+        let (joining, genesis) = (
+            "\(root)/\(StoredFile.joiningName)", "\(root)/\(StoredFile.genesisName)"
+        )
+        if SmallFile.exists(joining), SmallFile.exists(genesis) {
+            try FirstStart.prepare(
+                "\(root)/\(StoredFile.nodeFolder)", allowedBy: joining, genesis: genesis)
+        }
         switch try StoreLayout(root) {
         case .missing(let problem): throw NodeFailure(problem.text)
+        case .new where isMember:
+            throw NodeFailure(
+                "only a start without --node-listen creates a new store. "
+                    + StoreProblem.memberWithoutLog(root).text)
         case .new:
             let data = try found(in: root)
             if !isDemo { announce("created a new, empty store in \(root)") }
-            return data
+            return (data, Founding.singleMember.id)
         case .found(var directory):
             if let other = directory.serveRoot, other != root {
                 throw NodeFailure("\(root) is only a part of a store: use --data \(other)")
             }
             directory.serveRoot = root
             try check(directory)
-            return directory.disk.path
+            // Without an identity the node does not start, and says why.
+            return (directory.disk.path, directory.identity?.nodeID ?? Founding.singleMember.id)
         }
     }
 

@@ -33,6 +33,10 @@ enum FirstStart {
     /// Founds `directory` if `--founding` allows it: empty, or on the restored log. One that exists stays as it is.
     static func prepare(_ directory: String, _ arguments: Arguments) throws {
         guard let path = arguments.value("founding") else { return }
+        try prepare(directory, allowedBy: path, genesis: arguments.value("genesis"))
+    }
+
+    static func prepare(_ directory: String, allowedBy path: String, genesis: String?) throws {
         let identityPath = "\(directory)/\(FileName.identity)"
         let present =
             SmallFile.exists(identityPath)
@@ -55,7 +59,7 @@ enum FirstStart {
                     + "\(path) is for node \(node) of cluster \(cluster): move one of them away")
         }
         if try !SmallFile.exists(identityPath) || NodeDirectory.lacksGenesis(directory) {
-            guard let genesisPath = arguments.value("genesis") else {
+            guard let genesisPath = genesis else {
                 throw UsageError("--founding needs --genesis")
             }
             let file = try GenesisFile(reading: genesisPath)

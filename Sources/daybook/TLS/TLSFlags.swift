@@ -75,7 +75,7 @@ enum TLSFlags {
         return files
     }
 
-    private static func files(_ prefix: String, _ arguments: Arguments) throws -> TLSFiles? {
+    static func files(_ prefix: String, _ arguments: Arguments) throws -> TLSFiles? {
         switch (arguments.value("\(prefix)-certificate"), arguments.value("\(prefix)-key")) {
         case (let certificate?, let key?): TLSFiles(certificate: certificate, key: key)
         case (nil, nil): nil

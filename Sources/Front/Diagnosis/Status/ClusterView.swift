@@ -25,6 +25,8 @@ package struct ClusterView: StatusObject {
     package var mail: MailView?
     /// Under `daybook serve`, node and gateway have no services and the node has no port.
     package var isOneProcess: Bool = false
+    /// The gateway is part of a `daybook serve`, alone or as a member.
+    package var isServe: Bool = false
     package var sendsMail: Bool?
     /// Why this gateway cannot use the stored mail settings.
     package var mailProblem: String?
@@ -74,6 +76,7 @@ package struct ClusterView: StatusObject {
         coder.optional("upgrade", &upgrade)
         coder.optional("mail", &mail)
         coder.member("one_process", &isOneProcess, unless: false)
+        coder.member("serve", &isServe, unless: false)
         coder.optional("gateway_sends_mail", &sendsMail)
         coder.optional("gateway_mail_problem", &mailProblem)
         coder.optional("last_mail_error", &mailError)

@@ -66,7 +66,7 @@ package final class Router: Sendable {
 
 extension Route.Surface {
     /// The surface that a path belongs to, whether or not a route has it.
-    init(ofPath path: Range<Int>, in bytes: Span<UInt8>) {
+    package init(ofPath path: Range<Int>, in bytes: Span<UInt8>) {
         self = bytes.copy(path).starts(with: "/api/".utf8) ? .compatible : .native
     }
 }

@@ -43,8 +43,10 @@ final class TargetWorker: BackgroundWork {
         own.stored = Locked([:])
         delivery = own
         let name = "\(configuration.listen) on \(ThisHost.name)".cut(toBytes: 70)
-        origin = configuration.isOneProcess ? "" : " (gateway \(name))"
-        makesKey = configuration.makesTargetKey && place == 0
+        let isOnly =
+            configuration.inProcessPort != nil && configuration.security.certificates.isEmpty
+        origin = isOnly ? "" : " (gateway \(name))"
+        makesKey = place == 0
     }
 
     func advance(_ loop: GatewayServer, now: Instant) {
@@ -71,7 +73,7 @@ final class TargetWorker: BackgroundWork {
 
     /// Whether there is a key now. `isNew`: `serve` may make one although targets are stored.
     func findKey(isNew: Bool, _ loop: GatewayServer, now: Instant) -> Bool {
-        if isNew, loop.configuration.makesTargetKey { makeKey(loop) }
+        if isNew { makeKey(loop) }
         refresh(loop, now: now)
         return loop.core.state.targetSite.key != nil
     }
@@ -127,8 +129,11 @@ final class TargetWorker: BackgroundWork {
         }
     }
 
+    /// Only a single server makes one: several would each make their own.
     private func makeKey(_ loop: GatewayServer) {
-        guard let file = loop.configuration.targetKey, !file.exists else { return }
+        guard loop.links.isOneProcess, let file = loop.configuration.targetKey, !file.exists else {
+            return
+        }
         do throws(SystemError) {
             try file.write(.random())
         } catch {

@@ -1,0 +1,35 @@
+import Linux
+import Records
+
+/// The socket pairs by which the gateway of `serve` connects to its own node.
+///
+/// A connection waits here while the node opens or repairs its files. The gateway opens no other
+/// meanwhile, so at most one for each of its loops waits.
+final class InProcessPort: Sendable {
+    let node: NodeID
+    /// The node's ends, until it accepts them.
+    let waiting: Mailbox<GatewayLoops.HandedSocket>
+
+    init(node: NodeID) throws(SystemError) {
+        self.node = node
+        waiting = try Mailbox()
+    }
+
+    /// Returns the gateway's end of a new connection.
+    func connect(token: UInt64, poller: Poller) throws -> FrameConnection {
+        try StreamSocket.pair().split { nodeEnd, gatewayEnd in
+            let connection = try FrameConnection(
+                socket: gatewayEnd, token: token, isConnecting: true, poller: poller)
+            waiting.put(GatewayLoops.HandedSocket(nodeEnd))
+            return connection
+        }
+    }
+
+    func accept(into connections: NodeConnections) throws(SystemError) {
+        var ends: [GatewayLoops.HandedSocket] = []
+        waiting.take(into: &ends)
+        for end in ends {
+            if let socket = end.take() { try connections.adopt(socket) }
+        }
+    }
+}

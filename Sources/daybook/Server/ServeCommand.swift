@@ -1,0 +1,114 @@
+import ClientCommands
+import Linux
+import Records
+import Replica
+import Server
+
+/// `daybook serve`: a node and its gateway in one process, alone or as a member of a cluster.
+struct ServeCommand {
+    typealias Ready = (_ url: String, _ tokenPath: String, _ stop: @escaping @Sendable () -> Void)
+        throws -> Void
+
+    private let arguments: Arguments
+    private let isDemo: Bool
+    private let directory: String
+    private let flags: MemberFlags
+    private let store: (path: String, node: NodeID)
+    private let certificates: HostCertificates
+    private let renewal: CertificateRenewal
+
+    static func run(_ arguments: Arguments) throws {
+        let greeting = ServeGreeting(directory: try ServerCommands.required(arguments, "data"))
+        try run(arguments, isDemo: false, greeting: greeting) { url, _, _ in
+            greeting.print(url: url)
+        }
+    }
+
+    /// Runs until a signal or `stop` ends it. `ready` is called once the gateway listens, and no
+    /// request is served before it returns.
+    static func run(
+        _ arguments: Arguments, isDemo: Bool, greeting: ServeGreeting? = nil, ready: Ready
+    ) throws {
+        let signals = try Signals.Watch()
+        try ServeCommand(arguments, isDemo: isDemo).serve(signals, greeting, ready)
+    }
+
+    /// Prepares the store and the certificates.
+    private init(_ arguments: Arguments, isDemo: Bool) throws {
+        self.arguments = arguments
+        self.isDemo = isDemo
+        directory = try ServerCommands.required(arguments, "data")
+        let isMember = arguments.value("node-listen") != nil
+        try UnitChoice.checkServe(directory, isMember: isMember)
+        flags = try MemberFlags(arguments)
+        store = try StartCheck.prepareServe(directory, isDemo: isDemo, isMember: isMember)
+        certificates = HostCertificates(data: directory)
+        renewal = try CertificateRenewal(
+            certificates, names: flags.configuredWeb == nil ? flags.names : [],
+            node: isMember ? store.node : nil)
+    }
+
+    private var web: TLSFiles? {
+        flags.configuredWeb ?? (flags.names.isEmpty ? nil : certificates.web)
+    }
+
+    private func serve(_ signals: Signals.Watch, _ greeting: ServeGreeting?, _ ready: Ready) throws
+    {
+        let gateway = try gateway()
+        var node = NodeConfiguration(directory: store.path)
+        node.listen = flags.nodeListen
+        node.security = try security(certificates.node)
+        // Only a leader checks the token, and a member may never lead.
+        if flags.nodeListen == nil { node.tokenCheck = greeting?.makeTokenCheck() }
+        node.settings = try ServerCommands.replicaSettings(arguments)
+        let peers = [node.security, gateway.security]
+        try StartCheck.advising(on: directory) {
+            node.settings.signer = try LogKeyFile.read(for: store.path)
+            try EmbeddedServer.run(node, gateway) { port, stopper, renewer in
+                try signals.stop(stopper)
+                let url = ServerCommands.url(of: gateway, port: port)
+                let local = LocalServer(url: url)
+                local.publish(gateway.web)
+                let reload: @Sendable () -> Void = { [web] in
+                    CertificateReload.web(web, renewer, publishing: local)
+                    CertificateReload.peers(peers)
+                }
+                signals.onHangUp { [renewal] in
+                    renewal.look()
+                    reload()
+                }
+                try renewal.start(reload: reload)
+                // Closing the terminal ends a demo.
+                if isDemo { signals.onHangUp(stopper) }
+                if let log = gateway.accessLog { signals.onHangUp { log.reopen() } }
+                Supervisor.present.ready("listens on \(gateway.listen)")
+                try ready(url, "\(directory)/\(StoredFile.tokenName)", stopper)
+            }
+        }
+        // The handler of SIGHUP keeps the server published.
+        withExtendedLifetime(signals) {}
+    }
+
+    private func gateway() throws -> GatewayConfiguration {
+        let genesisPath = "\(directory)/\(StoredFile.genesisName)"
+        let (_, genesis) = try Founding.readGenesis(genesisPath)
+        // The node tells the gateway all members and their present addresses.
+        let own =
+            genesis.members.first { $0.id == store.node } ?? Member(id: store.node, address: "")
+        var configuration = try ServerCommands.gatewayConfiguration(
+            arguments, clusterID: genesis.clusterID, members: [own], web: web)
+        configuration.share(descriptors: try Process.raiseDescriptorLimit())
+        configuration.fitToHost(loops: 1)
+        configuration.isDemo = isDemo
+        configuration.plainClients = flags.plainClients
+        configuration.security = try security(certificates.gateway)
+        configuration.renewal = renewal.state
+        configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
+        configuration.genesisWord = TargetKeyCommand.word(genesisPath)
+        return configuration
+    }
+
+    private func security(_ files: TLSFiles) throws(TLSFailure) -> PeerSecurity {
+        flags.nodeListen == nil ? .plain : .mutual(try PeerCertificates(files))
+    }
+}
