@@ -22,7 +22,9 @@ struct HostChecks {
             .sorted()
         {
             for name in try StoreDirectory.names(in: folder)
-            where name != StoredFile.nodeFolder && !BackupFiles.isSystemFile(name) {
+            where ![StoredFile.nodeFolder, StoredFile.tlsFolder].contains(name)
+                && !BackupFiles.isSystemFile(name)
+            {
                 let path = "\(folder)/\(name)"
                 switch StoredFile(named: name) {
                 case nil where name == StoredFile.stagingFolder, .setAside: addSetAside(path)

@@ -135,7 +135,7 @@ package struct StoreDirectory {
     var memberRoot: String? { serveRoot.flatMap { Self.wasMember($0) ? $0 : nil } }
 
     package static func wasMember(_ root: String) -> Bool {
-        SmallFile.exists("\(root)/tls/node.pem")
+        SmallFile.exists("\(root)/\(StoredFile.tlsFolder)/node.pem")
     }
 
     package func has(_ name: String) -> Bool { SmallFile.exists(file(name)) }

@@ -46,6 +46,8 @@ package enum StoredFile: CaseIterable, Sendable {
     }
 
     package static let nodeFolder: String = "node"
+    /// The folder with the certificates of `serve`, which the running server checks.
+    package static let tlsFolder: String = "tls"
     package static let genesisName: String = "genesis"
     package static let tokenName: String = "admin-token"
     package static let keyCopyName: String = "genesis.\(FileName.logKey)"

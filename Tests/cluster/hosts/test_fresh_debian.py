@@ -178,6 +178,11 @@ class TestUnits:
         assert before[0] != after[0] != "0"
         assert before[1:] == after[1:] == ["0", "0"]
 
+    def test_the_separate_units_do_not_stop_it(self, system):
+        for unit in ("daybook-node", "daybook-gateway"):
+            assert system.attempt(f"systemctl start {unit}").returncode != 0
+            system.run(f"systemctl is-failed {unit} && systemctl is-active daybook-serve")
+
     def test_a_node_and_a_gateway_run_from_a_genesis_that_root_copied(self, system):
         system.run(f"""systemctl disable --now daybook-serve
             rm -r /var/lib/daybook/node
@@ -187,6 +192,12 @@ class TestUnits:
             cd /
             {guide("install -m 640")}""")
         system.until_done(READY)
+
+    def test_they_win_when_all_three_units_start_together_as_at_a_boot(self, system):
+        system.run("systemctl stop daybook-node daybook-gateway")
+        assert system.attempt("systemctl start daybook-serve daybook-node daybook-gateway").returncode != 0
+        system.until_done(READY)
+        system.run("systemctl is-failed daybook-serve")
 
     def test_a_purge_stops_them_and_removes_the_links_of_enabled_units(self, system):
         system.run("dpkg --purge daybook")
