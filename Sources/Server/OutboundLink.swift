@@ -51,6 +51,9 @@ final class OutboundLink {
     private var absence = Absence()
     /// What the peer refused with, so that it is said once and not at every attempt.
     var lastRefusal: String?
+    /// The end of the last attempt; nil while the link is open. `isRefusal`: a program answered,
+    /// but TLS or the greeting failed.
+    private(set) var failure: (reason: String, isRefusal: Bool)?
 
     init(peer: NodeID, address: String, security: PeerSecurity, inProcessPort: InProcessPort? = nil)
     {
@@ -172,12 +175,18 @@ final class OutboundLink {
         backoffNanoseconds = Self.firstBackoffNanoseconds
         lastRefusal = nil
         cause = nil
+        failure = nil
         absence.end()
     }
 
     /// Waits before the next attempt, twice as long each time up to a bound.
     func backOff(now: Instant) {
-        absence.note(cause ?? likelyCause, now: now)
+        let reason = cause ?? likelyCause
+        absence.note(reason, now: now)
+        failure = (reason, false)
+        if case .greeting(let connection) = state {
+            failure = (reason, cause != nil || connection.socket.tlsFailure != nil)
+        }
         welcome = nil
         state = .waiting(until: now.advanced(byNanoseconds: backoffNanoseconds))
         backoffNanoseconds = min(backoffNanoseconds * 2, Self.longestBackoffNanoseconds)

@@ -20,6 +20,7 @@ struct TestGateway {
     var wall = TestGateway.start
     var now = Instant.zero
     var source = RequestSource.local
+    var isEncrypted: Bool = false
     private var entropyByte: UInt8 = 0
     private var ledger = Ledger(seed: RevisionKey.Seed(3))
     private var nextSequence = Sequence.zero
@@ -122,9 +123,10 @@ struct TestGateway {
             connection.head, in: connection.bytes.span, from: source, requestID: "r-1", at: now)
         if let refusal { return (.respond(refusal), nil) }
         let random = [UInt8](repeating: entropyByte, count: Entropy.byteCount)
-        let incoming = IncomingRequest(
+        var incoming = IncomingRequest(
             head: connection.head, body: connection.body, isOversized: request.isOversized,
             id: "r-1", source: source, time: Moment(now: now, wall: wall), randomBytes: { random })
+        incoming.isEncrypted = isEncrypted
         let (plan, route) = core.plan(incoming, in: connection.bytes.span)
         return (plan, route)
     }

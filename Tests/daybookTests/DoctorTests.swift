@@ -99,6 +99,9 @@ struct DoctorTests {
         case .nodeTakingOver: node(#""takeover":{"fetched_bytes":1,"total_bytes":9}"#)
         case .nodeLags: node(#""lag_entries":5000"#)
         case .linkDown: node(#""does_not_hear":[3]"#)
+        case .voterMissing: node(#""member":"learner""#)
+        case .learnerWaiting:
+            ("", #""member":"learner","invited":true,"reachable":false,"incarnation":null,"#, "")
         case .diskWentBack: node(#""disk_went_back":true"#)
         case .damageUnmended: (#""damaged_entries":"5-9","#, #""damaged_entries":"1-6","#, "")
         case .damageUnderRepair: node(#""damaged_entries":"5-9""#)
@@ -188,6 +191,20 @@ struct DoctorTests {
             ClusterView(JSONAnswer(Array(body.utf8))), form: .brief
         ).text
         #expect(text.contains("not sent yet: 1 email or chat message, waiting since"))
+    }
+
+    @Test(arguments: [
+        ("TLS: certificate is not yet valid", true, "timedatectl"),
+        ("node 5 answers there", true, "journalctl -u daybook-node -n 50"),
+        ("Connection refused", false, "systemctl restart daybook-node"),
+    ])
+    func `the link's error chooses the remedy`(error: String, isRefused: Bool, command: String)
+        throws
+    {
+        let found = try findings(
+            second: #""reachable":false,"link_error":"\#(error)","link_refused":\#(isRefused),"#)
+        #expect(found.map(\.command) == [command])
+        #expect(found.allSatisfy { ($0.problem + $0.meaning).contains(error) })
     }
 
     @Test func `how many nodes may be lost is said`() throws {

@@ -180,7 +180,7 @@ groups:
           runbook_url: docs/guides/runbooks.md#stop-a-node-for-maintenance
 
       # Somebody forgot to promote or to add the node that replaces another.
-      - alert: DaybookVoterMissing
+      - alert: DaybookVoterMissing  # voter-missing
         expr: max without (instance) (sum without (node) (daybook_member_voter)) % 2 == 0
         for: 1h
         labels: {severity: warning}
@@ -362,7 +362,7 @@ groups:
             finding!~"disk-damages|disk-full|log-ahead|witness-failing|signing-stalled",
             finding!~"log-keys-differ|certificate-runs-out|compaction-failed",
             finding!~"erasures-pending|mail-stuck|sink-paused|sink-waiting",
-            finding!~"notifications-unread"}) > 0
+            finding!~"notifications-unread|voter-missing"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:

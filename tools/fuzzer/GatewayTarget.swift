@@ -85,9 +85,10 @@ import Records
     private static func judge(
         _ connection: borrowing HTTPConnection, _ core: inout GatewayCore, _ isKnown: Bool
     ) {
-        let incoming = IncomingRequest(
+        var incoming = IncomingRequest(
             head: connection.head, body: connection.body, isOversized: false, id: "r", time: moment,
             randomBytes: { [UInt8](repeating: 7, count: Entropy.byteCount) })
+        incoming.isEncrypted = true
         var (admission, _) = core.plan(incoming, in: connection.bytes.span)
         if case .hash(let work) = admission {
             admission = work.resume(

@@ -104,7 +104,7 @@ struct ServiceRefusal: Error, Equatable {
         if isDamage { return CommandFailure(damage: description) }
         var failure = CommandFailure(
             isTransient ? .notReady : .refused, Printable.text(description))
-        failure.isNotFound = slug == "not-found"
+        failure.slug = slug
         return failure
     }
 }

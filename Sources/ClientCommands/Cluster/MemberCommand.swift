@@ -1,4 +1,5 @@
 import JSON
+import Linux
 
 /// `daybook member list | add | move | promote | delete`: who the cluster consists of.
 package enum MemberCommand {
@@ -41,9 +42,10 @@ package enum MemberCommand {
             words: ["member", "promote"], operands: "NODE", operandCount: 1,
             summary: "promote a learner to a voter",
             details: """
-                Fails until the learner has caught up on disk. The error says how far it lags.
+                Waits until the learner has caught up on disk. Hosts from `daybook host invite`
+                are promoted without this command.
                 """,
-            flags: Flag.connection + [.json],
+            flags: Flag.connection + [.wait, .json],
             examples: [
                 "daybook member promote 4 --token-file admin-token",
                 "daybook member promote 4 --to http://gateway:7400 --json",
@@ -87,7 +89,13 @@ package enum MemberCommand {
     }
 
     static func promote(_ arguments: Arguments) throws -> ExitCode {
-        try change("/promote", arguments)
+        let node = try node(arguments)
+        let seconds = try arguments.waitSeconds() ?? Patience.standardSeconds
+        let answer = try PromotionWait.send(
+            request("/promote", node: node), for: node, by: HTTPClient(arguments), seconds: seconds)
+        StandardStream.output.write(
+            arguments.isSet("json") ? answer + [0x0A] : Array(try describe(answer).utf8))
+        return .done
     }
 
     static func delete(_ arguments: Arguments) throws -> ExitCode {
@@ -97,18 +105,27 @@ package enum MemberCommand {
     private static func change(
         _ path: String, address: String? = nil, _ arguments: Arguments
     ) throws -> ExitCode {
+        try HTTPClient.show(
+            request(path, node: node(arguments), address: address), arguments, describe)
+    }
+
+    private static func node(_ arguments: Arguments) throws(UsageError) -> UInt64 {
         guard let node = UInt32(arguments.positional[0]), node > 0 else {
             throw UsageError("NODE must be a node number, not \"\(arguments.positional[0])\"")
         }
+        return UInt64(node)
+    }
+
+    private static func request(_ path: String, node: UInt64, address: String? = nil) -> HTTPRequest
+    {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
-        object.member("node", Int64(node), to: &body)
+        object.member("node", node, to: &body)
         if let address { object.member("address", address, to: &body) }
         object.close(to: &body)
-        return try HTTPClient.show(
-            HTTPRequest(
-                method: "POST", target: "/v1/cluster/members" + path,
-                contentType: "application/json", body: body), arguments, describe)
+        return HTTPRequest(
+            method: "POST", target: "/v1/cluster/members" + path,
+            contentType: "application/json", body: body)
     }
 
     /// The answer for people: a row for each member.

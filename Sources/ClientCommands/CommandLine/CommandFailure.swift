@@ -19,7 +19,9 @@ package struct CommandFailure: Error, Equatable, CustomStringConvertible {
     package let code: ExitCode
     package let description: String
     /// The gateway has nothing at the path, as an older one has no newer route.
-    var isNotFound: Bool = false
+    var isNotFound: Bool { slug == "not-found" }
+    /// The status of the service's refusal; empty for other failures.
+    var slug: String = ""
 
     package init(_ code: ExitCode, _ description: String) {
         self.code = code

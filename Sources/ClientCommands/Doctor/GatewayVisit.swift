@@ -294,6 +294,7 @@ struct GatewayVisit {
             + examination.forbiddenTargets(at: gateway)
             + examination.unreadableTargets(at: gateway) + examination.missingHeartbeat(at: gateway)
             + examination.unusableMail(at: gateway)
+            + view.differingSettings(at: gateway, from: first)
             + examination.unreadableClientSecret(at: gateway)
             + examination.failingSignIn(at: gateway)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)

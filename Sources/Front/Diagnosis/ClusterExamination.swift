@@ -102,9 +102,10 @@ package struct ClusterExamination {
 
     private mutating func look() {
         lookAtService()
-        for node in nodes where !node.isReachable { lookAtSilence(of: node) }
+        for node in nodes where !node.isReachable && !node.awaitsJoin { lookAtSilence(of: node) }
         for node in nodes where node.isReachable { lookAtLog(of: node) }
         lookAtLinks()
+        findings += MemberFindings(self).findings
         lookAtSetAsideStores()
         lookAtDamage()
         findings += SigningFindings(self).findings
@@ -230,10 +231,12 @@ package struct ClusterExamination {
                 "Events are accepted. The cluster can tolerate the loss of "
                     + "\(Counted.text(spare, "more node"))."
             }
+        if node.isLinkRefused { return findings.append(refused(node, meaning: meaning)) }
         findings.append(
             Finding(
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
-                meaning: meaning, host: host(node), command: "systemctl restart daybook-node"))
+                meaning: meaning + LinkText.lastAttempt(node), host: host(node),
+                command: "systemctl restart daybook-node"))
     }
 
     /// Whether it has the log that it should have.

@@ -18,6 +18,7 @@ extension ClusterExamination {
         let advice =
             "If this lasts more than a few seconds, the node runs and needs no restart. Check the "
             + "network, firewall and certificates between the gateway and the node."
+            + LinkText.lastAttempt(node)
         return Finding(
             isLeader ? .leaderUnreached : .nodeSilent, node: id(node),
             problem: "\(title(node)) \(isLeader ? "leads" : "was just heard by other nodes"), but "
@@ -27,6 +28,24 @@ extension ClusterExamination {
                     + "accept events. "
                 : "If it becomes the leader, clients cannot post through this gateway. ") + advice,
             host: "the host of the gateway", command: "journalctl -u daybook-gateway -n 50")
+    }
+
+    /// The finding for a node at whose address a program answers, so that a restart would not help.
+    func refused(_ node: NodeView, meaning: String) -> Finding {
+        let reason = node.linkError ?? ""
+        // A peer for which this certificate is not valid yet reports only a "bad certificate".
+        let mayBeClock = ["not yet valid", "expired", "bad certificate"].contains {
+            reason.contains($0)
+        }
+        let advice =
+            mayBeClock
+            ? "Compare the clocks of its host and the gateway's, then the dates of their certificates."
+            : "Check that the address is right, and that its host has this node's files and certificates."
+        return Finding(
+            .nodeSilent, node: id(node),
+            problem: "The gateway cannot link to \(name(node)): \(reason).",
+            meaning: meaning + " " + advice, host: host(node),
+            command: mayBeClock ? "timedatectl" : Self.linkLog)
     }
 
     func cutOff(_ node: NodeView) -> Finding {

@@ -26,6 +26,7 @@ extension FindingKind {
         case .nodeCutOff: [.diskWentBack, .logDiverged]
         case .nodeStalled: [.diskFull, .nodeCutOff, .diskWentBack, .logDiverged]
         case .nodeLags, .nodeTakingOver: [.nodeStalled] + Self.nodeStalled.causes
+        case .learnerWaiting: [.nodeSilent]
         case .damageUnderRepair: [.damageUnmended]
         case .signingStalled, .erasuresPending: [.diskFull, .damageUnmended]
         case .backupMissing, .backupLate: [.backupFailed]

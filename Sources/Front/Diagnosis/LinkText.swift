@@ -80,6 +80,11 @@ package enum LinkText {
         return "whether nodes \(list) hear each other (\(reason))"
     }
 
+    /// The link's own error as a sentence after a space; empty if there is none.
+    static func lastAttempt(_ node: NodeView) -> String {
+        node.linkError.map { " The gateway's last attempt to reach it: \($0)." } ?? ""
+    }
+
     package static func stall(_ node: NodeView) -> String {
         (node.lag > 0 ? "lacks \(Counted.text(node.lag, "entry", "entries")), and " : "")
             + "has made no progress for "

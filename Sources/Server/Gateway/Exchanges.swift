@@ -76,10 +76,11 @@ extension GatewayServer {
             judgedVersion = nil
             return wait(connection, isOversized: isOversized)
         }
-        let incoming = IncomingRequest(
+        var incoming = IncomingRequest(
             head: connection.http.head, body: connection.http.body, isOversized: isOversized,
             id: connection.requestID, source: connection.source, time: moment(now),
             randomBytes: { RandomBytes.make(count: Entropy.byteCount) })
+        incoming.isEncrypted = connection.socket.isEncrypted
         let (plan, route) = core.plan(incoming, in: connection.http.bytes.span)
         connection.access?.credential = core.credentialID
         connection.credentialID = core.credentialID
@@ -202,7 +203,8 @@ extension GatewayServer {
             cluster.fetch(item, from: node, exchange: connection.exchangeID, now: now)
         case .clusterStatus(let showsAddresses, let tellsAccess, let warnings):
             respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
-        case .withStatus(let response): respond(response(status()), on: connection, now: now)
+        case .withStatus(let showsAddresses, let response):
+            respond(response(status(showsAddresses)), on: connection, now: now)
         case .targets(let mayCreate):
             features.targets.refresh(self, now: now)
             let response = TargetList.response(

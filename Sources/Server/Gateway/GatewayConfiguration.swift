@@ -34,6 +34,10 @@ package struct GatewayConfiguration: Sendable {
     package var targetKey: TargetKeyFile?
     /// The path of the genesis file as a word for a shell, for advice about the target key.
     package var genesisWord: String = "FILE"
+    /// nil if this gateway takes no invitations.
+    package var hostSecrets: HostSecrets?
+    /// `ClusterView.sharedSettings`; nil except under `daybook serve`.
+    package var sharedSettings: [String]?
     /// nil for no heartbeat.
     package var heartbeat: HeartbeatSettings?
     /// Who is asked to sign the log's checkpoints.

@@ -120,6 +120,7 @@ package final class GatewayServer {
             zones: ZoneDatabase.read(configuration.zones, log),
             seed: RandomBytes.makeSeed())
         core.state.clusterName = name
+        core.state.hostSecrets = configuration.hostSecrets
         core.state.mailSite.flagsServer = configuration.mail?.name
         core.console = ConsoleFiles.console(for: configuration)
         cluster = ClusterClient(

@@ -41,6 +41,7 @@ extension GatewayServer {
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
             targets: core.state.targetSite, zones: core.state.zones, at: Self.wall)
+        for index in view.nodes.indices { complete(&view.nodes[index], showsAddresses) }
         view.sendsMail = core.state.sendsMail
         view.mailProblem = showsAddresses ? core.state.mailSite.problem : nil
         view.mailError = showsAddresses ? core.state.lastMailError : nil
@@ -52,9 +53,19 @@ extension GatewayServer {
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
+            view.sharedSettings = configuration.sharedSettings
             view.backups = backups(wasUpgraded: view.upgrade?.since ?? 0 > 1)
         }
         return view
+    }
+
+    /// Adds the node's invitation, and the error of the link to it, which may name its address.
+    private func complete(_ node: inout NodeView, _ showsAddresses: Bool) {
+        let id = NodeID(UInt32(clamping: node.id))
+        node.isInvited = core.state.directory?.invitations.row(id) != nil
+        guard showsAddresses, let failure = links.links.first(where: { $0.peer == id })?.failure
+        else { return }
+        (node.linkError, node.isLinkRefused) = (failure.reason, failure.isRefusal)
     }
 
     private func backups(wasUpgraded: Bool) -> BackupsView? {

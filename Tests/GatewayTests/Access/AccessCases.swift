@@ -7,6 +7,7 @@ enum AccessCases {
     static let all: [AccessCase] =
         events + tokens + sessions + users + directory + mail + native + cluster
         + MonitorAccessCases.all + SignInAccessCases.all + MailAccessCases.all
+        + InvitationAccessCases.all
 
     static func event(_ id: String, _ more: String = "") -> String {
         "{\"unique_id\":\"\(id)\",\"script_name\":\"s\",\"host_name\":\"h\",\"file_name\":\"f\","

@@ -42,6 +42,9 @@ struct AccessGateway {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
         if access.route.contains("/v1/mail") { copy.gateway.core.state.logRules = .v6 }
+        if InvitationAccessCases.all.contains(where: { $0.route == access.route }) {
+            InvitationAccessCases.prepare(&copy.gateway)
+        }
         if access.route.contains("sso") { copy.storeProvider() }
         if access.route.hasSuffix("/remove-quiet-time") { copy.addQuietTime() }
         return copy.outcome(access, credential, method: method)

@@ -266,8 +266,8 @@ class TestEveryChange:
             for method, operation in methods.items()
             if "x-recorded" in operation
         }
-        # The tests of upgrades see the record of this one.
-        assert recorded - {"POST /v1/cluster/upgrade"} == walk.seen
+        # The tests of upgrades and of invitations see the records of these.
+        assert recorded - {f"POST /v1/cluster/{name}" for name in ("upgrade", "invitations", "join")} == walk.seen
 
 
 def test_roles_in_two_applications_give_each_its_own_record(server):

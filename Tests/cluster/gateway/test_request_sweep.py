@@ -87,6 +87,7 @@ class Sweep:
             "application": "planox2",
             **dict.fromkeys(("first_name", "last_name"), "Ada"),
             "destination": "db1:/backup",
+            **dict.fromkeys(("digest", "proof", "secret", "key"), "0" * 64),
             "reason": "a reason",
             "rules": "# none",
             "service": "notifications",

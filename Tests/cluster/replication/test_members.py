@@ -5,6 +5,7 @@ a learner that lags, the leader removed, a wiped disk, a disk that went back, a 
 import re
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.cluster import FULL_TOKEN, GATEWAY, SMALL_SEGMENTS, Cluster
@@ -68,9 +69,21 @@ class TestFromOneNodeToFiveAndBack:
         assert "member already" in member(cluster, "add", 2, "--address", cluster.address(9), code=1)
         assert "no member 9" in member(cluster, "promote", 9, code=1)
 
-    def test_a_third_node_joins_and_votes(self, cluster, load):
-        add_node(cluster, 3)
-        promote(cluster, 3)
+    def test_two_voters_are_a_finding_and_an_early_promotion_waits(self, cluster, load):
+        def remedies():
+            return {row["finding"]: row["command"] for row in cluster.call("GET", "/v1/cluster")["findings"]}
+
+        member(cluster, "add", 3, "--address", cluster.address(3))
+        until(lambda: remedies().get("voter-missing") == "daybook member promote 3", 60, "it is found")
+        with ThreadPoolExecutor() as pool:
+            early = pool.submit(member, cluster, "promote", 3)
+            # The second refusal shows that the early command has had one too.
+            for _ in range(2):
+                member(cluster, "promote", 3, "--wait", "0", code=1)
+            add_node(cluster, 3)
+            early.result()
+        assert roles(cluster)[3] == "voter"
+        until(lambda: "voter-missing" not in remedies(), 60, "the finding ends")
         load.until_more(100)
 
     def test_a_lagging_learner_is_refused_with_what_it_lacks(self, cluster, load):
@@ -80,7 +93,7 @@ class TestFromOneNodeToFiveAndBack:
             load.until_more(300)
             # One that answered a moment ago and lacks little would be promoted, and rightly.
             until(lambda: not members(cluster)[4]["reachable"], 60, "node 4 counts as silent")
-            assert re.search(r"Node 4 lacks \d+ entries", member(cluster, "promote", 4, code=1))
+            assert re.search(r"Node 4 lacks \d+ entries", member(cluster, "promote", 4, "--wait", "0", code=1))
             assert roles(cluster)[4] == "learner"
         promote(cluster, 4)
 
@@ -93,7 +106,7 @@ class TestFromOneNodeToFiveAndBack:
     def test_a_member_with_a_mistyped_address_stays_a_learner(self, cluster, load):
         member(cluster, "add", 6, "--address", cluster.address(9))
         load.until_more(100)
-        assert "lacks" in member(cluster, "promote", 6, code=1)
+        assert re.search("lacks.*refused", member(cluster, "promote", 6, "--wait", "1", code=1))
         assert roles(cluster)[6] == "learner"
         member(cluster, "remove", 6)
         assert 6 not in roles(cluster)

@@ -28,6 +28,7 @@ const ACTIONS = {
   "nodes/repair": "Repaired altered files", "nodes/alarm": "Found altered files",
   "sessions/refuse": "Refused logins", "tokens/refuse": "Refused a token", "cluster/upgrade": "Finished an upgrade",
   "members/create": "Added a node", "members/update": "Changed a node's address", "members/promote": "Made a node a voter", "members/delete": "Removed a node",
+  "members/invite": "Invited a host", "members/join": "Sent the cluster's keys to an invited host",
   "sessions/create_sso": "Logged in at the provider", "sessions/refuse_sso": "Refused a login at the provider",
   "backups/finish": "Finished a backup", "backups/fail": "A backup failed", "backups/retire": "Retired a backup destination",
   "mail/set": "Set the mail server", "mail/delete": "Removed the mail server",

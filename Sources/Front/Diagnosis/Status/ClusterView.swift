@@ -33,6 +33,8 @@ package struct ClusterView: StatusObject {
     /// Why the last attempt at the mail server failed.
     package var mailError: String?
     package var libraryError: String?
+    /// The settings that all hosts should share, each as `VARIABLE` or `VARIABLE=DIGEST`.
+    package var sharedSettings: [String]?
     package var access: AccessView?
     package var sinks: [SinkView]?
     package var missingHeartbeatTarget: String?
@@ -81,6 +83,7 @@ package struct ClusterView: StatusObject {
         coder.optional("gateway_mail_problem", &mailProblem)
         coder.optional("last_mail_error", &mailError)
         coder.optional("gateway_library_error", &libraryError)
+        coder.optional("shared_settings", &sharedSettings)
         coder.optional("access", &access)
         coder.optional("sinks", &sinks)
         coder.optional("missing_heartbeat_target", &missingHeartbeatTarget)

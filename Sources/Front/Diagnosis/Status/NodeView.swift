@@ -70,6 +70,12 @@ package struct NodeView: StatusObject {
     package var incarnation: String??
     package var isDistrusted: Bool?
     package var lagEntries: UInt64?
+    /// Whether the cluster promotes this learner by itself.
+    package var isInvited: Bool = false
+    /// The reason why the gateway's last attempt to reach the node failed.
+    package var linkError: String?
+    /// Whether a program answered that attempt, and TLS or the greeting failed.
+    package var isLinkRefused: Bool = false
 
     package init() {}
 
@@ -111,9 +117,16 @@ package struct NodeView: StatusObject {
         coder.optional("incarnation", &incarnation)
         coder.optional("disk_went_back", &isDistrusted)
         coder.optional("lag_entries", &lagEntries)
+        coder.member("invited", &isInvited, unless: false)
+        coder.optional("link_error", &linkError)
+        coder.member("link_refused", &isLinkRefused, unless: false)
     }
 
     package var isVoter: Bool? { membership.map { $0 == "voter" } }
+    /// Whether the node is invited, and has never answered.
+    var awaitsJoin: Bool {
+        isInvited && !isReachable && !isLinkRefused && incarnation == .some(nil)
+    }
     package var lag: UInt64 { lagEntries ?? 0 }
     package var diskWentBack: Bool { isDistrusted == true }
     package var hasDiskRoom: Bool? { storage.totalBytes > 0 ? !storage.isLow : nil }

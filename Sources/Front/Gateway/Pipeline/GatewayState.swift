@@ -49,6 +49,7 @@ package struct GatewayState {
     package var logRules: LogRules = .v1
     package var targetSite: TargetSite = .init()
     package var mailSite: MailSite = .init()
+    package var hostSecrets: HostSecrets?
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
     var knowsOwners: Bool { directory?.knowsOwners ?? false }

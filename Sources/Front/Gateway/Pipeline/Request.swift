@@ -18,6 +18,7 @@ struct Request {
     /// Whom an attempt to log in is counted against.
     let source: RequestSource
     let clientAddress: ClientAddress
+    let isEncrypted: Bool
     /// Of a native route.
     let query: NativeQuery
     /// Those of the body, with the errors found so far. A compatible route's include the query.
@@ -41,6 +42,7 @@ struct Request {
         self.credential = credential
         self.source = source
         clientAddress = incoming.source.address
+        isEncrypted = incoming.isEncrypted
         self.query = query
         self.hash = hash
         parameters = ParameterReader(route: route)
@@ -116,6 +118,8 @@ package struct IncomingRequest {
     let time: Moment
     /// Gives `Entropy.byteCount` random bytes.
     let randomBytes: () -> [UInt8]
+    /// Whether the connection to this gateway uses TLS.
+    package var isEncrypted: Bool = false
 
     package init(
         head: HTTPHead, body: Range<Int>, isOversized: Bool, id: String,

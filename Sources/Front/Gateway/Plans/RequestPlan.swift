@@ -36,7 +36,7 @@ package enum RequestPlan: Sendable {
     /// `tellsAccess`: the response says who reaches what.
     case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning])
     /// Respond with what this makes of the cluster's status.
-    case withStatus(@Sendable (ClusterView) -> Response)
+    case withStatus(showsAddresses: Bool, @Sendable (ClusterView) -> Response)
     /// Respond with where this gateway can send messages.
     case targets(mayCreate: Bool)
     /// Send a test message to the target, and respond with the outcome.

@@ -35,6 +35,7 @@ package enum ClusterStatus {
         .optional("missing_heartbeat_target", .text()),
         .optional("stored_targets", .integer()), .optional("unreadable_targets", .array(.text())),
         .optional("forbidden_targets", .array(.text())),
+        .optional("shared_settings", .array(.text())),
         .optional("client_secret_readable", .flag), .optional("sign_in_error", .text()),
         .optional("tokens_of_absent_users", AccessStatus.groupSchema),
     ]

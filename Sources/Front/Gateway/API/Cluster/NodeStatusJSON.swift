@@ -25,6 +25,8 @@ enum NodeStatusJSON {
         .optional("needs_room", SpaceEncoder.shortageSchema),
         .optional("refused_disks", .array(.integer())), .optional("contradicts_leader", .flag),
         .optional("set_aside", .array(setAsideSchema)),
+        .optional("invited", .flag), .optional("link_error", .text()),
+        .optional("link_refused", .flag),
     ]
 
     private static let setAsideSchema: Schema = .object([

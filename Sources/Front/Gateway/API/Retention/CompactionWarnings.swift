@@ -75,7 +75,7 @@ struct CompactionWarnings: BufferedReader {
             object.close(to: &body)
             return .json(body)
         }
-        return [.carryOut(.withStatus(respond))]
+        return [.carryOut(.withStatus(showsAddresses: false, respond))]
     }
 
     /// `end`: only administrative events follow, which only an expiry removes.

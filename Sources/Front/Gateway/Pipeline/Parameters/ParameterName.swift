@@ -22,6 +22,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
     case code, verifier, issuerOfRedirect
     case destination, keep, verified, uploaded, sameDisk, watchBackups
+    case digest, proof, key
 
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
@@ -52,5 +53,6 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "reminder_seconds", "include_notes",
         "code", "verifier", "iss",
         "destination", "keep", "verified", "uploaded", "same_disk", "watch_backups",
+        "digest", "proof", "key",
     ]
 }
