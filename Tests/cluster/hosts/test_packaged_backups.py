@@ -193,7 +193,7 @@ def failing_disk(site, fault):
 def lose_host(site, starts_first):
     """Only the saved keys reach the new host. With `starts_first`, it founds and backs up an empty store."""
     site.follow("tar -cPf")
-    keys = shutil.copy(site.host.path("/root/daybook-keys.tar"), site.desk)
+    keys = shutil.copy(site.host.home / "daybook-keys.tar", site.desk)
     site.replace_host()
     # On another host, the service's user has another number.
     site.host.run("useradd --system --user-group another")
@@ -201,7 +201,7 @@ def lose_host(site, starts_first):
         site.install()
     else:
         site.host.install(site.packages.deb)
-    shutil.copy(keys, site.host.path("/root"))
+    shutil.copy(keys, site.host.home)
 
 
 def assert_all_is_back(site, client, directory=DEFAULT_DIRECTORY):
@@ -224,12 +224,12 @@ def lost_host(site, directory, starts_first):
     site.back_up(client, directory)
     older = site.dated_backups(directory)
     site.host.run(f"tar --numeric-owner -cPf copy.tar {directory}")
-    copy = shutil.copy(site.host.path("/root/copy.tar"), site.desk)
+    copy = shutil.copy(site.host.home / "copy.tar", site.desk)
 
     lose_host(site, starts_first)
     if directory == ON_DISK:
         site.host.add_disk(DISK, 256)
-    shutil.copy(copy, site.host.path("/root"))
+    shutil.copy(copy, site.host.home)
     site.host.run("tar -xPf copy.tar")
     site.follow("tar -xPf", f"BACKUP={directory}")
     assert_all_is_back(site, client, directory)

@@ -85,6 +85,10 @@ class Booted:
         """A file of the root disk as the tests reach it, also while the host is off."""
         return Path(f"/proc/{self.holder}/root{self.place}/system/merged{name}")
 
+    @property
+    def home(self) -> Path:
+        return self.path("/root")
+
     # Power and cable
 
     def boot(self) -> None:

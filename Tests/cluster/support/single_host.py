@@ -100,7 +100,7 @@ class SingleHost:
             daybook token create --ping --application planox2 --name web1 --out ping-key
             daybook target create phone --kind ntfy < url
             daybook monitor create everything --all-scripts --notify ntfy:phone""")
-        authority = Path(shutil.copy(self.host.path("/root/tls/ca.pem"), self.desk))
+        authority = Path(shutil.copy(self.host.home / "tls/ca.pem", self.desk))
         client = Client(authority, *self.host.run("cat token ping-key").split())
         client.post(20)
         return client

@@ -37,7 +37,7 @@ class Site:
 
     def __init__(self, systems: dict[str, Booted]) -> None:
         self.systems = systems
-        self.home = systems[DESK].path("/root")
+        self.home = systems[DESK].home
         self.acknowledged = []
 
     def run(self, script: str, host: str = DESK) -> str:
