@@ -20,7 +20,7 @@ final class CertificateRenewal: Sendable {
     /// `node`. Fails only if a certificate is still missing, so a full disk does not prevent a start.
     init(_ certificates: HostCertificates, names: [String], node: NodeID?) throws {
         self.certificates = certificates
-        self.names = names
+        self.names = try names.flatMap(SetupHosts.names)
         self.node = node
         look()
         for (file, error) in state.withLock({ $0.errors }).sorted(by: <)

@@ -39,6 +39,12 @@ struct StoredAuthority: Sendable {
     /// Reads it, and completes a `write` that was interrupted.
     func load() throws -> CertifiedKey {
         let authority = try read()
+        if !isPublished(authority), let other = try? TLSCertificate(reading: certificate),
+            !other.name.hasPrefix("daybook "), try other.name != TLSCertificate(reading: key).name
+        {
+            throw CommandFailure(
+                .local, "\(certificate) does not belong to \(key): move it elsewhere")
+        }
         try publish(authority)
         return authority
     }
@@ -48,10 +54,14 @@ struct StoredAuthority: Sendable {
         try publish(authority)
     }
 
-    /// A file in which an administrator has added other authorities stays.
-    private func publish(_ authority: CertifiedKey) throws {
+    /// True also if an administrator has added other authorities to the file.
+    private func isPublished(_ authority: CertifiedKey) -> Bool {
         let present = try? SmallFile.read(certificate, limit: TLSCommand.limit)
-        guard present?.contains(authority.certificate) != true else { return }
+        return present?.contains(authority.certificate) == true
+    }
+
+    private func publish(_ authority: CertifiedKey) throws {
+        guard !isPublished(authority) else { return }
         try SmallFile.writeDurably(
             certificate, authority.certificate,
             mode: (try? SmallFile.mode(of: certificate)) ?? 0o644)
