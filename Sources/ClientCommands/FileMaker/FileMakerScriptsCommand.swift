@@ -25,9 +25,9 @@ package enum FileMakerScriptsCommand {
                     variable: "DAYBOOK_FILEMAKER_FORMAT"),
                 .value("out", "FILE", "new output file (default: standard output)"),
                 .value(
-                    "url", "URL",
-                    "the gateway as FileMaker reaches it, with a proxy's path if there is one "
-                        + "(default: that of --to or --as)",
+                    "url", "URL,…",
+                    "the gateway as FileMaker reaches it, with a proxy's path if there is one; "
+                        + "for a cluster, each host (default: that of --to or --as)",
                     variable: "DAYBOOK_FILEMAKER_URL"),
             ] + Flag.connection,
             examples: [
@@ -38,18 +38,18 @@ package enum FileMakerScriptsCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let format: PasteFormat = try format(arguments)
-        let address = try ScriptsAddress(
-            try arguments.value("url") ?? gateway(arguments))
+        let addresses = try ScriptsAddress.list(
+            try arguments.value("url") ?? gateways(arguments))
         let path: String? = arguments.value("out")
-        let bytes: [UInt8] = Array(format.text(for: address).utf8)
+        let bytes: [UInt8] = Array(format.text(for: addresses).utf8)
         var output: OutputFile =
             try path.map { path throws(SystemError) in
                 try OutputFile(creating: path, mode: 0o644)
             } ?? OutputFile()
         try output.write(bytes, 0..<bytes.count)
         try output.finish()
-        StandardStream.error.write(Printable.lines(instructions(format, address, path)) + "\n")
-        if format != .tableXML, let warning = address.warning {
+        StandardStream.error.write(Printable.lines(instructions(format, addresses, path)) + "\n")
+        for warning in addresses.compactMap(\.warning) where format != .tableXML {
             Warnings.print("warning: \(warning)")
         }
         return .done
@@ -66,23 +66,21 @@ package enum FileMakerScriptsCommand {
         return format
     }
 
-    /// The first gateway of the connection flags. As in `Gateways`, the flag `--to` beats a saved
+    /// The gateways of the connection flags. As in `Gateways`, the flag `--to` beats a saved
     /// login, which beats the variable.
-    private static func gateway(_ arguments: Arguments) throws -> String {
+    private static func gateways(_ arguments: Arguments) throws -> String {
         let login: SavedConnection? =
             try arguments.origins["to"] == .flag ? nil : SavedConnections.chosen(arguments)
         let endpoints = try login?.endpoints() ?? Endpoint.list(orLocal: arguments.value("to"))
-        if endpoints.count > 1 {
-            Warnings.print("note: the scripts call one gateway, so they get the first one")
-        }
-        return endpoints[0].url
+        return endpoints.map(\.url).joined(separator: ",")
     }
 
     private static func instructions(
-        _ format: PasteFormat, _ address: ScriptsAddress, _ path: String?
+        _ format: PasteFormat, _ addresses: [ScriptsAddress], _ path: String?
     ) -> String {
         let name: String? = path?.split(ascii: "/").last
-        let opening: String = "The scripts post to \(address.apiURL) and have no token yet."
+        let urls = addresses.map(\.apiURL).joined(separator: " or ")
+        let opening: String = "The scripts post to \(urls) and have no token yet."
         let steps: String =
             "It puts the table and then the scripts on the clipboard, and says where to paste them."
         switch format {

@@ -14,17 +14,17 @@ enum PasteFormat: String, CaseIterable, Sendable {
     /// The address in the guide's scripts.
     private static let exampleURL: String = "https://audit.example:7400/api/v1/"
 
-    func text(for address: ScriptsAddress) -> String {
+    func text(for addresses: [ScriptsAddress]) -> String {
         switch self {
         case .xml:
             return Self.template("filemaker-scripts.xml")
-                .replacing(Self.exampleURL, with: address.apiURL)
+                .replacing(Self.exampleURL, with: addresses.map(\.apiURL).joined(separator: ","))
         case .tableXML:
             return Self.template("filemaker-table.xml")
         case .macos, .windows:
             return Self.template("filemaker-\(rawValue).txt")
-                .replacing("@TABLE@\n", with: PasteFormat.tableXML.text(for: address))
-                .replacing("@SCRIPTS@\n", with: PasteFormat.xml.text(for: address))
+                .replacing("@TABLE@\n", with: PasteFormat.tableXML.text(for: addresses))
+                .replacing("@SCRIPTS@\n", with: PasteFormat.xml.text(for: addresses))
         }
     }
 

@@ -15,6 +15,16 @@ struct ScriptsAddress: Equatable, Sendable {
     private let host: String
     private let isSecure: Bool
 
+    /// Reads addresses that are separated by commas.
+    static func list(_ text: String) throws(UsageError) -> [ScriptsAddress] {
+        let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+        guard parts.count <= Endpoint.limit else {
+            throw UsageError(
+                "the scripts take at most \(Endpoint.limit) addresses, not \(parts.count)")
+        }
+        return try parts.map { part throws(UsageError) in try ScriptsAddress(String(part)) }
+    }
+
     /// Errors do not quote `text`, because a refused address may have a password or a token in it.
     init(_ text: String) throws(UsageError) {
         guard text.utf8.count <= Self.limit else {

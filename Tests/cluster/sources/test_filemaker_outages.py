@@ -1,6 +1,8 @@
 """The manual's FileMaker scripts when the gateway or the table of waiting events fails."""
 
 import json
+from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from support.filemaker_network import ConnectTimeoutError, Response, forward
@@ -30,6 +32,43 @@ def assert_recorded_in_order(site, runs):
     assert sequences == sorted(sequences)
     assert {history[1]["duration_seconds"] for history in histories} == {WORK_MILLISECONDS / 1000}
     assert site.waiting == []
+
+
+class TestSeveralAddresses:
+    @pytest.fixture
+    def hosts(self, site):
+        """Ports 1 to 3 stand for hosts. They lead to the gateway unless they are in `failures`."""
+        hosts = SimpleNamespace(session=site.session(), asked=[], failures={})
+        hosts.session.globals["$$DaybookURL"] = ", ".join(f"http://127.0.0.1:{n}/api/v1/" for n in (1, 2, 3))
+
+        def route(request):
+            hosts.asked.append(request.port)
+            failure = hosts.failures.get(request.port)
+            if isinstance(failure, OSError):
+                raise failure
+            return failure or forward(replace(request, port=site.gateway.server.port))
+
+        site.network.route = route
+        return hosts
+
+    def test_a_session_begins_with_the_address_that_worked_last(self, site, hosts):
+        hosts.failures = {1: Response(503, '{"status":"not-ready"}'), 2: ConnectTimeoutError()}
+        delay, first = site.delay(hosts.session)
+        assert (delay, hosts.asked) == (1060, [1, 2, 3, 3])
+        hosts.asked, hosts.failures = [], {3: ConnectionRefusedError()}
+        second = site.audit(hosts.session)
+        assert hosts.asked == [3, 1, 1]
+        assert_recorded_in_order(site, [first, second])
+
+    def test_events_wait_after_two_attempts_at_each_address(self, site, hosts):
+        hosts.failures = dict.fromkeys((1, 2, 3), TimeoutError())
+        assert (site.delay(hosts.session)[0], hosts.asked) == (6000, [1, 2, 3] * 2)
+        assert site.reasons() == ["unavailable", NOT_TRIED]
+
+    def test_a_refusal_is_not_repeated_at_another_address(self, site, hosts):
+        hosts.failures = {1: Response(401, "")}
+        site.audit(hosts.session)
+        assert (hosts.asked, site.reasons()) == ([1, 1], ["unauthorized"] * 2)
 
 
 class TestFailingGateway:

@@ -113,7 +113,7 @@ def test_an_address_is_filled_in_with_its_warning_or_refused_without_being_repea
         result = generate(scratch, "--url", text)
         assert filled_url(result) == url, text
         assert re.findall(r"warning: .*(own machine|not HTTPS)", result.stderr.decode()) == warning, text
-    for text in (*REFUSED, "https://a/\udcff", "https://a\n/", ""):
+    for text in (*REFUSED, "https://a/\udcff", "https://a\n/", "", "https://a,", "https://a,b"):
         result = generate(scratch, "--url", text, "-o", "refused.sh", code=2)
         assert b"the gateway's address is" in result.stderr and b"hunter2" not in result.stderr, text
         assert not (scratch / "refused.sh").exists(), f"no file for {text}"
@@ -130,7 +130,8 @@ def test_the_address_comes_from_the_connection_flags_or_a_login_and_their_token_
         ([], {}, "http://127.0.0.1:7400"),
         ([], variable, "https://variable.example:7400"),
         (["--as", "saved"], variable, "https://saved.example:1"),
-        (["--to", "https://a.example,https://b.example"], {"DAYBOOK_AS": "saved"}, "https://a.example:7400"),
+        (["--to", "https://a.example,https://b.example"], {"DAYBOOK_AS": "saved"}, "https://a.example:7400/api/v1/,https://b.example:7400"),
+        (["--url", f"https://a.example,{URL}"], {}, f"https://a.example/api/v1/,{URL}"),
         (["--as", "saved", "--url", URL, "--token-file", "token"], {}, URL),
     ):
         result = generate(scratch, *flags, code=0, DAYBOOK_TOKEN=SECRET, **variables)

@@ -2,6 +2,9 @@
 <fmxmlsnippet type="FMObjectList">
   <Group groupCollapsed="False" includeInMenu="False" id="9000" name="Daybook">
     <Script includeInMenu="False" runFullAccess="False" id="9001" name="Daybook Settings">
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>For a cluster, list the address of each host, with commas between them.</Text>
+      </Step>
       <Step enable="True" id="68" name="If">
         <Restore state="False"/>
         <Calculation><![CDATA[IsEmpty ( $$DaybookURL )]]></Calculation>
@@ -213,6 +216,55 @@
         </Repetition>
         <Name>$options</Name>
       </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[$$DaybookURL & ","]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$untried</Name>
+      </Step>
+      <Step enable="True" id="71" name="Loop">
+        <Restore state="False"/>
+        <FlushType value="Always"/>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Left ( $untried ; Position ( $untried ; "," ; 1 ; 1 ) - 1 )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$url</Name>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Middle ( $untried ; Length ( $url ) + 2 ; Length ( $untried ) )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$untried</Name>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[""]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$headers</Name>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[""]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$response</Name>
+      </Step>
       <Step enable="True" id="160" name="Insert from URL">
         <NoInteract state="True"/>
         <DontEncodeURL state="False"/>
@@ -221,7 +273,7 @@
         <CURLOptions>
           <Calculation><![CDATA[$options]]></Calculation>
         </CURLOptions>
-        <Calculation><![CDATA[$$DaybookURL & JSONGetElement ( Get ( ScriptParameter ) ; "route" )]]></Calculation>
+        <Calculation><![CDATA[$url & JSONGetElement ( Get ( ScriptParameter ) ; "route" )]]></Calculation>
         <Text/>
         <Field>$response</Field>
       </Step>
@@ -234,6 +286,40 @@
         </Repetition>
         <Name>$error</Name>
       </Step>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>The last status line counts: that of a proxy or of "100 Continue" may precede it.</Text>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Let ( [
+      lines = Char ( 13 ) & Substitute ( $headers ; Char ( 10 ) ; Char ( 13 ) ) ;
+      start = Position ( lines ; Char ( 13 ) & "HTTP/" ; Length ( lines ) ; -1 )
+    ] ; Case ( start ; 0 + Middle ( lines ; Position ( lines ; " " ; start ; 1 ) + 1 ; 3 ) ; 0 ) )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$status</Name>
+      </Step>
+      <Step enable="True" id="72" name="Exit Loop If">
+        <Calculation><![CDATA[$status >= 200 and $status < 502]]></Calculation>
+      </Step>
+      <Step enable="True" id="89" name="# (comment)">
+        <Text>This address goes to the end, so that the next request begins with the one that worked.</Text>
+      </Step>
+      <Step enable="True" id="141" name="Set Variable">
+        <Value>
+          <Calculation><![CDATA[Middle ( $$DaybookURL & "," & $url ; Length ( $url ) + 2 ; Length ( $$DaybookURL ) )]]></Calculation>
+        </Value>
+        <Repetition>
+          <Calculation><![CDATA[1]]></Calculation>
+        </Repetition>
+        <Name>$$DaybookURL</Name>
+      </Step>
+      <Step enable="True" id="72" name="Exit Loop If">
+        <Calculation><![CDATA[IsEmpty ( $untried )]]></Calculation>
+      </Step>
+      <Step enable="True" id="73" name="End Loop"/>
       <Step enable="True" id="68" name="If">
         <Restore state="False"/>
         <Calculation><![CDATA[not $capture]]></Calculation>
@@ -242,21 +328,12 @@
         <Set state="False"/>
       </Step>
       <Step enable="True" id="70" name="End If"/>
-      <Step enable="True" id="89" name="# (comment)">
-        <Text>The last status line counts: that of a proxy or of "100 Continue" may precede it.</Text>
-      </Step>
       <Step enable="True" id="103" name="Exit Script">
-        <Calculation><![CDATA[Let ( [
-    lines = Char ( 13 ) & Substitute ( $headers ; Char ( 10 ) ; Char ( 13 ) ) ;
-    start = Position ( lines ; Char ( 13 ) & "HTTP/" ; Length ( lines ) ; -1 ) ;
-    status = Case ( start ; 0 + Middle ( lines ; Position ( lines ; " " ; start ; 1 ) + 1 ; 3 ) ; 0 ) ;
-    valid = Left ( JSONFormatElements ( $response ) ; 1 ) = "{"
-  ] ; JSONSetElement ( "{}" ;
-    [ "error" ; $error ; JSONNumber ] ;
-    [ "status" ; status ; JSONNumber ] ;
-    [ "text" ; $response ; JSONString ] ;
-    [ "json" ; Case ( valid ; $response ; "" ) ; JSONString ]
-  ) )]]></Calculation>
+        <Calculation><![CDATA[JSONSetElement ( "{}" ;
+  [ "error" ; $error ; JSONNumber ] ;
+  [ "status" ; $status ; JSONNumber ] ;
+  [ "text" ; $response ; JSONString ] ;
+  [ "json" ; Case ( Left ( JSONFormatElements ( $response ) ; 1 ) = "{" ; $response ; "" ) ; JSONString ] )]]></Calculation>
       </Step>
     </Script>
     <Script includeInMenu="False" runFullAccess="False" id="9005" name="Daybook Save">
