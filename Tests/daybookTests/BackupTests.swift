@@ -60,6 +60,11 @@ struct BackupTests {
         #expect(throws: UsageError.self) { try Endpoint.list(many.joined(separator: ",")) }
     }
 
+    @Test func `only an HTTPS address that implies port 7400 has a hint about 443`() throws {
+        let list = try Endpoint.list("https://a,https://a:7400,https://b:7400,http://c,https://d/p")
+        #expect(list.map { $0.portHint?.hasSuffix(" https://a:443") } == [true, nil, nil, nil])
+    }
+
     @Test func `of events that match, each unique_id counts once, and erased ones do not`() {
         let matched = MatchedEvents()
         for row in [

@@ -112,6 +112,6 @@ class TestHungGateway:
         assert commands.write.result().returncode == 0
         with hung.accept()[0] as connection:
             sent = b"".join(iter(lambda: connection.recv(65536), b""))
-        assert sent.startswith(b"GET /health/live ")
+        assert sent.startswith(b"GET /health/ready ")
         assert b"Bearer" not in sent
         assert b"POST" not in sent
