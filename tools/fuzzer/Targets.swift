@@ -1,6 +1,7 @@
 import Bytes
 import Consensus
 import Diagnosis
+import Gateway
 import HTTPWire
 import JSON
 import Ledger
@@ -14,7 +15,7 @@ enum Target: String, CaseIterable {
     case http, json, base64, time, cron, frames, gateway, queries, language, columns
     case export, tar, proof, line, removal
     case table, logs, state
-    case discovery, token, status
+    case discovery, token, status, invitation
 
     @MainActor private static let proofs: ProofTrial = .init()
     @MainActor private static let block: BlockTrial? = try? BlockTrial(seed: 2, count: 20)
@@ -24,6 +25,7 @@ enum Target: String, CaseIterable {
         case .http: HTTPTarget.run(input, &random)
         case .json: Self.json(input)
         case .status: Self.status(input)
+        case .invitation: Self.invitation(input)
         case .base64: Self.base64(input)
         case .time: Self.time(input)
         case .cron: Self.cron(input, &random)
@@ -66,6 +68,14 @@ enum Target: String, CaseIterable {
         let response = ClusterExamination(ClusterView(json), now: now).response.json
         let again = (try? JSONAnswer(parsing: response)).map { ClusterView($0).json }
         precondition(again == response, "the status changes when it is read")
+    }
+
+    /// Only an invitation's own text parses. The input is also tried as a payload with a right checksum.
+    private static func invitation(_ input: [UInt8]) {
+        for text in [input, Array(InvitationLine.text(host: "db2", payload: input).utf8)] {
+            guard let line = try? InvitationLine(parsing: text) else { continue }
+            precondition(line.text.utf8.elementsEqual(text), "an invitation has two spellings")
+        }
     }
 
     /// What is decoded is encoded to a text that decodes to the same, in both alphabets.

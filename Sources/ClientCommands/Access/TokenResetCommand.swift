@@ -1,7 +1,7 @@
 import Crypto
 import Linux
 import PeerWire
-import Records
+package import Records
 
 /// `daybook token reset`.
 package enum TokenResetCommand {
@@ -34,9 +34,7 @@ package enum TokenResetCommand {
         let seconds = try arguments.seconds("wait", in: 1...3_600, allowsNumber: true) ?? 10
         let out = try TokenCommand.newFile(arguments)
         let owner = try FileOwner(of: directory)
-        let token = TokenText(
-            kind: .administrator, id: TokenID(max(RandomBytes.makeSeed(), 1)),
-            secret: RandomBytes.make(count: TokenText.secretByteCount))
+        let token = makeToken()
         try commit(token, in: directory, seconds: seconds)
         let replacesFile = out == nil && SmallFile.exists(directory + "/genesis")
         let path = replacesFile ? directory + "/admin-token" : out
@@ -48,8 +46,14 @@ package enum TokenResetCommand {
         return .done
     }
 
+    package static func makeToken() -> TokenText {
+        TokenText(
+            kind: .administrator, id: TokenID(max(RandomBytes.makeSeed(), 1)),
+            secret: RandomBytes.make(count: TokenText.secretByteCount))
+    }
+
     /// Returns when the local node has applied the token's entry.
-    private static func commit(_ token: TokenText, in directory: String, seconds: UInt64) throws {
+    package static func commit(_ token: TokenText, in directory: String, seconds: UInt64) throws {
         var request: [UInt8] = []
         TokenReset(id: token.id, secretDigest: SHA256().hash(token.secret)).append(to: &request)
         let deadline = Clock.monotonicNanoseconds() + seconds * 1_000_000_000

@@ -99,7 +99,10 @@ struct Generations: ~Copyable {
         let known = names.filter {
             Self.isDated($0.hasSuffix(Self.removed) ? String($0.dropLast(Self.removed.count)) : $0)
         }
-        let own = [Self.latest, Self.latest + ".new", Self.unfinished, BackupFiles.lock]
+        let own = [
+            Self.latest, Self.latest + ".new", Self.unfinished, BackupFiles.lock,
+            UnusedBackups.folder,
+        ]
         let others = names.filter {
             !known.contains($0) && !own.contains($0) && !BackupFiles.isSystemFile($0)
         }

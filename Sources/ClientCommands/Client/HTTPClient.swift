@@ -23,12 +23,14 @@ enum HTTPFailure: Error, Equatable, CustomStringConvertible {
         }
     }
 
+    static let addressHint: String = ". --to sets its address"
+
     /// How a command ends that does not try again.
     var failure: CommandFailure {
         guard case .unreachable(let reason) = self else {
             return CommandFailure(.notReady, description)
         }
-        return CommandFailure(.notReady, "cannot reach Daybook (\(reason)). --to sets its address")
+        return CommandFailure(.notReady, "cannot reach Daybook (\(reason))" + Self.addressHint)
     }
 }
 

@@ -118,14 +118,9 @@ package enum MemberCommand {
 
     private static func request(_ path: String, node: UInt64, address: String? = nil) -> HTTPRequest
     {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.member("node", node, to: &body)
-        if let address { object.member("address", address, to: &body) }
-        object.close(to: &body)
-        return HTTPRequest(
-            method: "POST", target: "/v1/cluster/members" + path,
-            contentType: "application/json", body: body)
+        var fields: [(StaticString, String)] = []
+        if let address { fields = [("address", address)] }
+        return HostClient.request("members" + path, node: node, fields)
     }
 
     /// The answer for people: a row for each member.

@@ -31,7 +31,8 @@ enum CommandTable {
             SegmentVerifyCommand.commands, LogKeyFile.commands),
         group(
             "Cluster", StatusCommand.commands, TransferCommand.commands, DoctorCommand.commands,
-            MemberCommand.commands, SettingsCommand.commands, UpgradeCommand.commands),
+            HostCommand.commands, MemberCommand.commands, SettingsCommand.commands,
+            UpgradeCommand.commands),
         group(
             "Servers", SetupCommand.commands, ServerCommandTable.commands, ConfigCommand.commands,
             TLSCommand.commands, DemoCommand.commands, CompletionCommand.commands,

@@ -46,6 +46,11 @@ enum LogKeyFile {
         StandardStream.error.write(Printable.text(warning) + "\n")
     }
 
+    static func pathInUse(for directory: String) -> String? {
+        let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
+        return folders.map { "\($0)/\(name)" }.first(where: SmallFile.exists)
+    }
+
     /// That of a node: from systemd's credentials, or from its directory; nil where it has none.
     static func read(for directory: String) throws -> LogSigner? {
         guard Ed25519.isAvailable else {
@@ -54,8 +59,7 @@ enum LogKeyFile {
                 [("effect", "this node signs no checkpoints, and serves no proofs")])
             return nil
         }
-        let folders = [Environment.value("CREDENTIALS_DIRECTORY"), directory].compactMap(\.self)
-        guard let path = folders.map({ "\($0)/\(name)" }).first(where: SmallFile.exists) else {
+        guard let path = pathInUse(for: directory) else {
             ServerLog(source: "node").write(
                 .warning, "has no \(name)",
                 [

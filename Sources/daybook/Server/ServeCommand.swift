@@ -105,6 +105,10 @@ struct ServeCommand {
         configuration.renewal = renewal.state
         configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
         configuration.genesisWord = TargetKeyCommand.word(genesisPath)
+        if flags.nodeListen != nil {
+            configuration.hostSecrets = JoinArchive.secrets(
+                of: directory, log: store.path, targetKey: configuration.targetKey?.path, arguments)
+        }
         return configuration
     }
 

@@ -176,7 +176,8 @@ class TestCommands:
     def test_nor_any_other_command_of_the_help(self, box, listed):
         for name in listed:
             # `config` reads the flags of the servers by their own code. `demo` is a server too.
-            if name not in (*COMMANDS, *SERVERS, "demo") and not name.startswith("config "):
+            # `host` would change this machine's service, so test_invitations.py gives it bad arguments.
+            if name not in (*COMMANDS, *SERVERS, "demo") and not name.startswith(("config ", "host ")):
                 results = sweep_command(box, name, *listed[name], good_arguments(box))
                 assert [str(result) for result in results if result.crashed] == []
 

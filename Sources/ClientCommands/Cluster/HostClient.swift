@@ -1,0 +1,112 @@
+import Diagnosis
+package import JSON
+import Linux
+package import Records
+
+/// The requests of `daybook host invite` and `host join`, to a gateway that needs no flags.
+package struct HostClient {
+    /// A member, as the leader or the inviter reports it.
+    package struct Member {
+        package let id: NodeID
+        package let address: String
+        package let isVoter: Bool
+        package let hasDisk: Bool
+        package let isReachable: Bool
+        package let isInvited: Bool
+        package let lagEntries: UInt64?
+        package let linkError: String?
+
+        /// The host of `address`, without brackets.
+        package var host: String { (try? Endpoint("https://" + address))?.host ?? address }
+
+        package static func list(_ name: StaticString, in json: JSONAnswer) -> [Member] {
+            json.elements(name, json.document.root).map { row in
+                Member(
+                    id: NodeID(UInt32(json.text("id", row)) ?? 0),
+                    address: Printable.text(json.text("address", row)),
+                    isVoter: json.text("member", row) == "voter",
+                    hasDisk: json.optionalText("incarnation", row) != nil,
+                    isReachable: json.isTrue("reachable", row),
+                    isInvited: json.isTrue("invited", row),
+                    lagEntries: UInt64(json.text("lag_entries", row)),
+                    linkError: json.optionalText("link_error", row))
+            }
+        }
+    }
+
+    /// A request is repeated for this long while the cluster is not ready.
+    private static let patienceNanoseconds: UInt64 = 15_000_000_000
+
+    private let client: HTTPClient
+    private let isLocal: Bool
+
+    /// The address and key hash of the server that runs on this host. Plain HTTP has no hash.
+    package static var published: (address: String, pin: [UInt8]?)? {
+        LocalServer.find().map { ($0.authority, $0.fingerprint) }
+    }
+
+    /// A client of the server on this host, also across its restarts.
+    package init(token: String) throws {
+        client = try HTTPClient(Endpoint.list(orLocal: nil, mayAssume: false), token: token)
+        isLocal = true
+    }
+
+    /// A client that sends nothing unless the server at `address` has the key with this hash.
+    package init(address: String, pin: [UInt8]) throws {
+        var endpoint = try Endpoint("https://" + address)
+        endpoint.fingerprint = pin
+        client = try HTTPClient([endpoint], token: nil)
+        isLocal = false
+    }
+
+    /// The members as the leader sees them.
+    package func members() throws -> [Member] {
+        let response = try send(HTTPRequest(target: "/v1/cluster/members"))
+        return Member.list("members", in: try JSONAnswer(response))
+    }
+
+    package func status() throws -> (nodes: [Member], survivesLoss: Bool, canInvite: Bool) {
+        let json = try JSONAnswer(try send(HTTPRequest(target: "/v1/cluster")))
+        let view = ClusterView(json)
+        return (Member.list("nodes", in: json), view.survivesNodeLoss == true, view.hasRules(.v6))
+    }
+
+    /// Posts to `/v1/cluster/PATH`.
+    @discardableResult
+    package func post(
+        _ path: String, node: NodeID, _ fields: [(StaticString, String)] = []
+    ) throws(CommandFailure) -> [UInt8] {
+        try send(Self.request(path, node: UInt64(node.value), fields))
+    }
+
+    static func request(_ path: String, node: UInt64, _ fields: [(StaticString, String)])
+        -> HTTPRequest
+    {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("node", node, to: &body)
+        for (name, value) in fields { object.member(name, value, to: &body) }
+        object.close(to: &body)
+        return HTTPRequest(
+            method: "POST", target: "/v1/cluster/" + path, contentType: "application/json",
+            body: body)
+    }
+
+    /// A given gateway that cannot be reached is not tried again.
+    private func send(_ request: HTTPRequest) throws(CommandFailure) -> [UInt8] {
+        let deadline = Clock.monotonicNanoseconds() + Self.patienceNanoseconds
+        while true {
+            do throws(CommandFailure) { return try client.answer(to: request) } catch {
+                guard error.code == .notReady, Clock.monotonicNanoseconds() < deadline,
+                    client.isWorthAnother || isLocal
+                else {
+                    let text = error.description
+                    let hint = HTTPFailure.addressHint
+                    throw CommandFailure(
+                        error.code, String(text.dropLast(text.hasSuffix(hint) ? hint.count : 0)))
+                }
+                client.pause(nanoseconds: 200_000_000)
+            }
+        }
+    }
+}

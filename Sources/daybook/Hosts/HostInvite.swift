@@ -1,0 +1,270 @@
+import Bytes
+import ClientCommands
+import Crypto
+import Gateway
+import Linux
+import Records
+import SegmentLog
+
+// Invariants:
+// - names, ports and members are checked before anything changes
+// - each step starts from the present state, so a repeated command finishes an interrupted one
+
+/// `daybook host invite`.
+struct HostInvite {
+    /// Exists while the service has yet to read its new settings. A reboot makes it do so too.
+    private static let restartMark: String = "/run/daybook-host.restart"
+    /// A host is replaced only if it is still silent after this time. A new leader has heard nobody yet.
+    private static let silenceMilliseconds: Int32 = 2_000
+
+    private let host: PackagedHost
+    private let arguments: Arguments
+    private let guests: [String]
+    private let identity: DiskIdentity
+    private let client: HostClient
+    private let name: String
+    private let sharedName: String?
+    private let address: String
+    private let port: UInt16
+    private let nodePort: UInt16
+    private var settings: ServiceSettings
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        var invite = try HostInvite(arguments)
+        if !invite.guests.isEmpty { try invite.checkGuests() }
+        let pin = try invite.openHost()
+        if !invite.guests.isEmpty { try invite.inviteGuests(pin: pin) }
+        return .done
+    }
+
+    private init(_ arguments: Arguments) throws {
+        self.arguments = arguments
+        let guests = try SetupHosts.names(in: arguments.positional.joined(separator: ","))
+        guard !guests.isEmpty || arguments.positional.isEmpty && !arguments.isSet("replace") else {
+            throw UsageError("HOST is missing")
+        }
+        let givenName = try arguments.value("host-name").map(Self.oneName)
+        let givenShared = try arguments.value("name").map(Self.oneName)
+        let host = try PackagedHost()
+        if SmallFile.exists(Self.restartMark) { _ = try Self.restart(host) }
+        guard let address = HostClient.published?.address, let identity = try host.identity()
+        else {
+            throw CommandFailure(
+                .notReady,
+                "Daybook does not run on \(HostFiles.data): start it with `systemctl enable --now "
+                    + "\(PackagedHost.unit)`")
+        }
+        guard let port = HostNetwork.port(of: address), port < .max else {
+            throw CommandFailure(.local, "the node needs the port after that of \(address)")
+        }
+        guard let token = try host.token() else {
+            throw CommandFailure(
+                .local, "\(PackagedHost.tokenPath) has no token. \(Self.resetHint)")
+        }
+        let settings = try ServiceSettings()
+        name = try Self.oneName(
+            givenName ?? settings.value("host-name")
+                ?? HostNetwork.ownName(beside: guests + [givenShared].compactMap(\.self)))
+        sharedName = try givenShared ?? settings.value("shared-name").map(Self.oneName)
+        nodePort = settings.value("node-listen").flatMap(HostNetwork.port) ?? port + 1
+        client = try HostClient(token: token.text)
+        (self.host, self.guests, self.identity) = (host, guests, identity)
+        (self.address, self.port, self.settings) = (address, port, settings)
+    }
+
+    private static let resetHint: String =
+        "Get a new token with `daybook token reset --data \(HostFiles.data)`"
+
+    private static func oneName(_ text: String) throws -> String {
+        let names = try SetupHosts.names(in: text)
+        guard names.count == 1 else { throw UsageError("\"\(text)\" is not one host name") }
+        return names[0]
+    }
+
+    // MARK: Checks
+
+    private func checkGuests() throws {
+        let members: [HostClient.Member]
+        do { members = try client.members() } catch let failure as CommandFailure
+            where failure.code == .refused
+        {
+            throw CommandFailure(
+                .refused, "\(PackagedHost.tokenPath): \(failure). \(Self.resetHint)")
+        }
+        guard try client.status().canInvite else {
+            throw refusal(
+                "the cluster still follows an older release. Install this release on all its hosts, "
+                    + "and run `daybook upgrade finish --token-file \(PackagedHost.tokenPath)`")
+        }
+        guard
+            members.count + guests.count(where: { member($0, in: members) == nil })
+                <= Limits.members
+        else { throw refusal("a cluster has at most \(Limits.members) hosts") }
+        for guest in guests {
+            try checkName(guest)
+            try check(guest, among: members)
+        }
+        if settings.value("node-listen") == nil { try HostNetwork.requireFree(nodePort) }
+        guard arguments.isSet("replace") else { return }
+        Thread.sleep(milliseconds: Self.silenceMilliseconds)
+        let later = try client.members()
+        for guest in guests { try check(guest, among: later) }
+    }
+
+    private func checkName(_ guest: String) throws {
+        let address = SetupHosts.endpoint(guest, port: nodePort)
+        do throws(AddressError) { _ = try SocketAddress.all(address) } catch {
+            throw refusal("cannot reach \(address): \(error.reason). Check the name")
+        }
+        guard guest != name, !HostNetwork.isLocal(guest) else {
+            throw refusal("\(guest) is this host: name only the others")
+        }
+    }
+
+    private func check(_ guest: String, among members: [HostClient.Member]) throws {
+        let replaces = arguments.isSet("replace")
+        guard let member = member(guest, in: members) else {
+            // An interrupted --replace has removed the host, and then no other one is missing.
+            let down = members.first { $0.isVoter && !$0.isReachable && !guests.contains($0.host) }
+            guard replaces, let down else { return }
+            throw refusal(
+                "\(guest) is not a member. To put it in the place of \(down.host), run `daybook "
+                    + "member delete \(down.id) --token-file \(PackagedHost.tokenPath)`, and then "
+                    + "invite it without --replace")
+        }
+        if replaces, member.isReachable {
+            throw refusal("\(guest) still answers, and --replace is for a host that is gone")
+        }
+        if !replaces, !member.isReachable, member.hasDisk || member.isVoter {
+            throw refusal(
+                "\(guest) is a member that does not answer. Start it, or add --replace if its data "
+                    + "is lost")
+        }
+    }
+
+    private func member(_ name: String, in members: [HostClient.Member]) -> HostClient.Member? {
+        members.first { SetupHosts.isSameHost($0.host.lowercased(), name) }
+    }
+
+    private func refusal(_ text: String) -> CommandFailure {
+        CommandFailure(.refused, "\(text). Nothing was changed")
+    }
+
+    // MARK: This host
+
+    /// Turns on HTTPS, and the node's port if there are guests. Returns the hash of the HTTPS key.
+    private mutating func openHost() throws -> [UInt8] {
+        let certificates = HostCertificates(data: HostFiles.data)
+        let warnings = try certificates.prepare(
+            names: [name, sharedName].compactMap(\.self) + guests,
+            adopting: arguments.value("ca-dir"))
+        for warning in warnings { host.say("warning: \(warning)") }
+        settings.set("host-name", to: name)
+        if let sharedName { settings.set("shared-name", to: sharedName) }
+        settings.open(gateway: address, nodePort: guests.isEmpty ? nil : nodePort)
+        if !settings.addedLines.isEmpty { try applySettings() }
+        guard let pin = HostClient.published?.pin else {
+            throw CommandFailure(
+                .local,
+                "the service does not serve HTTPS as \(settings.path) says: run `systemctl restart "
+                    + "\(PackagedHost.unit)`, and then this command again")
+        }
+        try host.systemctl("enable \(PackagedHost.unit)")
+        if let own = settings.value("tls-certificate") {
+            host.say(
+                "This host keeps its certificate \(own), which is not copied. A host without "
+                    + "DAYBOOK_TLS_CERTIFICATE gets one from \(certificates.webAuthority).")
+        } else {
+            host.say(
+                "Clients use https://\(SetupHosts.endpoint(sharedName ?? name, port: port)), and "
+                    + "must trust \(certificates.webAuthority).")
+        }
+        if let sharedName, sharedName != settings.value("shared-name"),
+            settings.value("node-listen") != nil
+        {
+            host.say(
+                "On each host that has joined, run `daybook host invite --name \(sharedName)`.")
+        }
+        return pin
+    }
+
+    private func applySettings() throws {
+        host.say("Restarting \(PackagedHost.unit) with these lines added to \(settings.path):")
+        for line in settings.addedLines { host.say("  " + line) }
+        try SmallFile.writeDurably(Self.restartMark, [])
+        try settings.save(by: "host invite")
+        if try Self.restart(host) { return }
+        try settings.revert()
+        try host.systemctl("restart \(PackagedHost.unit)")
+        throw CommandFailure(
+            .local,
+            "the service did not start, so the lines were removed. \(PackagedHost.journalHint)")
+    }
+
+    private static func restart(_ host: PackagedHost) throws -> Bool {
+        let hasStarted = try host.systemctl("restart \(PackagedHost.unit)")
+        try Links.remove(restartMark)
+        return hasStarted
+    }
+
+    // MARK: The other hosts
+
+    private func inviteGuests(pin: [UInt8]) throws {
+        let members = try client.members()
+        let own = SetupHosts.endpoint(name, port: nodePort)
+        if let old = members.first(where: { $0.id == identity.nodeID })?.address, old != own,
+            members.count == 1 || arguments.value("host-name") != nil
+        {
+            try client.post("members/move", node: identity.nodeID, [("address", own)])
+        }
+        var highest = members.map(\.id.value).max() ?? 0
+        var lines: [String] = []
+        for guest in guests {
+            var present = member(guest, in: members)
+            if let old = present, old.hasDisk || old.isVoter {
+                guard arguments.isSet("replace") else {
+                    host.say("\(guest) has already joined.")
+                    continue
+                }
+                try client.post("members/remove", node: old.id)
+                host.say("Removed node \(old.id), the old \(guest).")
+                present = nil
+            }
+            if present == nil {
+                highest &+= 1
+                let address = SetupHosts.endpoint(guest, port: nodePort)
+                try client.post("members", node: NodeID(highest), [("address", address)])
+            }
+            lines.append(try invite(guest, as: present?.id ?? NodeID(highest), pin: pin).text)
+        }
+        if !lines.isEmpty { try print(lines) }
+    }
+
+    private func invite(_ guest: String, as node: NodeID, pin: [UInt8]) throws -> InvitationLine {
+        let secret = RandomBytes.make(count: InvitationLine.secretBytes)
+        let digest = SHA256().hash(secret)
+        let key = try host.asService { try JoinArchive.invitationKey(in: HostFiles.data) }
+        let proof = HostSecrets.proof(node: node, digest: digest, key: key)
+        try client.post(
+            "invitations", node: node,
+            [("digest", Hex.encode(digest)), ("proof", Hex.encode(proof))])
+        return InvitationLine(
+            host: guest, node: node, cluster: identity.clusterID, secret: secret, pin: pin,
+            gateway: SetupHosts.endpoint(name, port: port))
+    }
+
+    private func print(_ lines: [String]) throws {
+        if arguments.isSet("replace") { host.say(HostCertificates.lockOutAdvice) }
+        if try client.members().count.isMultiple(of: 2) {
+            host.say("Only an odd number of hosts vote, so invite one more.")
+        }
+        host.say(
+            """
+
+            Open ports \(port) and \(nodePort) between the hosts. Within an hour, run `daybook host join` as root
+            on each new host, and paste its line. Keep the lines secret: each yields all keys of the cluster.
+
+            """)
+        StandardStream.output.write(lines.map { $0 + "\n" }.joined())
+    }
+}

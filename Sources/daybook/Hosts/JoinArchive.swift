@@ -1,0 +1,167 @@
+import ClientCommands
+import Gateway
+import Linux
+import SegmentLog
+import Server
+import Tar
+
+// Invariants:
+// - an archive that was read holds only the names listed here, so it chooses no path and no variable
+// - a setting that names a file travels as that file's contents
+
+/// The tar that an invited host fetches: the files of `storeFiles`, and `settings/FLAG` for each shared
+/// setting, or `settings/FLAG/NAME` for a folder.
+struct JoinArchive {
+    /// Paths below the data directory, in the order of their installation.
+    static let storeFiles: [String] =
+        [StoredFile.keyCopyName, StoredFile.targetKeyName] + authorities + [StoredFile.genesisName]
+    private static let authorities: [String] = HostCertificates.sharedFiles.map { "tls/\($0)" }
+
+    /// A group is taken whole or not at all, so that one server never gets another's password.
+    private static let groups: [[Flag]] =
+        [
+            MailFlags.all, SinkFlags.all.filter { $0.name != "target-key" }, HeartbeatFlags.all,
+            OutboundFlags.all, WitnessFlags.all,
+            ["compact-every", "compact-policy"].map(ServiceSettings.flag),
+        ]
+        + [
+            "shared-name", "console-url", "console-application", "client-registration-url",
+            "allowed-origin",
+        ].map { [ServiceSettings.flag($0)] }
+
+    /// A larger file fails the fetch.
+    private static let fileBytes: Int = 1_024 * 1_024
+
+    private(set) var members: [String: [UInt8]] = [:]
+
+    // MARK: The inviter
+
+    /// The file whose contents prove that `host invite` runs on a host of the cluster.
+    static func invitationKey(in directory: String) throws -> [UInt8] {
+        try SmallFile.read("\(directory)/tls/peer-ca.key", limit: fileBytes)
+    }
+
+    /// `log`: the node's directory. Files are read at each fetch.
+    static func secrets(
+        of directory: String, log: String, targetKey: String?, _ arguments: Arguments
+    ) -> HostSecrets {
+        HostSecrets(
+            invitationKey: { try invitationKey(in: directory) },
+            archive: { _ in
+                var archive = HostArchive()
+                for name in storeFiles {
+                    let path: String? =
+                        switch name {
+                        case StoredFile.keyCopyName: LogKeyFile.pathInUse(for: log)
+                        case StoredFile.targetKeyName:
+                            targetKey.flatMap { SmallFile.exists($0) ? $0 : nil }
+                        default: "\(directory)/\(name)"
+                        }
+                    guard let path else { continue }
+                    archive.append(name, try SmallFile.read(path, limit: fileBytes))
+                }
+                for flag in groups.joined() { try append(flag, of: arguments, to: &archive) }
+                return archive.bytes
+            })
+    }
+
+    private static func append(_ flag: Flag, of arguments: Arguments, to archive: inout HostArchive)
+        throws
+    {
+        guard let value = arguments.value(flag.name) else { return }
+        let name = "settings/\(flag.name)"
+        switch flag.placeholder {
+        case "FILE": archive.append(name, try SmallFile.read(value, limit: fileBytes))
+        case "DIR":
+            archive.append(name, [])
+            for file in try SmallFile.names(in: value)
+            where isFileName(file) && !SmallFile.exists("\(value)/\(file)/.") {
+                archive.append(
+                    "\(name)/\(file)", try SmallFile.read("\(value)/\(file)", limit: fileBytes))
+            }
+        default: archive.append(name, Array(arguments.all(flag.name).joined(separator: ",").utf8))
+        }
+    }
+
+    /// True for every name that a sink's secret can have.
+    private static func isFileName(_ name: String) -> Bool {
+        (1...64).contains(name.utf8.count) && name.first != "."
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+    }
+
+    // MARK: The joining host
+
+    init(_ bytes: [UInt8]) throws(CommandFailure) {
+        func refusal(_ reason: String) -> CommandFailure {
+            CommandFailure(.refused, "the inviter's archive \(reason). Nothing was installed")
+        }
+        var rest = bytes[...]
+        while !rest.elementsEqual(TarWriter.end) {
+            guard let header = TarHeader(Array(rest.prefix(TarBlock.byteCount))),
+                header.isPlainFile, header.byteCount <= rest.count - TarBlock.byteCount
+            else { throw refusal("is damaged") }
+            rest = rest.dropFirst(TarBlock.byteCount)
+            let contents = Array(rest.prefix(header.byteCount))
+            guard Self.accepts(header.name, contents),
+                members.updateValue(contents, forKey: header.name) == nil
+            else { throw refusal("has \(header.name), whose name or value is not allowed") }
+            rest = rest.dropFirst(contents.count + TarBlock.paddingBytes(after: contents.count))
+        }
+        for name in Self.authorities + [StoredFile.genesisName] where members[name] == nil {
+            throw refusal("lacks \(name)")
+        }
+    }
+
+    private static func accepts(_ name: String, _ contents: [UInt8]) -> Bool {
+        if storeFiles.contains(name) { return true }
+        let parts = name.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
+        guard parts.count >= 2, parts[0] == "settings",
+            let flag = groups.joined().first(where: { $0.name == parts[1] })
+        else { return false }
+        if parts.count == 3 { return flag.placeholder == "DIR" && isFileName(String(parts[2])) }
+        return flag.placeholder == "FILE"
+            || ServiceSettings.canHold(String(decoding: contents, as: UTF8.self))
+    }
+
+    /// Adds the groups of which `settings` has nothing, and writes their files into a new folder beside
+    /// it. Returns the variables that keep a value, or lack one, unlike the inviter's.
+    func share(into settings: inout ServiceSettings) throws -> [String] {
+        let base = SmallFile.parent(of: settings.path) + "/from-cluster"
+        var (folder, number) = (base, 1)
+        while SmallFile.exists(folder) {
+            number += 1
+            folder = "\(base)-\(number)"
+        }
+        var skipped: [String] = []
+        for group in Self.groups {
+            let isOwn = group.contains { settings.value($0.name) != nil }
+            for flag in group {
+                guard let contents = members["settings/\(flag.name)"] else { continue }
+                let text = String(decoding: contents, as: UTF8.self)
+                if isOwn {
+                    if settings.value(flag.name) != text { skipped.append(flag.variable) }
+                } else {
+                    settings.set(flag.name, to: try write(flag, contents, in: folder) ?? text)
+                }
+            }
+        }
+        return skipped
+    }
+
+    /// Returns the path of the flag's file or folder; nil if the flag names none.
+    private func write(_ flag: Flag, _ contents: [UInt8], in folder: String) throws -> String? {
+        let (path, prefix) = ("\(folder)/\(flag.name)", "settings/\(flag.name)/")
+        switch flag.placeholder {
+        case "FILE":
+            try SmallFile.createDirectory(folder)
+            try SmallFile.writeDurably(path, contents)
+        case "DIR":
+            try SmallFile.createDirectory(path)
+            for (name, bytes) in members where name.hasPrefix(prefix) {
+                try SmallFile.writeDurably("\(path)/\(name.dropFirst(prefix.count))", bytes)
+            }
+        default: return nil
+        }
+        return path
+    }
+}

@@ -1,0 +1,98 @@
+import ClientCommands
+import Gateway
+import Linux
+import Records
+
+/// The waits of `daybook host join` after the service has started. The cluster goes on without them.
+struct JoinProgress {
+    /// The command gives up after this long without a link from the inviter.
+    private static let linkSeconds: Int64 = 15
+    /// The command gives up after this long without any other progress.
+    private static let stallSeconds: Int64 = 120
+
+    let host: PackagedHost
+    let line: InvitationLine
+    let inviter: Inviter
+
+    /// Returns this host's own administrator token, which it gets once its node has caught up.
+    func awaitToken() throws -> TokenText {
+        if let token = try host.token() { return token }
+        // A new installation starts a backup with the service, and that one has no token.
+        try host.systemctl("stop daybook-backup.service")
+        // The secret is stored first, so that a repeated command leaves no token without an owner.
+        let pending = PackagedHost.tokenPath + ".new"
+        let token = try host.token(at: pending) ?? TokenResetCommand.makeToken()
+        try host.asService { try SmallFile.writeDurably(pending, Array("\(token.text)\n".utf8)) }
+        host.say("Copying the cluster's events.")
+        var (sinceLink, sinceProgress, leastLag) = (Stopwatch(), Stopwatch(), UInt64.max)
+        while try !commit(token) {
+            let node = inviter.ownNode()
+            if node?.isReachable != false { sinceLink = Stopwatch() }
+            if let node, sinceLink.microseconds > Self.linkSeconds * 1_000_000 {
+                throw unfinished(
+                    "the cluster cannot reach this host at \(node.address): "
+                        + "\(node.linkError ?? "no answer"). Check the name and the firewalls")
+            }
+            if let lag = node?.lagEntries, lag < leastLag {
+                (leastLag, sinceProgress) = (lag, Stopwatch())
+            }
+            guard sinceProgress.microseconds < Self.stallSeconds * 1_000_000 else {
+                throw unfinished(
+                    "this host has not caught up yet. `daybook doctor` on another host shows its state"
+                )
+            }
+            Thread.sleep(milliseconds: 200)
+        }
+        try host.asService { try Links.rename(pending, to: PackagedHost.tokenPath) }
+        return token
+    }
+
+    private func commit(_ token: TokenText) throws -> Bool {
+        do {
+            try host.asService {
+                try TokenResetCommand.commit(token, in: HostFiles.data, seconds: 2)
+            }
+            return true
+        } catch let failure as CommandFailure where failure.code == .notReady { return false }
+    }
+
+    private func unfinished(_ reason: String) -> CommandFailure {
+        CommandFailure(
+            .notReady,
+            "\(reason). The service keeps trying. Run this command again with the same line, or this "
+                + "host has no administrator's token and makes no backups")
+    }
+
+    /// Returns the last sentence: the cluster survives a loss, or waits for a host that is not there.
+    func awaitOutcome(_ client: HostClient) throws -> String {
+        let joined = "\(line.host) has joined as node \(line.node).\n"
+        let waited = Stopwatch()
+        while waited.microseconds < Self.stallSeconds * 1_000_000 {
+            // In this order, a learner that is promoted in between is not taken for an absent one.
+            let status = try client.status()
+            let members = try client.members()
+            let voters = members.filter(\.isVoter)
+            let invited = status.nodes.filter(\.isInvited).map(\.id)
+            let others = members.filter { !$0.isVoter && $0.id != line.node }
+            if voters.contains(where: { $0.id == line.node }) {
+                if status.survivesLoss {
+                    return joined
+                        + "The cluster has \(voters.count) voters and survives the loss of any one host."
+                }
+            } else if !voters.count.isMultiple(of: 2), invited.contains(line.node),
+                !others.contains(where: { $0.isReachable && invited.contains($0.id) })
+            {
+                let next = others.first { invited.contains($0.id) }.map {
+                    "\($0.host): run `daybook host join` there."
+                }
+                return joined + "New hosts get their votes in pairs, so the cluster waits for "
+                    + (next ?? "one more: run `daybook host invite HOST`.")
+            }
+            Thread.sleep(milliseconds: 200)
+        }
+        throw CommandFailure(
+            .notReady,
+            "this host has joined, but it has no vote yet or the cluster cannot spare a host. "
+                + "`daybook doctor --token-file \(PackagedHost.tokenPath)` says why")
+    }
+}
