@@ -36,7 +36,7 @@ package struct GatewayConfiguration: Sendable {
     package var genesisWord: String = "FILE"
     /// nil if this gateway takes no invitations.
     package var hostSecrets: HostSecrets?
-    /// `ClusterView.sharedSettings`; nil except under `daybook serve`.
+    /// `ClusterView.sharedSettings`; nil unless `daybook serve` runs as a member.
     package var sharedSettings: [String]?
     /// nil for no heartbeat.
     package var heartbeat: HeartbeatSettings?

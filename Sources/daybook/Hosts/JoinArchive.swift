@@ -1,4 +1,6 @@
+import Bytes
 import ClientCommands
+import Crypto
 import Gateway
 import Linux
 import SegmentLog
@@ -35,6 +37,17 @@ struct JoinArchive {
     private(set) var members: [String: [UInt8]] = [:]
 
     // MARK: The inviter
+
+    /// `ClusterView.sharedSettings`. Paths and heartbeats may differ, so only their presence counts.
+    static func sharedSettings(_ arguments: Arguments) -> [String] {
+        groups.joined().filter { arguments.value($0.name) != nil }.map { flag in
+            guard flag.placeholder != "FILE", flag.placeholder != "DIR", flag.name != "heartbeat"
+            else { return flag.variable }
+            let parts = arguments.all(flag.name).flatMap { $0.split(separator: ",") }.sorted()
+            let digest = SHA256().hash(Array(parts.joined(separator: ",").utf8))
+            return "\(flag.variable)=\(Hex.encode(digest).prefix(8))"
+        }
+    }
 
     /// The file whose contents prove that `host invite` runs on a host of the cluster.
     static func invitationKey(in directory: String) throws -> [UInt8] {

@@ -106,6 +106,7 @@ struct ServeCommand {
         configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
         configuration.genesisWord = TargetKeyCommand.word(genesisPath)
         if flags.nodeListen != nil {
+            configuration.sharedSettings = JoinArchive.sharedSettings(arguments)
             configuration.hostSecrets = JoinArchive.secrets(
                 of: directory, log: store.path, targetKey: configuration.targetKey?.path, arguments)
         }
