@@ -77,6 +77,28 @@ import Testing
         #expect(status(2).findings.map(\.command) == ["daybook retire-backup db:/a"])
     }
 
+    @Test(arguments: [false, true])
+    mutating func `a replaced host's backups are missed only if they left it`(uploads: Bool) {
+        func late(on day: Double, after hosts: String...) -> [String?] {
+            for host in hosts {
+                var success = BackupReport.Success()
+                (success.isOnServerDisk, success.isUploaded) = (true, uploads && host == "db1")
+                let report = BackupReport(
+                    host: host, directory: "/a", trigger: .service, time: time(day),
+                    result: .succeeded(success))
+                book.apply(.report(report))
+            }
+            var view = status(day)
+            (view.isServe, view.nodes) = (true, Array(repeating: NodeView(), count: 3))
+            let findings = ClusterExamination(view, now: time(day)).findings
+            return findings.filter { $0.name == "backup-late" }.map(\.host)
+        }
+        #expect(late(on: 0, after: "db1", "db2", "db3") == [])
+        #expect(late(on: 2, after: "db2", "db3") == ["db1"])
+        #expect(late(on: 3, after: "db2", "db3", "db4") == (uploads ? ["db1"] : []))
+        #expect(late(on: 5, after: "db2", "db4").contains("db3"))
+    }
+
     @Test mutating func `a backup under a wrong clock hides nothing`() {
         run(400, .service)
         #expect(found(1) == ["backup-late"])

@@ -19,7 +19,8 @@ package struct BackupFindings {
 
     var findings: [Finding] {
         guard backups.isWatched else { return [] }
-        let found = backups.destinations.compactMap { failure(of: $0) ?? lateness(of: $0) }
+        let found = backups.destinations.filter { !isOnFormerMember($0) }
+            .compactMap { failure(of: $0) ?? lateness(of: $0) }
         guard firstBackupIsLate == true else { return found }
         return found + [
             Finding(
@@ -89,8 +90,8 @@ package struct BackupFindings {
             : "No backup is on record since Daybook was restored."
     }
 
-    /// In a cluster, the timer first needs a token and addresses.
-    private var usesTimer: Bool { backups.hasTimer && examination.view.isOneProcess }
+    /// Beside a separate gateway, the timer first needs a token and addresses.
+    private var usesTimer: Bool { backups.hasTimer && examination.view.isServe }
 
     private var firstBackup: String {
         usesTimer ? Self.startTimer : examination.daybook("backup ~/daybook-backups --keep 14")
@@ -98,7 +99,7 @@ package struct BackupFindings {
 
     private var scheduleAdvice: String {
         guard !backups.hasTimer else {
-            return usesTimer ? "" : "The backup guide sets up the nightly timer for a cluster. "
+            return usesTimer ? "" : "docs/reference/manual-clusters.md sets up the nightly timer. "
         }
         let words = examination.flags.split(separator: " ")
         let token =
@@ -108,6 +109,17 @@ package struct BackupFindings {
     }
 
     // MARK: Destinations
+
+    /// Whether backups were on the own disk of a host that has left the cluster. Hosts are counted,
+    /// because their names need not be those in the members' addresses.
+    private func isOnFormerMember(_ place: BackupsView.Destination) -> Bool {
+        guard examination.view.isServe, place.isService, place.isOnServerDisk, !place.isUploaded
+        else { return false }
+        let newer = backups.destinations.prefix { $0.name != place.name }.filter {
+            $0.host != place.host && $0.isService && $0.isOnServerDisk && lateness(of: $0) == nil
+        }
+        return Set(newer.map(\.host)).count >= max(1, examination.nodes.count)
+    }
 
     private func failure(of place: BackupsView.Destination) -> Finding? {
         guard let reason = place.failure else { return nil }
