@@ -20,6 +20,7 @@ SLOWEST = (
     "upgrade",
     "accidents",
     "model",
+    "cluster_guide",
     "packaged_backups",
     "fresh_debian",
     "package",

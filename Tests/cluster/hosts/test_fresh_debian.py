@@ -10,6 +10,9 @@ from support.three_hosts import ADDRESSES, ADMINISTRATOR, DB1, DB2, DB3, DESK, H
 
 READY = "curl --fail --silent http://127.0.0.1:7400/health/ready"
 PROCESSES = "systemctl show --property MainPID --value daybook-node daybook-gateway"
+UNITS_AND_FILES = """find /etc/systemd/system -name 'daybook*' | sort
+    sha256sum /etc/daybook/*
+    ls /var/lib/daybook"""
 
 
 def join_again(site):
@@ -28,36 +31,53 @@ class TestThreeHosts:
     @pytest.fixture(scope="class")
     @classmethod
     def site(cls, scratch, base_system, packages):
-        with booted_site(base_system, scratch, packages.older_deb) as site:
+        with booted_site(base_system, scratch, packages.released_deb) as site:
             yield site
 
-    def test_the_guide_makes_a_cluster_that_takes_events_over_tls(self, site):
-        site.run(guide("setup --hosts db1"))
-        for host in HOSTS:
-            site.run(guide("scp setup/db1.example.com.tar").replace(DB1, host))
-            if host != DB1:
-                site.until_done(guide("status --to https://db1"))
+    def test_setup_of_release_0_4_0_makes_a_cluster(self, site):
+        assert site.run("daybook version").startswith("daybook 0.4.0")
+        # The README's service stays enabled on this host.
+        site.run("systemctl enable --now daybook-serve; systemctl stop daybook-serve", DB1)
+        site.run("mv /var/lib/daybook/node unused", DB1)
+        # The commands of that release's guide.
+        site.run(f"""daybook setup --hosts {",".join(HOSTS)} --out setup
+            for host in {" ".join(HOSTS)}; do
+                ssh root@$host 'tar -x -C /etc/daybook &&
+                    systemctl enable --now daybook-node daybook-gateway' < setup/$host.tar
+            done""")
+        site.until_done(guide("status --to https://db1"))
+        site.until_well()
         site.run(guide("--name spare"))
         site.run(f"daybook token create --application planox2 --out token {ADMINISTRATOR}")
-        for host in HOSTS:
-            with site.load(f"first-{host}", host):
-                site.until_well()
 
-    def test_an_upgrade_host_by_host_under_load_asks_and_loses_nothing(self, site, packages):
+    def test_an_upgrade_under_load_loses_nothing_and_keeps_units_and_files(self, site, packages):
+        kept = [site.run(UNITS_AND_FILES, host) for host in HOSTS]
         with site.load("upgrade", *HOSTS) as load:
             for host in HOSTS:
                 before = site.run(PROCESSES, host).split()
                 site.systems[host].install(packages.deb)
                 after = site.run(PROCESSES, host).split()
                 assert not {"0", *before} & set(after), f"processes of {host}: {before}, then {after}"
-                site.until_well()
+                site.until_done(f"daybook doctor --can-stop {(HOSTS.index(host) + 1) % 3 + 1} {ADMINISTRATOR}")
                 load.until_more(50)
-        site.run(f"daybook upgrade finish {ADMINISTRATOR}")
+            site.systems[DESK].install(packages.deb)
+            site.until_done(f"daybook upgrade finish {ADMINISTRATOR}")
+            site.until_well()
+        assert [site.run(UNITS_AND_FILES, host) for host in HOSTS] == kept
 
-    def test_a_reboot_a_pulled_cable_and_a_power_cut_lose_nothing(self, site):
-        with site.load("outages", DB2) as load:
+    def test_the_service_for_one_host_stops_no_member_at_a_reboot_or_by_hand(self, site):
+        with site.load("reboot", *HOSTS):
             site.systems[DB1].reboot()
             site.until_well()
+            before = site.run(PROCESSES, DB1)
+            site.run("systemctl is-enabled daybook-serve; ! systemctl restart daybook-serve", DB1)
+            assert site.run(PROCESSES, DB1) == before
+            assert site.run("systemctl show --property SubState --value daybook-serve", DB1) == "failed\n"
+
+    @pytest.mark.long
+    @pytest.mark.long_only
+    def test_a_pulled_cable_and_a_power_cut_lose_nothing(self, site):
+        with site.load("outages", DB2) as load:
             third = site.systems[DB3]
             for fail, repair in ((third.unplug, third.plug_in), (third.cut_power, third.boot)):
                 fail()
@@ -66,6 +86,8 @@ class TestThreeHosts:
                 repair()
                 site.until_well()
 
+    @pytest.mark.long
+    @pytest.mark.long_only
     def test_the_backup_service_copies_all_events_and_exports_metrics(self, site):
         site.run("mkdir -p /var/lib/prometheus/node-exporter", DB3)
         site.run(guide("scp backup-token"))

@@ -166,7 +166,7 @@ class Booted:
 
     def install(self, package: Path) -> None:
         shutil.copy(package, self.path("/package.deb"))
-        self.run(f"{APT} install /package.deb; rm /package.deb")
+        self.run(f"{APT} install --reinstall /package.deb; rm /package.deb")
 
     # Disks
 

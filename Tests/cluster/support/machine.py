@@ -187,6 +187,12 @@ def own_network() -> Iterator[None]:
             assert libc.setns(before.fileno(), CLONE_NEWNET) == 0, "the result of setns"
 
 
+def enter_network(process: str) -> None:
+    """Moves this thread into the network namespace of a process."""
+    with open(f"/proc/{process}/ns/net", "rb") as network:
+        assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0, "the result of setns"
+
+
 class Service:
     """What a unit starts, as its user; `place` is the root of its file system."""
 

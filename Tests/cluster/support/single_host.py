@@ -53,9 +53,9 @@ class Client:
 class SingleHost:
     """A new Debian, without the package. `phone` gets its messages, and `desk` is a directory away from it."""
 
-    def __init__(self, network: Network, packages: Packages, phone: Ntfy, desk: Path) -> None:
+    def __init__(self, network: Network, packages: Packages, phone: Ntfy, desk: Path, name: str = DB1) -> None:
         self.network, self.packages, self.phone, self.desk = network, packages, phone, desk
-        self.host = network.new_host(DB1)
+        self.host = network.new_host(name)
 
     def replace_host(self) -> None:
         self.host.cut_power()
@@ -73,6 +73,9 @@ class SingleHost:
 
     def follow_readme(self, package: Path) -> None:
         self.host.install(package)
+        self.start()
+
+    def start(self) -> None:
         self.host.run(replaced(guide("daybook-serve", "README.md"), {"tools/package --install": ":"}))
 
     def install(self) -> None:
@@ -113,7 +116,8 @@ class SingleHost:
 
     def destinations(self) -> dict[str, dict[str, Any]]:
         status = json.loads(self.daybook("status --json"))
-        return {each["directory"]: each for each in status["backups"]["destinations"]}
+        places = status["backups"]["destinations"]
+        return {each["directory"]: each for each in places if each["host"] == self.host.name}
 
     def dated_backups(self, directory: str = DEFAULT_DIRECTORY) -> list[str]:
         return self.host.run(f"shopt -s nullglob; echo {directory}/2*").split()

@@ -52,6 +52,9 @@ class Site:
     def connect(self, host: str) -> Secure:
         return Secure(host, self.home / "setup" / "ca.pem")
 
+    def admin_token(self) -> str:
+        return (self.home / "setup" / "admin-token").read_text().strip()
+
     def certificate(self, host: str) -> str:
         with self.connect(host) as connection:
             return connection.socket.getpeercert()["serialNumber"]
@@ -65,7 +68,7 @@ class Site:
             load.until_more(50)
         assert load.errors == [], "refused events"
         self.acknowledged += load.acknowledged
-        token = (self.home / "setup" / "admin-token").read_text().strip()
+        token = self.admin_token()
         for host in hosts:
             with self.connect(host) as connection:
                 answer = connection.ask("GET", "/v1/events?resource=all", headers=bearer(token))
