@@ -109,8 +109,7 @@ struct HostCertificates: Sendable {
     /// Runs `body` as the owner of the data directory, so that root leaves files that the service can
     /// read, and follows none of the service's links.
     private func asOwner<Value>(_ body: () throws -> Value) throws -> Value {
-        let place =
-            SmallFile.exists(directory) ? "\(directory)/.." : SmallFile.parent(of: directory)
+        let place = SmallFile.parent(of: directory)
         guard SystemUser.isRoot, let owner = SystemUser(id: try SmallFile.owner(of: place))
         else { return try locked(body) }
         return try owner.impersonate { Result { try locked(body) } }.get()

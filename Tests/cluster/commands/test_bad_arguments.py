@@ -115,6 +115,8 @@ def good_arguments(box):
         "init cluster": ([], {"--genesis": "genesis", "--admin-token-file": "token", "--members": member}),
         "init node": ([], {"--genesis": root / "genesis", "--node": "1", "--data": "new"}),
         "tls issue": ([], {"--dir": root / "tls", "--node": "1"}),
+        "tls unpack": (["host.tar"], {"--dir": "new"}),
+        "tls replace-peer-ca": ([], {"--dir": root / "tls", "--data": root / "data"}),
         "tls renew": ([], {"--dir": root / "tls"}),
     }
 

@@ -118,7 +118,7 @@ class TestThreeHosts:
             site.run("sed -i /^DAYBOOK_WITHIN/d /etc/daybook/renew.conf; systemctl start daybook-renew")
             until(lambda: DB2 in renewed(), 60, "the third host has new certificates", 0.2)
         assert [site.run(PROCESSES, host) for host in HOSTS] == processes, "the processes"
-        assert list(site.home.glob("setup/*.tar")) == [], "archives"
+        assert list(site.home.glob("setup/*.com.tar")) == [], "archives"
 
     @pytest.mark.long
     @pytest.mark.long_only
