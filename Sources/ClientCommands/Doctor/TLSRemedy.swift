@@ -19,7 +19,7 @@ struct TLSRemedy {
                 + "renew its certificate, with `daybook tls renew` or from its issuer, "
                 + "and then reload it. If the certificate is valid, the "
                 + "clock of this host is wrong."
-            command = "systemctl reload daybook-gateway"
+            command = "systemctl try-reload-or-restart daybook-serve daybook-gateway"
         } else if reason.contains("not yet valid") {
             advice = "The clock of this host, or of the one that issued the certificate, is wrong."
             command = "timedatectl"

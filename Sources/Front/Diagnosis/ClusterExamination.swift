@@ -77,7 +77,7 @@ package struct ClusterExamination {
 
     /// The finding with advice that fits `daybook serve`, if the gateway is part of one.
     package func adaptedToUnits(_ finding: Finding) -> Finding {
-        guard isServe else { return finding }
+        guard isServe, !finding.command.contains("daybook-serve") else { return finding }
         let words: [Substring] = finding.command.split(
             separator: " ", omittingEmptySubsequences: false)
         let command: String = words.map {

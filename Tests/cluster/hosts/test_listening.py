@@ -65,9 +65,8 @@ def test_a_proxy_keeps_the_public_port(serve):
 def test_plain_http_is_served_to_those_who_had_it_and_explained_to_others(serve, scratch):
     own = scratch / "own"
     daybook("tls", "make-ca", "--dir", own)
-    daybook("tls", "issue", "--dir", own, "--web", NAME)
-    (key,) = set(own.glob("*.key")) - {own / "ca.key"}
-    configured = ("--tls-certificate", key.with_suffix(".pem"), "--tls-key", key)
+    daybook("tls", "issue", "--dir", own, "--web", "--host", NAME)
+    configured = ("--tls-certificate", next(own.glob("web*.pem")), "--tls-key", next(own.glob("web*.key")))
     for flags, local, remote in (
         (("--host-name", NAME), 200, 503),
         (("--host-name", NAME, "--insecure-plain-http"), 200, 200),

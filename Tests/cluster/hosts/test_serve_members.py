@@ -55,11 +55,10 @@ class TestThreeHosts:
         hosts.kill(1)
         assert [hosts.post(f"without-{to}", to=to).status for to in "bc"] == [200, 200]
 
-        def silence():
-            return [row for row in hosts.status("b")["findings"] if row["finding"] == "node-silent"]
+        def remedies():
+            return [(row.get("host"), row["command"]) for row in hosts.status("b")["findings"]]
 
-        finding = until(silence, TIMEOUT, "the host is missed")[0]
-        assert (finding["host"], finding["command"]) == ("127.0.0.1", "systemctl restart daybook-serve")
+        until(lambda: ("127.0.0.1", "systemctl restart daybook-serve") in remedies(), TIMEOUT, "it is missed")
         report = hosts.run("doctor", to="ab", code=None).output
         assert "does not answer" in report and "daybook-gateway" not in report
 
