@@ -20,7 +20,7 @@ extension NodeServer {
                 server = try Supervisor.present.during("checks the end of the log") {
                     try NodeServer(configuration)
                 }
-            } catch let failure where StartShortage.causes(failure) {
+            } catch let failure where configuration.opensPort && StartShortage.causes(failure) {
                 let repair = try RepairServer(configuration, after: failure)
                 configuration.monitor?.note(absence: "\(repair.what) is being repaired")
                 try onStart(repair.stopper)

@@ -38,7 +38,7 @@ struct StartShortage {
             failure is FaultyTail
             ? try ofTail(on: disk, in: configuration.directory)
             : try ofSegments(after: failure, on: disk, configuration)
-        guard let found, configuration.opensPort else {
+        guard let found else {
             throw NodeDirectory.explained(failure, in: configuration.directory)
         }
         return found
