@@ -18,8 +18,14 @@ static int has(const char *fault) {
     return chosen != NULL && strcmp(chosen, fault) == 0;
 }
 
+// With the fault `three-addresses`, every name means 127.0.0.3, 127.0.0.2 and 127.0.0.1.
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found) {
     while (has("resolver") && !(hints->ai_flags & AI_NUMERICHOST)) pause();
+    if (has("three-addresses") && !(hints->ai_flags & AI_NUMERICHOST)) {
+        return NEXT(getaddrinfo)("127.0.0.3", port, hints, found) ||
+               NEXT(getaddrinfo)("127.0.0.2", port, hints, &(*found)->ai_next) ||
+               NEXT(getaddrinfo)("127.0.0.1", port, hints, &(*found)->ai_next->ai_next);
+    }
     return NEXT(getaddrinfo)(host, port, hints, found);
 }
 
