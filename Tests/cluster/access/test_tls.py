@@ -204,6 +204,13 @@ class TestStrangers:
             [require("curl"), "-sS", "--cacert", cluster.ca, f"{url}/health/live"], timeout=60, check=True
         )
 
+    def test_a_command_passes_a_stalled_handshake_and_checks_each_certificate(self, cluster):
+        words = ("subscription", "list", "--to")
+        with socket.create_server(("127.0.0.1", 0)) as hung:
+            to = f"https://127.0.0.1:{hung.getsockname()[1]},https://localhost:{cluster.port}"
+            cluster.run(*words, to, "--ca", cluster.ca)
+        assert "certificate verify failed" in cluster.run(*words, to, code=3).output
+
 
 def serial(connection):
     return connection.sock.getpeercert()["serialNumber"]
