@@ -5,7 +5,6 @@ import Gateway
 import Linux
 import SegmentLog
 import Server
-import Tar
 
 // Invariants:
 // - an archive that was read holds only the names listed here, so it chooses no path and no variable
@@ -34,7 +33,7 @@ struct JoinArchive {
     /// A larger file fails the fetch.
     private static let fileBytes: Int = 1_024 * 1_024
 
-    private(set) var members: [String: [UInt8]] = [:]
+    let members: [String: [UInt8]]
 
     // MARK: The inviter
 
@@ -108,18 +107,11 @@ struct JoinArchive {
         func refusal(_ reason: String) -> CommandFailure {
             CommandFailure(.refused, "the inviter's archive \(reason). Nothing was installed")
         }
-        var rest = bytes[...]
-        while !rest.elementsEqual(TarWriter.end) {
-            guard let header = TarHeader(Array(rest.prefix(TarBlock.byteCount))),
-                header.isPlainFile, header.byteCount <= rest.count - TarBlock.byteCount
-            else { throw refusal("is damaged") }
-            rest = rest.dropFirst(TarBlock.byteCount)
-            let contents = Array(rest.prefix(header.byteCount))
-            guard Self.accepts(header.name, contents),
-                members.updateValue(contents, forKey: header.name) == nil
-            else { throw refusal("has \(header.name), whose name or value is not allowed") }
-            rest = rest.dropFirst(contents.count + TarBlock.paddingBytes(after: contents.count))
+        guard let files = HostArchive.files(in: bytes) else { throw refusal("is damaged") }
+        if let name = files.filter({ !Self.accepts($0.key, $0.value) }).keys.min() {
+            throw refusal("has \(name), whose name or value is not allowed")
         }
+        members = files
         for name in Self.authorities + [StoredFile.genesisName] where members[name] == nil {
             throw refusal("lacks \(name)")
         }

@@ -36,19 +36,21 @@ struct HostArchive {
             try path == "-"
             ? StandardStream.input.readAll(limit: byteLimit)
             : SmallFile.read(path, limit: byteLimit)
-        guard let files = files(in: bytes) else {
+        guard let files = files(in: bytes),
+            !files.keys.contains(where: { $0.utf8.contains(UInt8(ascii: "/")) })
+        else {
             throw CommandFailure(.local, "\(path) is incomplete, or not a host's archive")
         }
         return files
     }
 
-    /// nil unless the archive is complete, and has only plain files without a directory.
+    /// nil unless the archive is complete, and has only plain files, each once. Callers check the names.
     static func files(in bytes: [UInt8]) -> [String: [UInt8]]? {
         var (files, rest) = ([String: [UInt8]](), bytes[...])
         while !rest.starts(with: TarWriter.end) {
             guard let header = TarHeader(Array(rest.prefix(TarBlock.byteCount))),
                 header.isPlainFile,
-                !header.name.utf8.contains(UInt8(ascii: "/"))
+                files[header.name] == nil
             else { return nil }
             rest = rest.dropFirst(TarBlock.byteCount)
             files[header.name] = Array(rest.prefix(header.byteCount))

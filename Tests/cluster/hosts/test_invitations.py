@@ -19,7 +19,7 @@ from support.three_hosts import ADDRESSES, DB1, DB2, DB3, DESK, HOSTS
 DATA = "/var/lib/daybook"
 SETTINGS = "/etc/daybook/serve.conf"
 INVITE = f"daybook host invite {DB2} {DB3} --name {DESK}"
-JOIN = "daybook host join < line"
+JOIN = "daybook host join < /line"
 SURVIVES = "survives the loss of any one host.\n"
 POST = "daybook run --script job --token-file token --to http://127.0.0.1:7400 -- true"
 
@@ -66,7 +66,7 @@ def events(host):
 def hand_out(hosts, output):
     for line in output.splitlines():
         if line.startswith("daybook-invitation:"):
-            hosts[line.split(":")[1]].path("/root/line").write_text(line + "\n")
+            hosts[line.split(":")[1]].path("/line").write_text(line + "\n")
 
 
 def killed_at_each_step(host, command, least, between=":"):
@@ -113,6 +113,13 @@ def test_a_refused_invite_changes_nothing(hosts):
     assert members(host) == {1: "voter"}
 
 
+def test_invite_follows_no_link_of_the_service(hosts):
+    host = hosts[DB1]
+    host.run(f"mkdir /etc/private; runuser -u daybook -- ln -s /etc/private {DATA}/tls")
+    done = host.attempt(INVITE)
+    assert (done.returncode, host.run(f"rm {DATA}/tls; ls /etc/private")) == (4, ""), done.stdout
+
+
 def test_invite_can_be_killed_and_repeated_and_local_clients_go_on(hosts):
     host = hosts[DB1]
     before = host.path(SETTINGS).read_text()
@@ -130,9 +137,9 @@ def test_invite_can_be_killed_and_repeated_and_local_clients_go_on(hosts):
 
 def test_a_server_with_another_key_gets_no_byte(hosts):
     host = hosts[DB2]
-    host.run(f"daybook tls make-ca --dir tls; daybook tls issue --dir tls --web --host {DB1}")
+    host.run(f"daybook tls make-ca --dir /tls; daybook tls issue --dir /tls --web --host {DB1}")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(host.path(f"/root/tls/web-{DB1}.pem"), host.path(f"/root/tls/web-{DB1}.key"))
+    context.load_cert_chain(host.path(f"/tls/web-{DB1}.pem"), host.path(f"/tls/web-{DB1}.key"))
     script = f"cp /etc/hosts .; trap 'cp hosts /etc' EXIT; sed -i 's/.* {DB1}/{CLIENT} {DB1}/' /etc/hosts; {JOIN}"
     with socket.create_server((CLIENT, 7400)) as listener, ThreadPoolExecutor() as pool:
         listener.settimeout(60)
@@ -145,13 +152,13 @@ def test_a_server_with_another_key_gets_no_byte(hosts):
 def test_a_refused_join_uses_no_line_and_stops_no_server(hosts):
     host = hosts[DB2]
     refused(host, "daybook host join", 2, "not an invitation")
-    refused(host, "head -c 100 line | daybook host join", 2, "copy the whole line")
-    refused(host, "daybook host join $(cat line) &> said", 2)
-    shutil.copy(hosts[DB3].path("/root/line"), host.path("/root/other"))
-    refused(host, "daybook host join < other", 1, DB3, "--behind-nat")
+    refused(host, "head -c 100 /line | daybook host join", 2, "copy the whole line")
+    refused(host, "daybook host join $(cat /line) &> said", 2)
+    shutil.copy(hosts[DB3].path("/line"), host.path("/other"))
+    refused(host, "daybook host join < /other", 1, DB3, "--behind-nat")
     shutil.copy(faketime_library(), host.path("/faketime.so"))
     # The flag passes the check of the name, so the clock is the next obstacle.
-    script = "LD_PRELOAD=/faketime.so FAKETIME=+1h daybook host join --behind-nat < other"
+    script = "LD_PRELOAD=/faketime.so FAKETIME=+1h daybook host join --behind-nat < /other"
     refused(host, script, 1, "clock", "ahead of")
     with closed_node_port(hosts[DB1]):
         refused(host, JOIN, 3, f"{DB1}:7401: no answer")
