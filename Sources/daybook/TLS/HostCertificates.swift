@@ -183,7 +183,7 @@ struct HostCertificates: Sendable {
             let name = Self.webPrefix + String(UInt32.random(in: 0x1000_0000 ... .max), radix: 16)
             try webIssuer.write(
                 CertificateAuthority.make(
-                    name: name, webConstraints: NameConstraints().covering(names)))
+                    name: name, webConstraints: NameConstraints.system.covering(names)))
         }
         let authority = try Self.load(webIssuer)
         try Self.check(names, against: authority, in: webAuthority)

@@ -14,7 +14,9 @@ struct NameConstraints {
     /// The rules of the Public Suffix List; empty if it is not installed.
     private let suffixes: Set<Substring>
 
-    init(suffixList: [UInt8]? = try? SmallFile.read(listPath, limit: 4 << 20)) {
+    static let system = NameConstraints(suffixList: try? SmallFile.read(listPath, limit: 4 << 20))
+
+    init(suffixList: [UInt8]?) {
         let lines = (suffixList ?? []).split(separator: UInt8(ascii: "\n"))
         suffixes = Set(lines.map { Substring(decoding: $0, as: UTF8.self) })
     }
