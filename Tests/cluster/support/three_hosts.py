@@ -73,7 +73,12 @@ class Site:
             with self.connect(host) as connection:
                 answer = connection.ask("GET", "/v1/events?resource=all", headers=bearer(token))
             assert answer.status == 200, f"the status of a replay from {host}"
-            account_for(self.acknowledged, answer.lines)
+            # Unlike the load's events, a run of `daybook run` has two revisions.
+            rows = [
+                {"sequence": row["sequence"]} if row.get("unique_id", "").startswith("run-") else row
+                for row in answer.lines
+            ]
+            account_for(self.acknowledged, rows)
 
 
 class SecureLoad(Load):
