@@ -46,8 +46,8 @@ class TestThreeHosts:
                     systemctl enable --now daybook-node daybook-gateway' < setup/$host.tar
             done""")
         site.until_done(guide("status --to https://db1"))
-        site.until_well()
         site.run(guide("--name spare"))
+        site.until_well()
         site.run(f"daybook token create --application planox2 --out token {ADMINISTRATOR}")
 
     def test_an_upgrade_under_load_loses_nothing_and_keeps_units_and_files(self, site, packages):
