@@ -142,7 +142,7 @@ def test_config_as_root_finds_what_the_user_of_the_service_cannot_read():
 
 def test_an_expired_certificate_is_explained(serve):
     issue("expired", -90, -1)
-    expect_failure(serve("expired/fullchain.pem"), "certificate has expired", "Renew")
+    expect_failure(serve("expired/fullchain.pem"), "certificate has expired", "daybook tls renew")
 
 
 def test_a_missing_intermediate_is_explained(serve):
