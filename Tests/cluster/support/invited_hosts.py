@@ -126,8 +126,8 @@ class InvitedSite(Site):
 
         def all_are_reported() -> bool:
             self.run_job()
-            rows = self.rows("replay --filter 'script:job-*'")
-            return {row["script_name"] for row in rows if row.get("stop_time")} == set(self.ended_jobs)
+            rows = self.rows("replay")
+            return {row["script_name"] for row in rows if row.get("stop_time")} >= set(self.ended_jobs)
 
         with ThreadPoolExecutor(1) as pool:
             runner = pool.submit(repeat)
