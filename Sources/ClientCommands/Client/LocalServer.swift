@@ -7,7 +7,7 @@ package import Linux
 // - an HTTPS server is recognized by its key's fingerprint, whatever its certificate says
 
 /// The file by which commands find the server on their host: its URL, and for HTTPS a second line with
-/// the SHA-256 of its certificate in hexadecimal.
+/// the SHA-256 of its public key in hexadecimal.
 package final class LocalServer: Sendable {
     package static let variable: String = "DAYBOOK_ADDRESS_FILE"
     private static let servePath: String = "/run/daybook-serve/address"

@@ -161,7 +161,7 @@ struct HostInvite {
         for warning in warnings { host.say("warning: \(warning)") }
         settings.set("host-name", to: name)
         if let sharedName { settings.set("shared-name", to: sharedName) }
-        settings.open(gateway: address, nodePort: guests.isEmpty ? nil : nodePort)
+        try settings.open(gateway: address, nodePort: guests.isEmpty ? nil : nodePort)
         if !settings.addedLines.isEmpty { try applySettings() }
         guard let pin = HostClient.published?.pin else {
             throw CommandFailure(

@@ -77,6 +77,13 @@ struct HostJoin {
                 .refused,
                 "remove DAYBOOK_TARGET_KEY from \(settings.path): this host gets the cluster's key")
         }
+        let webFiles = ["tls-certificate", "tls-key"].compactMap(settings.value)
+        if let file = webFiles.first(where: { $0.hasPrefix("\(HostFiles.data)/tls/") }) {
+            throw CommandFailure(
+                .refused,
+                "the cluster's certificates will replace the folder of \(file): move that file to "
+                    + "\(HostFiles.directory), and change \(settings.path)")
+        }
         _ = try host.asService(store.requireUnused)
         let nodePort = try inviter.check()
         let port = HostNetwork.port(of: settings.value("listen") ?? line.gateway) ?? 7_400
@@ -84,10 +91,13 @@ struct HostJoin {
         for needed in [port, nodePort] where needed != ownPort {
             try HostNetwork.requireFree(needed)
         }
+        try settings.open(gateway: "127.0.0.1:\(port)", nodePort: nodePort)
         let archive = try inviter.fetch()
+        for name in JoinArchive.storeFiles where archive.members[name] == nil {
+            host.say("warning: the inviter has no \(name), so this host lacks it too.")
+        }
         try retireStore(isRunning: ownPort != nil)
         settings.set("host-name", to: line.host)
-        settings.open(gateway: "127.0.0.1:\(port)", nodePort: nodePort)
         let skipped = try archive.share(into: &settings)
         try settings.save(by: "host join")
         if !skipped.isEmpty {

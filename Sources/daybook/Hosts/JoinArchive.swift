@@ -144,7 +144,9 @@ struct JoinArchive {
                 guard let contents = members["settings/\(flag.name)"] else { continue }
                 let text = String(decoding: contents, as: UTF8.self)
                 if isOwn {
-                    if settings.value(flag.name) != text { skipped.append(flag.variable) }
+                    let own = settings.value(flag.name) ?? ""
+                    // An interrupted join may have installed the cluster's file already.
+                    if own != text, !own.hasPrefix(base) { skipped.append(flag.variable) }
                 } else {
                     settings.set(flag.name, to: try write(flag, contents, in: folder) ?? text)
                 }

@@ -106,10 +106,7 @@ struct JoiningStore {
             try SmallFile.writeDurably(markPath, mark)
             return try moveAside(names + [StoredFile.nodeFolder])
         }
-        guard SmallFile.exists(markPath) else { return try moveAside(names.reversed()) }
-        // An interrupted run wrote these.
-        for name in names { try Links.removeTree("\(root)/\(name)") }
-        return nil
+        return try moveAside(names.reversed())
     }
 
     private func moveAside(_ names: [String]) throws -> String? {

@@ -59,9 +59,15 @@ struct ServiceSettings {
     }
 
     /// Lets other hosts connect. A gateway that they can reach already keeps its address.
-    mutating func open(gateway address: String, nodePort: UInt16?) {
+    mutating func open(gateway address: String, nodePort: UInt16?) throws(CommandFailure) {
         let listen = value("listen") ?? address
         if SocketAddress.isLoopback(listen), let port = HostNetwork.port(of: listen) {
+            guard !present.isSet("insecure-plain-http") else {
+                throw CommandFailure(
+                    .refused,
+                    "remove DAYBOOK_INSECURE_PLAIN_HTTP from \(path): it would let other hosts "
+                        + "connect without HTTPS")
+            }
             set("listen", to: "*:\(port)")
         }
         if let nodePort, value("node-listen").flatMap(HostNetwork.port) != nodePort {

@@ -58,9 +58,12 @@ struct HostCertificates: Sendable {
             if let adopted { try adopt(adopted) }
             let authority = try loadWebAuthority(for: names)
             _ = try loadPeerAuthority()
-            guard try Self.permits("unrelated.example", authority) else { return [] }
+            let strangers = ["unrelated.example", "203.0.113.254"]
+            guard try strangers.contains(where: { try Self.permits($0, authority) }) else {
+                return []
+            }
             return [
-                "the authority in \(webAuthority) has no name constraints, and every host holds its "
+                "the authority in \(webAuthority) has no name constraints for names or for addresses, and every host holds its "
                     + "key: whoever steals a host can pose as any website to clients that trust it"
             ]
         }
@@ -190,7 +193,7 @@ struct HostCertificates: Sendable {
         return authority
     }
 
-    /// Each host extends its own copy, which no other host ever sees.
+    /// Each host extends its own copy.
     private func loadPeerAuthority() throws -> CertifiedKey {
         if !peerIssuer.exists, !SmallFile.exists(node.certificate) {
             try peerIssuer.write(CertificateAuthority.make(name: "daybook peer authority"))

@@ -4,7 +4,8 @@ import Records
 
 @testable import Gateway
 
-/// Node 4 is invited. Node 5 has fetched, and its invitation has expired since.
+/// Node 4 is invited. Node 5 has fetched, and its invitation has expired since. Node 3 was invited
+/// before the peers' authority was replaced.
 enum InvitationAccessCases {
     private static let secret: [UInt8] = .init(repeating: 1, count: 32)
     private static let other: [UInt8] = .init(repeating: 2, count: 32)
@@ -27,11 +28,21 @@ enum InvitationAccessCases {
         gateway.isEncrypted = true
         let (digest, now) = (Digest(SHA256().hash(secret)), gateway.wall)
         for (node, end) in [(NodeID(4), now.advanced(byMicroseconds: 1)), (NodeID(5), now)] {
-            let row = InvitationRow(node: node, secretDigest: digest, expiresAt: end)
+            let row = InvitationRow(node: node, secretDigest: stored(node), expiresAt: end)
             gateway.make(.invitation(.create(row)), at: now)
         }
         gateway.make(
-            .invitation(.fetch(NodeID(5), secretDigest: digest, keyDigest: digest)), at: now)
+            .invitation(.fetch(NodeID(5), secretDigest: stored(NodeID(5)), keyDigest: digest)),
+            at: now)
+        let void = InvitationRow(
+            node: NodeID(3), secretDigest: stored(NodeID(3), key: other),
+            expiresAt: now.advanced(byMicroseconds: 1))
+        gateway.make(.invitation(.create(void)), at: now)
+    }
+
+    private static func stored(_ node: NodeID, key: [UInt8] = secret) -> Digest {
+        Digest(
+            SHA256().hash(HostSecrets.proof(node: node, digest: SHA256().hash(secret), key: key)))
     }
 
     private static func invite(_ meaning: String, key: [UInt8]) -> AccessCase {

@@ -28,6 +28,11 @@ LOGIN = {"email": "ada@example.com", "password": "a good password", "application
 DOCUMENTED = (b"The node does not answer.", b"is not signed yet", b"this gateway has no --sink-secrets")
 
 
+def removes(operation: Operation) -> bool:
+    is_deletion = operation.method == "DELETE" and not operation.path.endswith("/skipped")
+    return is_deletion or operation.path.endswith(("/delete", "/revoke"))
+
+
 class Sweep:
     """A store with sealed and open segments and a signed tree, and a valid request for each route."""
 
@@ -74,8 +79,7 @@ class Sweep:
         """Values with which the request reaches the node, where it can."""
         fresh = f"new{next(self.numbers)}"
         is_new = operation.path.endswith(CREATIONS)
-        is_deletion = operation.method == "DELETE" and not operation.path.endswith("/skipped")
-        is_removal = is_deletion or operation.path.endswith(("/delete", "/revoke"))
+        is_removal = removes(operation)
         name = fresh if is_new or is_removal else "known"
         values = event(fresh if is_new or operation.is_bulk else "longest") | {
             "name": name,

@@ -19,10 +19,12 @@ package struct InvitationBook: Equatable, Sendable {
     package func validateFetch(
         of node: NodeID, secretDigest: Digest, keyDigest: Digest?, at now: Timestamp
     ) throws(DirectoryObjection) {
-        guard let row = row(node), row.secretDigest == secretDigest, now < row.expiresAt else {
+        guard let row = row(node), row.secretDigest == secretDigest else {
             throw .unknownInvitation
         }
         guard row.keyDigest == nil || row.keyDigest == keyDigest else { throw .invitationUsed }
+        // The expiry comes last, so that a stolen line does not look merely expired.
+        guard now < row.expiresAt else { throw .unknownInvitation }
     }
 
     mutating func apply(_ change: InvitationChange) {

@@ -7,6 +7,7 @@ import Records
 // Invariants:
 // - the archive is sent only over TLS, and only after the log has bound the invitation to the caller's key
 // - an invitation is no token: no other route takes it, and no permission stands in for it
+// - the log has the hash of an invitation's proof, so a new authority for peers voids all invitations
 
 /// The routes of `daybook host invite` and `daybook host join`.
 enum InvitationRoutes {
@@ -37,7 +38,8 @@ enum InvitationRoutes {
                 "An invitation needs this host's files. Run `daybook host invite` there, as root.")
         }
         let end = request.time.wall.advanced(byMicroseconds: InvitationRow.lifetimeMicroseconds)
-        var row = InvitationRow(node: node, secretDigest: Digest(digest), expiresAt: end)
+        var row = InvitationRow(
+            node: node, secretDigest: Digest(state.hash.hash(proof)), expiresAt: end)
         if let known = state.directory?.invitations.row(node),
             known.secretDigest == row.secretDigest
         {
@@ -104,7 +106,10 @@ enum InvitationRoutes {
         {
             try request.readBody(bytes)
             node = try NodeParameters.node(in: request.parameters.set, bytes)
-            secretDigest = Digest(state.hash.hash(readHex(.secret, &request.parameters) ?? []))
+            let digest = state.hash.hash(readHex(.secret, &request.parameters) ?? [])
+            let key = (try? state.hostSecrets?.invitationKey()) ?? []
+            secretDigest = Digest(
+                state.hash.hash(HostSecrets.proof(node: node, digest: digest, key: key)))
             keyDigest = readHex(.key, &request.parameters).map { Digest(state.hash.hash($0)) }
             try request.parameters.validateInDeclaredOrder()
             guard request.isEncrypted else {
