@@ -118,7 +118,7 @@ final class HostCertificatesTests {
         #expect(try read("\(host.directory)/\(name)") == foreign)
     }
 
-    @Test func `an archive that is cut anywhere, or has a path, is refused`() {
+    @Test func `an archive that is cut anywhere, or has a path, is refused`() throws {
         var archive = HostArchive()
         archive.append("ca.pem", [1, 2, 3])
         let bytes = archive.bytes
@@ -127,6 +127,8 @@ final class HostCertificatesTests {
             #expect(HostArchive.files(in: Array(bytes.prefix(count))) == nil)
         }
         archive.append("../x", [])
-        #expect(HostArchive.files(in: archive.bytes) == nil)
+        let path = "\(root)/host.tar"
+        try SmallFile.writeDurably(path, archive.bytes)
+        #expect(throws: CommandFailure.self) { try HostArchive.files(at: path) }
     }
 }
