@@ -16,7 +16,7 @@ private struct Growth {
     init(voters: Int = 1, rules: LogRules = .newest) throws {
         node = try ScriptedNode(members: voters, rules: rules)
         try node.lead()
-        for id in (1...UInt32(voters)).dropFirst() { start(id) }
+        running = Array((1...UInt32(voters)).dropFirst())
         try run()
     }
 
@@ -139,7 +139,7 @@ struct InvitationTests {
         #expect(growth.voters == [1, 2])
         #expect(try growth.node.answers().isEmpty)
         if restartsLeader { try growth.restart() }
-        growth.start(2)
+        growth.running = [2, 3]
         try growth.run()
         #expect(growth.voters == [1, 2, 3] && growth.invited.isEmpty)
         #expect(growth.node.replica.ledger.applied == growth.node.replica.catalogue.lastIndex)
