@@ -17,8 +17,18 @@ package enum EmbeddedServer {
         (node.inProcessPort, gateway.inProcessPort) = (port, port)
         let gatewayServer = try GatewayServer(gateway)
         let nodeThread = try NodeThread()
-        try nodeThread.start(node, onFailure: gatewayServer.stopper)
+        // The service is ready once both halves are, so that a rolling restart waits for a repair.
+        let readyHalves = Locked((node: false, gateway: false))
+        let noteReady: @Sendable (_ isNode: Bool) -> Void = { [listen = gateway.listen] isNode in
+            let halves = readyHalves.withLock { halves in
+                if isNode { halves.node = true } else { halves.gateway = true }
+                return halves
+            }
+            if halves.node, halves.gateway { Supervisor.present.ready("listens on \(listen)") }
+        }
+        try nodeThread.start(node, onReady: { noteReady(true) }, onFailure: gatewayServer.stopper)
         try onStart(try gatewayServer.localPort(), gatewayServer.stopper, gatewayServer.renewer)
+        noteReady(false)
         try gatewayServer.run()
         try nodeThread.stop()
     }
@@ -42,11 +52,13 @@ private final class NodeThread: Sendable {
     }
 
     /// Returns once the node runs or has begun a repair. Neither needs another member.
-    func start(_ configuration: NodeConfiguration, onFailure: @escaping @Sendable () -> Void) throws
-    {
+    func start(
+        _ configuration: NodeConfiguration, onReady: @escaping @Sendable () -> Void,
+        onFailure: @escaping @Sendable () -> Void
+    ) throws {
         _ = try Thread.start(name: "node") { [self] in
             do {
-                try NodeServer.run(configuration, onStart: noteRun)
+                try NodeServer.run(configuration, onStart: noteRun, onReady: onReady)
                 ended.put(nil)
             } catch {
                 let failure = NodeFailure(

@@ -20,6 +20,7 @@ install='set -e; archive=$(mktemp); trap "rm $archive" EXIT; cat > "$archive"
     elif openssl verify -no_check_time -trusted /etc/daybook/ca.pem /etc/daybook/web.pem; then
         tar -xf "$archive" -C /etc/daybook
     else
+        openssl version
         tar -xf "$archive" -C /etc/daybook --exclude web.pem --exclude web.key
     fi
     systemctl try-reload-or-restart daybook-node daybook-gateway'

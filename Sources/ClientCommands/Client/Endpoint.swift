@@ -16,7 +16,7 @@ struct Endpoint: Equatable, Sendable {
     /// Advice in case nothing listens there; set if a browser would take the URL to mean port 443.
     let portHint: String?
     var origin: Origin = .given
-    /// SHA-256 of the only certificate that counts, in place of name and authority.
+    /// SHA-256 of the only public key that counts, in place of name and authority.
     var fingerprint: [UInt8]?
 
     enum Origin: Sendable {

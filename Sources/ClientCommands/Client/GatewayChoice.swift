@@ -14,7 +14,7 @@ struct GatewayChoice: Sendable {
     private var current: GatewayAddress?
     /// The oldest failure comes first.
     private var failed: [GatewayAddress] = []
-    /// Addresses to choose from. A name counts as one until it has been looked up.
+    /// Hosts to choose from. A name counts as one until it has been looked up.
     private(set) var count: Int
 
     init(_ endpoints: [Endpoint], security: TLSContext?) {
@@ -43,7 +43,7 @@ struct GatewayChoice: Sendable {
         for wait in shortWait + [HTTPClient.connectNanoseconds] {
             lookUpErrors = []
             let found = resolve(&unresolved, nanoseconds: wait, errors: &lookUpErrors)
-            count = max(endpoints.count, found.count + unresolved.count)
+            count = max(endpoints.count, Self.hostCount(found) + unresolved.count)
             do throws(SystemError) {
                 if let winner = try race(found, poller, reasons: &reasons) { return winner }
             } catch {
@@ -53,6 +53,14 @@ struct GatewayChoice: Sendable {
         var seen: Set<String> = []
         throw .unreachable(
             (reasons + lookUpErrors).filter { seen.insert($0).inserted }.joined(separator: "; "))
+    }
+
+    /// A name with an IPv4 and an IPv6 address, such as localhost, is one host.
+    private static func hostCount(_ found: [GatewayAddress]) -> Int {
+        Dictionary(grouping: found, by: \.endpoint.authority).values.reduce(0) { total, addresses in
+            let ipv6 = addresses.count { $0.address.isIPv6 }
+            return total + max(ipv6, addresses.count - ipv6)
+        }
     }
 
     /// Leaves in `endpoints` those whose addresses are not known.

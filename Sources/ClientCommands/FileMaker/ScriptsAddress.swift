@@ -22,7 +22,9 @@ struct ScriptsAddress: Equatable, Sendable {
             throw UsageError(
                 "the scripts take at most \(Endpoint.limit) addresses, not \(parts.count)")
         }
-        return try parts.map { part throws(UsageError) in try ScriptsAddress(String(part)) }
+        return try parts.map { part throws(UsageError) in
+            try ScriptsAddress(String(part.drop { $0 == " " }))
+        }
     }
 
     /// Errors do not quote `text`, because a refused address may have a password or a token in it.

@@ -259,7 +259,6 @@ package final class GatewayServer {
     }
 
     func beginStop(now: Instant) {
-        for work in features.all { work.close() }
         guard !isStopping else { return }
         stopsBy = now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
         drain = Drain(now: now)
@@ -277,8 +276,12 @@ package final class GatewayServer {
         }
         if drain.isOver(slots, cluster, now: now) {
             self.drain = nil
-            // One more turn records the refusals among the last requests.
-            inbox.put { $0.beginStop(now: $1) }
+            // Mail goes on until here, because responses wait for it. One more turn records the
+            // refusals among the last requests.
+            inbox.put { server, now in
+                for work in server.features.all { work.close() }
+                server.stopsBy = now.advanced(byNanoseconds: MailScheduler.endingNanoseconds)
+            }
         }
         return false
     }

@@ -9,7 +9,8 @@ extension NodeServer {
     /// once it listens on whole files; until then, and while files are opened anew, how far it is.
     package static func run(
         _ configuration: NodeConfiguration,
-        onStart: (@escaping @Sendable () -> Void) throws -> Void
+        onStart: (@escaping @Sendable () -> Void) throws -> Void,
+        onReady: () -> Void = { Supervisor.present.ready("listens") }
     ) throws {
         var ending = Ending.reopen
         var configuration = configuration
@@ -35,8 +36,7 @@ extension NodeServer {
                 continue
             }
             try onStart(server.stopper)
-            // `serve` is ready when its gateway is.
-            if configuration.inProcessPort == nil { Supervisor.present.ready("listens") }
+            onReady()
             ending = try server.run()
             configuration.addresses = server.addresses
         }

@@ -58,6 +58,8 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     /// Whether it was given as `*:PORT`. A listener then takes IPv6 too, where the host has it.
     var isEveryAddress: Bool { description.hasPrefix("*:") }
 
+    package var isIPv6: Bool { bytes.count >= 24 }
+
     /// Whether no other machine can reach it.
     package var isLoopback: Bool {
         // sockaddr_in has the address at 4, sockaddr_in6 at 8.

@@ -81,7 +81,6 @@ struct ServeCommand {
                 // Closing the terminal ends a demo.
                 if isDemo { signals.onHangUp(stopper) }
                 if let log = gateway.accessLog { signals.onHangUp { log.reopen() } }
-                Supervisor.present.ready("listens on \(gateway.listen)")
                 try ready(url, "\(directory)/\(StoredFile.tokenName)", stopper)
             }
         }
