@@ -99,9 +99,11 @@ extension Maintainer {
     }
 
     /// Whether the fetched files have another entry where this node had a committed one. An expired
-    /// entry cannot be compared.
+    /// entry cannot be compared. Nor can the first: a joining node begins with its cluster's genesis,
+    /// and a restored log with that of the original cluster.
     func contradictsCommitMark(_ fetched: [SegmentDescriptor]) throws(ReadFailure) -> Bool {
         guard let mark = CommitMark.load(from: disk), case let index = mark.position.index,
+            index.value > 1,
             let segment = fetched.first(where: { $0.firstIndex <= index && index <= $0.lastIndex })
         else { return false }
         do throws(ReadFailure) {
