@@ -23,6 +23,7 @@ SLOWEST = (
     "cluster_guide",
     "packaged_backups",
     "fresh_debian",
+    "invitations",
     "package",
     "own_problems",
     "erasing",
@@ -39,6 +40,7 @@ SLOWEST = (
     "sinks",
     "tlog",
     "index",
+    "request_sweep",
     "clickhouse",
     "repair",
 )

@@ -30,6 +30,7 @@ def run_seed(release_build, tmp_path_factory):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.one_in(2)
 def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
     invariants = run_seed(seed)["invariants"]
     assert invariants >= 2
@@ -37,6 +38,8 @@ def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
 
 
 @pytest.mark.parametrize("kind", ["expiries", "queries"])
+@pytest.mark.long
+@pytest.mark.long_only
 def test_the_seeds_reach_every_kind(run_seed, kind):
     assert run_seed(SEEDS[0])["fixed seeds"] == list(SEEDS)
     counts = collections.Counter()

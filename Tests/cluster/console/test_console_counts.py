@@ -156,12 +156,13 @@ def check_clock_change(scene, zone, changed):
     )
 
 
-def test_figures_and_bars_are_right_in_four_zones_and_across_clock_changes(scene):
+@pytest.mark.parametrize("name", CLOCK_CHANGES)
+@pytest.mark.one_in(2)
+def test_figures_and_bars_are_right_in_four_zones_and_across_clock_changes(scene, name):
     """In four zones and across clock changes, all figures are right, and a bar opens exactly its events."""
-    for name, days in CLOCK_CHANGES.items():
-        with scene.console.page(scene.server.admin_token, timezone_id=name) as page:
-            for day in days:
-                check_clock_change(Scene(page, scene.console, scene.server), ZoneInfo(name), day)
+    with scene.console.page(scene.server.admin_token, timezone_id=name) as page:
+        for day in CLOCK_CHANGES[name]:
+            check_clock_change(Scene(page, scene.console, scene.server), ZoneInfo(name), day)
 
 
 def test_the_total_counts_events_and_not_revisions(scene):

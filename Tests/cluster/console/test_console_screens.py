@@ -4,6 +4,7 @@ import re
 import subprocess
 from urllib.parse import quote, urlencode
 
+import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import STREAM
@@ -61,6 +62,8 @@ def walk(browsing, url, token, store, screens):
     return faults
 
 
+@pytest.mark.long
+@pytest.mark.long_only
 def test_the_screens_of_an_empty_store(browsing, server):
     assert walk(browsing, server.url, server.admin_token, "empty", SCREENS) == []
 
