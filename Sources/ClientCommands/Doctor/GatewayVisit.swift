@@ -242,7 +242,12 @@ struct GatewayVisit {
         let service: String? = ["daybook-gateway", "daybook-serve"].first {
             SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
         }
-        return service.map { ("", "systemctl restart \($0)") } ?? (
+        return service.map {
+            (
+                " If it does not start, `journalctl -u \($0) -n 20` names the remedy.",
+                "systemctl restart \($0)"
+            )
+        } ?? (
             " Start it as you did before, with the same data directory.", "daybook serve --data DIR"
         )
     }

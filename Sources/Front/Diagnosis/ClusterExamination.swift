@@ -232,10 +232,14 @@ package struct ClusterExamination {
                     + "\(Counted.text(spare, "more node"))."
             }
         if node.isLinkRefused { return findings.append(refused(node, meaning: meaning)) }
+        let replacement =
+            view.isServe && !view.isOneProcess && view.serves
+            ? " If the host or its data is lost, run `daybook host invite --replace` with its name "
+                + "on another host." : ""
         findings.append(
             Finding(
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
-                meaning: meaning + LinkText.lastAttempt(node), host: host(node),
+                meaning: meaning + LinkText.lastAttempt(node) + replacement, host: host(node),
                 command: "systemctl restart daybook-node"))
     }
 

@@ -263,6 +263,7 @@ extension ClusterExamination {
     /// Stored targets whose addresses a gateway may not reach.
     package func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
         let names = view.forbiddenTargets ?? []
+        let isShared = view.isServe && !view.isOneProcess
         guard let first = names.first else { return [] }
         return [
             Finding(
@@ -271,7 +272,11 @@ extension ClusterExamination {
                     "Daybook\(gateway.map { " at \($0.url)" } ?? "") is not allowed to send to "
                     + Self.list(names.prefix(10), of: names.count, "target"),
                 meaning: "For safety, Daybook sends only to public https addresses. To allow this "
-                    + "one, add --sink-allow and its host name to the command that starts Daybook.",
+                    + "one, add --sink-allow and its host name to the command that starts Daybook."
+                    + (isShared
+                        ? " Each host needs it, as DAYBOOK_SINK_ALLOW in its settings: a test that "
+                            + "succeeds on one says nothing about the others." : ""),
+                host: isShared ? "each host" : nil,
                 command: daybook("target test \(first)"))
         ]
     }

@@ -254,7 +254,13 @@ struct HostInvite {
     }
 
     private func print(_ lines: [String]) throws {
-        if arguments.isSet("replace") { host.say(HostCertificates.lockOutAdvice) }
+        if arguments.isSet("replace") {
+            host.say(HostCertificates.lockOutAdvice)
+            host.say(
+                "The new host backs up to its own disk, until you repeat the old one's backup.conf. "
+                    + "If `daybook status` lists backups that were lost, run `daybook retire-backup`."
+            )
+        }
         if try client.members().count.isMultiple(of: 2) {
             host.say("Only an odd number of hosts vote, so invite one more.")
         }
