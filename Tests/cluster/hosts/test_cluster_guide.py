@@ -84,7 +84,7 @@ class TestInvitedHosts:
             assert_backs_up_by_itself(new)
             site.until_well()
 
-    def test_the_package_is_installed_again_on_each(self, site, packages):
+    def test_the_package_is_installed_again_on_each(self, site, packages, pytestconfig):
         process = "systemctl show --property MainPID --value daybook-serve"
         with site.jobs(), site.load("package", *HOSTS):
             for name in HOSTS:
@@ -93,6 +93,8 @@ class TestInvitedHosts:
                 assert site.run(process, name) not in (before, "0\n")
                 site.until_well()
         print(f"{len(site.acknowledged)} events, {len(site.ended_jobs)} jobs, deferred: {site.deferred_jobs}")
+        # A busy machine can exceed the time that a job waits for its report.
+        assert not (pytestconfig.getoption("long") and site.deferred_jobs)
 
     def test_one_restore_serves_the_same_clients_after_the_loss_of_all_hosts(self, site):
         back_up(site, DB1)
@@ -102,7 +104,7 @@ class TestInvitedHosts:
         site.lose(*HOSTS)
         new = site.new_host(DB1)
         for name in ("daybook-keys.tar", "copy.tar"):
-            shutil.copy(old.host.path(f"/root/{name}"), new.host.path("/root"))
+            shutil.copy(old.host.path("/root") / name, new.host.path("/root"))
         new.host.run("tar -xPf copy.tar")
         print(new.follow("tar -xPf", f"BACKUP={DEFAULT_DIRECTORY}"))
         with site.jobs(), site.load("restored", DB1):
