@@ -32,7 +32,7 @@ extension ReplicatedLog {
         let last = catalogue.lastPosition
         precondition(
             consensus.log.last == last, "the core ends at \(consensus.log.last), not \(last)")
-        let base = catalogue.firstHeldIndex.previous
+        let base = catalogue.replicationBase
         precondition(
             consensus.log.base.index == base,
             "the core begins at \(consensus.log.base), not \(base)")

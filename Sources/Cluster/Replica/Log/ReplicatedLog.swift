@@ -113,7 +113,7 @@ struct ReplicatedLog {
         _ changes: [MemberChanges.Unapplied], _ settings: ReplicaSettings, seed: UInt64,
         now: Instant
     ) -> Consensus {
-        let base = catalogue.firstHeldIndex.previous
+        let base = catalogue.replicationBase
         var log = LogOutline(
             base: LogPosition(term: catalogue.term(at: base) ?? .zero, index: base))
         let atBaseChange = changes.last { $0.index <= base }
@@ -183,7 +183,7 @@ struct ReplicatedLog {
     /// The maintainer made a manifest durable: more is archived, or compacted.
     mutating func adopt(_ manifest: Manifest) {
         catalogue.adopt(manifest, holding: settings.log.heldSegments)
-        consensus.releaseLog(through: catalogue.firstHeldIndex.previous)
+        consensus.releaseLog(through: catalogue.replicationBase)
         lastRead = nil
         lastRecord = nil
     }
@@ -233,4 +233,15 @@ enum LogSignal {
     case needsInstall(InstallHint)
     /// The node did not take over in time.
     case notHandedOver(to: NodeID)
+}
+
+extension Catalogue {
+    /// The last entry that followers get only with the archive. A joining node begins with its cluster's
+    /// genesis, which the first entries of a restored log do not continue.
+    var replicationBase: LogIndex {
+        guard let first = archive.segments.first, first.clusterID != archive.clusterID else {
+            return firstHeldIndex.previous
+        }
+        return max(firstHeldIndex.previous, first.lastIndex)
+    }
 }
