@@ -158,3 +158,17 @@ def test_beside_the_separate_units_only_a_single_store_is_served(start_cluster, 
 @pytest.mark.parametrize("flag", ["--shared-name", "--node-listen"])
 def test_the_flags_of_a_member_need_the_name_of_the_host(scratch, flag):
     assert "need --host-name" in daybook("config", "serve", "--data", scratch, flag, "a", code=2).output
+
+
+def test_new_hosts_join_a_restored_one(start_cluster):
+    hosts = start_cluster(ServeHosts)
+    hosts.append([event("before", application="planox2")])
+    hosts.stop(1)
+    members = ("--members", f"1={hosts.address(1)}")
+    daybook("restore", hosts.data(), "--data", hosts.data(), "--replace", "--keep-tokens", *members)
+    hosts.start(1)
+    hosts.until_serving(1)
+    hosts.cluster_id = hosts.status()["cluster_id"]
+    hosts.grow(2, 3)
+    assert [row["unique_id"] for row in hosts.replay()] == ["before"]
+    assert [path for node in (2, 3) for path in hosts.data(node).rglob("set-aside-*")] == []
