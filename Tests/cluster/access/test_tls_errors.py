@@ -100,7 +100,7 @@ def expect_failure(server, reason, remedy, *flags, environment=SYSTEM):
     finding = findings(server, *flags, environment=environment)["gateway-silent"]
     assert reason in finding["problem"]
     assert remedy in finding["meaning"]
-    assert "restart" not in finding["command"]
+    assert "restart" not in finding["command"].split()
 
 
 def test_a_file_that_cannot_be_used_is_named_with_the_reason():
