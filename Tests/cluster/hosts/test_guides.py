@@ -64,8 +64,10 @@ class TestLocalCluster:
         local.start()
         return terminal
 
-    def test_the_readme_posts_an_event_and_reads_it_back(self, terminal):
-        terminal.run(guide("cluster/run start", "README.md"), "2026-11-02 06:00:00")
+    def test_the_readme_posts_replays_and_compacts(self, terminal):
+        terminal.run(guide("cluster/run start", "README.md"), '"status":"action-successful"')
+        terminal.run(guide("daybook replay", "README.md"), "2026-11-02 06:00:00")
+        assert '"unique_id":"import-17"' in terminal.output
 
     def test_the_cluster_guide_repeats_a_post_and_loses_nodes(self, terminal):
         post = terminal.run(guide("cluster/run start", "cluster")).splitlines()[-1]
