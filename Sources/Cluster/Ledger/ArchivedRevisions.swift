@@ -33,15 +33,18 @@ package struct IndexedRevision: Equatable, Sendable {
     /// Who wrote it, and whose the event is, as far as memory tells.
     package let writer: NumberedWriter
     package let owner: NumberedWriter
+    /// False if memory tells that it has no stop_time.
+    package let mayBeStop: Bool
 
     init(
         row: RevisionRow, place: RecordPlace?, writer: NumberedWriter = .unread,
-        owner: NumberedWriter = .unread
+        owner: NumberedWriter = .unread, mayBeStop: Bool = true
     ) {
         self.row = row
         self.place = place
         self.writer = writer
         self.owner = owner
+        self.mayBeStop = mayBeStop
     }
 
     package var sequence: Sequence { row.sequence }

@@ -127,7 +127,9 @@ package struct Ledger {
                 withOverlay: !PlantedBug.revisionIgnoresProposed.isPlanted)
         }
         if let equal {
-            let wantsToGoBack = equal.sequence != newest.sequence && expected == current
+            let wantsToGoBack =
+                try expected == current
+                ? index.current(upTo: newest)?.sequence != equal.sequence : false
             return wantsToGoBack ? .append(current.next) : .duplicate(equal)
         }
         return expected == nil || expected == current
@@ -140,11 +142,12 @@ package struct Ledger {
     package mutating func propose(
         _ record: RecordView, in bytes: Span<UInt8>, recordOffset: Int, entry: LogIndex,
         sequence: Sequence, revision: Revision, owner: NumberedWriter = .unread,
-        isForeign: Bool = false
+        isForeign: Bool = false, isLateStart: Bool = false
     ) -> IndexedRevision {
         let row = RevisionRow(
             key: index.key(bytes, record.uniqueID), sequence: sequence, revision: revision,
-            digest: Digest(bytes, at: record.digest.lowerBound), isForeign: isForeign)
+            digest: Digest(bytes, at: record.digest.lowerBound), isForeign: isForeign,
+            isLateStart: isLateStart)
         return take(
             row, at: RecordPlace(entry: entry, offset: recordOffset), record, in: bytes,
             owner: owner)
@@ -158,7 +161,7 @@ package struct Ledger {
         let writer = index.number(record, in: bytes)
         let revision = IndexedRevision(
             row: row, place: place, writer: writer,
-            owner: row.revision == Revision(1) ? writer : owner)
+            owner: row.revision == Revision(1) ? writer : owner, mayBeStop: record.stopTime != nil)
         index.append(revision)
         return revision
     }
@@ -296,7 +299,7 @@ package struct Ledger {
         let row = RevisionRow(
             key: key, sequence: sequence, revision: record.revision,
             digest: Digest(bytes, at: record.digest.lowerBound),
-            isForeign: record.foreignOwner != nil)
+            isForeign: record.foreignOwner != nil, isLateStart: record.isLateStart)
         _ = take(row, at: place, record, in: bytes, owner: newest?.owner ?? .unread)
     }
 

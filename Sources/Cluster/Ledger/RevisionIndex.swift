@@ -104,6 +104,17 @@ package struct RevisionIndex {
         return newest
     }
 
+    /// The current revision of the event whose newest one is `newest`; nil if only late starts are left.
+    package func current(upTo newest: IndexedRevision) throws(IndexDamage) -> IndexedRevision? {
+        guard newest.row.isLateStart else { return newest }
+        var current: IndexedRevision?
+        try visit(newest.row.key, before: newest.sequence, withOverlay: true) { found in
+            if !found.row.isLateStart { current = found }
+            return current == nil
+        }
+        return current
+    }
+
     /// The newest revision of `key` with this content; nil when there is none. However many
     /// revisions the key has, few are looked at.
     package func newest(

@@ -11,6 +11,8 @@ import Records
 
 /// The revisions of the events from one sequence on, in memory: those of one segment of the tail.
 struct RevisionPiece {
+    private enum Kind { case open, stop, lateStart }
+
     /// A revision in 104 bytes.
     private struct Row {
         let key: RevisionKey
@@ -19,6 +21,7 @@ struct RevisionPiece {
         let entry: LogIndex
         // A `NumberedWriter` each, and what fits between.
         let writerUser: UserID?
+        let kind: Kind
         let writerApplication: UInt16
         let offset: UInt32
         let ownerUser: UserID?
@@ -91,10 +94,11 @@ struct RevisionPiece {
         return IndexedRevision(
             row: RevisionRow(
                 key: row.key, sequence: row.sequence, revision: row.revision, digest: row.digest,
-                isForeign: row.isForeign),
+                isForeign: row.isForeign, isLateStart: row.kind == .lateStart),
             place: RecordPlace(entry: row.entry, offset: Int(row.offset)),
             writer: row.writer,
-            owner: NumberedWriter(application: row.ownerApplication, user: row.ownerUser))
+            owner: NumberedWriter(application: row.ownerApplication, user: row.ownerUser),
+            mayBeStop: row.kind == .stop)
     }
 
     private func newestSlot(of key: RevisionKey) -> Int {
@@ -119,6 +123,7 @@ struct RevisionPiece {
             Row(
                 key: row.key, sequence: row.sequence, digest: row.digest, entry: place.entry,
                 writerUser: revision.writer.user,
+                kind: row.isLateStart ? .lateStart : revision.mayBeStop ? .stop : .open,
                 writerApplication: revision.writer.application, offset: UInt32(place.offset),
                 ownerUser: revision.owner.user, isForeign: row.isForeign,
                 ownerApplication: revision.owner.application, revision: row.revision,

@@ -93,6 +93,11 @@ package struct Receipt: Equatable, Sendable {
     }
 
     static let encodedSize = 4 + 4 + 8 + 8 + 16 + 32
+    // The first word has the verdict (8 bits), these flags, and the current revision (22 bits).
+    private static let notCurrentFlag: UInt32 = 1 << 8
+    private static let compactedFlag: UInt32 = 1 << 9
+    /// A current revision from this number on is sent as unknown.
+    private static let currentRevisionLimit: UInt32 = 1 << 22
 
     package var verdict: Verdict
     package var revision: Revision
@@ -100,6 +105,10 @@ package struct Receipt: Equatable, Sendable {
     package var recordedAt: Timestamp
     package var salt: Identifier
     package var leafHash: Digest
+    /// From rules 6 on: the event's current revision, unless that is `revision`. Zero if none is known.
+    package var currentRevision: Revision?
+    /// From rules 6 on: only a stub is left of the revision.
+    package var isCompacted: Bool = false
 
     /// Whether the event is in the log, for good.
     package var isInLog: Bool { verdict == .appended || verdict == .duplicate }
@@ -123,6 +132,16 @@ package struct Receipt: Equatable, Sendable {
         recordedAt = Timestamp(microseconds: bytes.littleEndian(at: offset + 16))
         salt = Identifier(bytes, at: offset + 24)
         leafHash = Digest(bytes, at: offset + 40)
+        let word = bytes.littleEndian(UInt32.self, at: offset)
+        if word & Self.notCurrentFlag != 0 { currentRevision = Revision(word >> 10) }
+        isCompacted = word & Self.compactedFlag != 0
+    }
+
+    fileprivate var firstWord: UInt32 {
+        let word = UInt32(verdict.rawValue) | (isCompacted ? Self.compactedFlag : 0)
+        guard let current = currentRevision?.value else { return word }
+        return word | Self.notCurrentFlag
+            | (current < Self.currentRevisionLimit ? current << 10 : 0)
     }
 }
 
@@ -150,7 +169,7 @@ package enum Receipts {
     }
 
     package static func append(_ receipt: Receipt, to payload: inout [UInt8]) {
-        payload.append(littleEndian: UInt32(receipt.verdict.rawValue))
+        payload.append(littleEndian: receipt.firstWord)
         payload.append(littleEndian: receipt.revision.value)
         payload.append(littleEndian: receipt.sequence.value)
         payload.append(littleEndian: receipt.recordedAt.microseconds)

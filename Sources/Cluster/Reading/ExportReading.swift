@@ -7,13 +7,16 @@ import RevisionTables
 // unless what is left of it rules it out.
 
 extension SliceReading {
+    /// The first sequence that can match. In a history, a stop before the first row can have late starts after it.
+    var matchesFrom: Sequence { options.listsRevisions ? .zero : options.rowsFrom }
+
     /// False if the segment has neither a wanted row nor a removed revision.
     func mayExport(_ range: Range<Sequence>, _ summary: SegmentSummary) -> Bool {
         guard summary.mayBeRecorded(for: filter) else { return false }
         return summary.compactedCount > 0 || summary.erasedCount > 0
             || summary.expiredCount > 0 && filter.reach.acceptsErased
             || job.hidden.contains(where: range.contains)
-            || range.upperBound > options.rowsFrom && summary.mayMatch(filter)
+            || range.upperBound > matchesFrom && summary.mayMatch(filter)
     }
 
     mutating func exportErased(
@@ -33,7 +36,7 @@ extension SliceReading {
     }
 
     mutating func exportCompacted(_ stub: RecordStub, _ sequence: Sequence, _ leaf: inout Leaf) {
-        guard case .compacted(_, _, _, let revision, let uniqueID, let authorship) = stub,
+        guard case .compacted(_, _, _, _, let uniqueID, let authorship) = stub,
             filter.resources != .administration, filter.uniqueID.map({ $0 == uniqueID }) ?? true
         else { return }
         let start: Int = found.rows.count
@@ -47,14 +50,14 @@ extension SliceReading {
         var key: RevisionKey?
         if let before = filter.newestBefore {
             let own = RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: job.tables.seed)
-            guard !isReplaced(own, sequence, before: before) else { return }
+            guard !stub.isLateStart, !isReplaced(own, sequence, before: before) else { return }
             key = own
         }
         guard options.includesRemoved else {
             return keep(sequence, key, rowFrom: start, as: .leftOutCompacted)
         }
-        guard sequence >= options.rowsFrom else { return }
+        guard sequence >= matchesFrom else { return }
         if !options.listsRevisions { EventRow.appendCompacted(stub, leaf: &leaf, to: &found.rows) }
-        keep(sequence, key, rowFrom: start, hasEarlier: revision.value > 1)
+        keep(sequence, key, rowFrom: start)
     }
 }

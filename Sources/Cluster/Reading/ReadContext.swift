@@ -125,7 +125,7 @@ package struct ReadContext {
         return job
     }
 
-    /// One revision of a unique_id, the newest unless it is named.
+    /// One revision of a unique_id, the current one unless it is named.
     private mutating func revision(
         _ wanted: Revision?, of uniqueID: [UInt8]
     ) throws(IndexDamage) -> IndexedRevision? {
@@ -134,6 +134,7 @@ package struct ReadContext {
         var count = 0
         try ledger.index.visit(key, withOverlay: false) { found in
             count += 1
+            if wanted == nil, found.row.isLateStart { return true }
             if wanted == nil || found.revision == wanted { revision = found }
             return wanted.map { $0 < found.revision } ?? false
         }

@@ -27,8 +27,6 @@ struct FoundMatches: Sendable {
         /// Of `rows`.
         let row: Range<Int>
         var kind: Kind
-        /// Whether its unique_id has earlier revisions.
-        let hasEarlier: Bool
         /// Sequences from `place` on that it stands for. More than 1 only for expired events.
         var count: Int = 1
 
@@ -81,7 +79,7 @@ struct SliceReading {
     /// A record of an entry that a rising reading came to. The next one that is named may be behind it.
     private var reached: (entry: LogIndex, sequence: Sequence, offset: Int)?
     private var isIndexDamaged = false
-    /// Matches whose earlier revisions the node's loop will have to look up.
+    /// Matches whose other revisions the node's loop will have to look up.
     private var lookups: Int = 0
     var found = FoundMatches()
     /// When the newest event of the last match of expired events was recorded.
@@ -350,7 +348,7 @@ struct SliceReading {
                 let hash = leaf.hash(
                     of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
                 takeErased(sequence, recordedAt, hash, isNamed: isNamed)
-            } else if sequence >= options.rowsFrom, accepts(record, bytes, recordedAt) {
+            } else if sequence >= matchesFrom, accepts(record, bytes, recordedAt) {
                 take(record, bytes, sequence, recordedAt, &leaf)
             }
         case .stub, .erased:
@@ -421,7 +419,7 @@ struct SliceReading {
         // An administrative record has its action there, which an audit event may have as its id.
         if let before = filter.newestBefore, record.resource == .auditEvent {
             let own = RevisionKey(bytes, record.uniqueID, seed: job.tables.seed)
-            guard !isReplaced(own, sequence, before: before) else { return }
+            guard !record.isLateStart, !isReplaced(own, sequence, before: before) else { return }
             key = own
         }
         let start = found.rows.count
@@ -447,9 +445,7 @@ struct SliceReading {
             RunFacts.append(record, in: bytes, job.request.grouping.attributes, to: &found.rows)
         case .runs: RunFacts.append(record, in: bytes, RunTable.attributes, to: &found.rows)
         }
-        keep(
-            sequence, startedAt: record.startedAt, key, rowFrom: start,
-            hasEarlier: record.revision.value > 1)
+        keep(sequence, startedAt: record.startedAt, key, rowFrom: start)
     }
 
     /// Whether the archived revisions have a later one below `before`.
@@ -468,15 +464,14 @@ struct SliceReading {
 
     mutating func keep(
         _ sequence: Sequence, startedAt: Timestamp = .absent,
-        _ key: RevisionKey? = nil, rowFrom start: Int, as kind: FoundMatches.Kind = .event,
-        hasEarlier: Bool = false
+        _ key: RevisionKey? = nil, rowFrom start: Int, as kind: FoundMatches.Kind = .event
     ) {
-        if hasEarlier, options.listsRevisions { lookups += 1 }
+        if key != nil, kind == .event, options.listsRevisions { lookups += 1 }
         found.expectRows(upTo: byteLimit)
         found.matches.append(
             .init(
                 place: EventPlace(sequence: sequence, startedAt: startedAt), key: key,
-                row: start..<found.rows.count, kind: kind, hasEarlier: hasEarlier))
+                row: start..<found.rows.count, kind: kind))
     }
 }
 

@@ -14,7 +14,7 @@ package struct UnsettledSlice: Sendable {
     let indexed: Sequence
     var found: FoundMatches
     package let fingerprint: ReadFingerprint?
-    /// Of the matches and their earlier revisions, if these are asked for.
+    /// Of the matches and their other revisions, if these are asked for.
     var revisions: [EventPlace] = []
     /// As in `ExportSlice`.
     var revisionsFrom: Sequence = .zero
@@ -37,7 +37,7 @@ package struct UnsettledSlice: Sendable {
                 if newest[key] == nil, indexed < before {
                     let later = try ledger.index.revisions(
                         of: key, in: indexed..<before, limit: .max)
-                    newest[key] = later.last?.sequence ?? .zero
+                    newest[key] = later.last { !$0.row.isLateStart }?.sequence ?? .zero
                 }
                 guard newest[key, default: .zero] <= sequence else { continue }
             }
@@ -54,8 +54,8 @@ package struct UnsettledSlice: Sendable {
         return found.matches.count
     }
 
-    /// Lists as many earlier revisions as the byte limit has room for. The slice ends at the match
-    /// that has more.
+    /// Lists as many earlier revisions and late starts as the byte limit has room for. The slice ends at
+    /// the match that has more.
     private mutating func listRevisions(_ ledger: Ledger) throws(IndexDamage) -> Int {
         var room: Int = min(max(Int(request.byteLimit) / 16, 1), ReadJob.historyRevisions)
         var lookups: Int = 0
@@ -63,21 +63,22 @@ package struct UnsettledSlice: Sendable {
             let sequence: Sequence = match.place.sequence
             let resumed: Sequence = sequence == request.from ? request.export.revisionsFrom : .zero
             let start: Sequence = max(request.export.rowsFrom, resumed)
-            if match.hasEarlier, start < sequence, let key = match.key {
-                let earlier = try ledger.index.revisions(
-                    of: key, in: start..<sequence, limit: room + 1)
+            let end = max(request.filter.newestBefore ?? sequence, sequence)
+            if start < end, let key = match.key {
+                let others = try ledger.index.revisions(of: key, in: start..<end, limit: room + 2)
+                    .filter { $0.sequence != sequence }
                 lookups += 1
-                revisions += earlier.prefix(room).map {
+                revisions += others.prefix(room).map {
                     EventPlace(sequence: $0.sequence, startedAt: .absent)
                 }
-                guard earlier.count <= room else {
-                    (head.next, revisionsFrom) = (sequence, earlier[room].sequence)
+                guard others.count <= room else {
+                    (head.next, revisionsFrom) = (sequence, others[room].sequence)
                     found.matches.removeSubrange(offset...)
                     break
                 }
-                room -= earlier.count
+                room -= others.count
             }
-            revisions.append(match.place)
+            if sequence >= request.export.rowsFrom { revisions.append(match.place) }
         }
         return lookups
     }

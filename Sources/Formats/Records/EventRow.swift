@@ -35,6 +35,7 @@ package enum EventRow {
                 if includesOutcome {
                     OutcomeDecision(of: record, in: bytes).append(to: &row)
                     if record.suppressesAlerts { row.append(",\"alerts_suppressed\":true") }
+                    if record.isLateStart { row.append(",\"current\":false") }
                 }
             }
             appendPlace(record, sequence, to: &row)
@@ -77,6 +78,7 @@ package enum EventRow {
             appendTimes(record, to: &row)
             if includesOutcome, record.resource == .auditEvent {
                 OutcomeDecision(of: record, in: bytes).append(to: &row)
+                if record.isLateStart { row.append(",\"current\":false") }
             }
             appendPlace(record, sequence, to: &row)
             row.append("}\n")
@@ -92,6 +94,7 @@ package enum EventRow {
         }
         JSONWriter.appendRaw("{\"unique_id\":", to: &output)
         JSONWriter.append(uniqueID.span, in: 0..<uniqueID.count, to: &output)
+        if stub.isLateStart { JSONWriter.appendRaw(",\"current\":false", to: &output) }
         JSONWriter.appendRaw(",\"compacted\":true,\"sequence\":", to: &output)
         JSONWriter.append(stub.sequence.value, to: &output)
         JSONWriter.appendRaw(",\"revision\":", to: &output)

@@ -76,12 +76,14 @@ package enum RecordEncoder {
     }
 
     /// Writes what the leader decided over the stored record at `offset`. It keeps the salt of one that
-    /// has it. `foreignOwner`: as in `RecordView`.
+    /// has it. `foreignOwner` and `isLateStart`: as in `RecordView`.
     package static func decide(
-        revision: Revision, foreignOwner: UInt16? = nil, salts: KeyStream, at offset: Int,
+        revision: Revision, foreignOwner: UInt16? = nil, isLateStart: Bool = false,
+        salts: KeyStream, at offset: Int,
         in bytes: inout [UInt8]
     ) {
-        RecordLayout.put(foreignOwner: foreignOwner, at: offset, in: &bytes)
+        RecordLayout.put(
+            foreignOwner: foreignOwner, isLateStart: isLateStart, at: offset, in: &bytes)
         bytes.put(
             littleEndian: revision.value,
             at: offset + RecordLayout.canonicalOffset + RecordLayout.revisionOffset)

@@ -39,6 +39,8 @@ enum RecordLayout {
     static let foreignFlag: UInt8 = 1
     /// From rules 4 on: the record was posted with `alerts=false`.
     static let suppressesAlertsFlag: UInt8 = 2
+    /// From rules 6 on: the record is a start that arrived after its stop.
+    static let lateStartFlag: UInt8 = 4
 
     // Inside the canonical record.
     static let canonicalFormatOffset = 0
@@ -57,9 +59,17 @@ enum RecordLayout {
             ? nil : bytes.littleEndian(at: offset + ownerOffset)
     }
 
-    static func put(foreignOwner: UInt16?, at offset: Int, in bytes: inout [UInt8]) {
+    static func isLateStart(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
+        bytes[offset + flagsOffset] & lateStartFlag != 0
+    }
+
+    /// Overwrites the flags that only the leader may set.
+    static func put(
+        foreignOwner: UInt16?, isLateStart: Bool, at offset: Int, in bytes: inout [UInt8]
+    ) {
         bytes[offset + flagsOffset] &= suppressesAlertsFlag
         if foreignOwner != nil { bytes[offset + flagsOffset] |= foreignFlag }
+        if isLateStart { bytes[offset + flagsOffset] |= lateStartFlag }
         bytes.put(littleEndian: foreignOwner ?? 0, at: offset + ownerOffset)
     }
 }

@@ -15,15 +15,17 @@ package enum RecordStub: Equatable, Sendable {
     /// Enough to prove the tree.
     case expired(leafEntry: [UInt8])
 
-    /// Who wrote the record.
+    /// The record's writer, and the marks that the leader gave it.
     package struct Authorship: Equatable, Sendable {
         package let writer: Writer
         /// As in `RecordView`.
         package let foreignOwner: UInt16?
+        package let isLateStart: Bool
 
-        package init(writer: Writer, foreignOwner: UInt16? = nil) {
+        package init(writer: Writer, foreignOwner: UInt16? = nil, isLateStart: Bool = false) {
             self.writer = writer
             self.foreignOwner = foreignOwner
+            self.isLateStart = isLateStart
         }
     }
 
@@ -48,6 +50,7 @@ package enum RecordStub: Equatable, Sendable {
         if case .compacted(_, _, _, _, _, let authorship) = self { authorship } else { nil }
     }
 
+    package var isLateStart: Bool { authorship?.isLateStart ?? false }
     package var sequence: Sequence { Sequence(leafEntry.span.littleEndian(at: 1)) }
     package var recordedAt: Timestamp {
         Timestamp(microseconds: leafEntry.span.littleEndian(at: 9))
@@ -112,7 +115,8 @@ package enum RecordStub: Equatable, Sendable {
             writer: Writer(
                 application: bytes.copy(application),
                 user: user.isEmpty ? nil : Writer.user(bytes.extracting(user))),
-            foreignOwner: RecordLayout.foreignOwner(bytes, at: stub))
+            foreignOwner: RecordLayout.foreignOwner(bytes, at: stub),
+            isLateStart: RecordLayout.isLateStart(bytes, at: stub))
     }
 
     package func append(to output: inout [UInt8]) {
@@ -139,7 +143,8 @@ package enum RecordStub: Equatable, Sendable {
 
 extension RecordStub.Authorship {
     fileprivate func append(toStubAt start: Int, in output: inout [UInt8]) {
-        RecordLayout.put(foreignOwner: foreignOwner, at: start, in: &output)
+        RecordLayout.put(
+            foreignOwner: foreignOwner, isLateStart: isLateStart, at: start, in: &output)
         let user = writer.user.map { Array($0.description.utf8) } ?? []
         for text in [writer.application, user] {
             output.append(littleEndian: UInt16(text.count))

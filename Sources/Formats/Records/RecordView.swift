@@ -11,6 +11,9 @@ package struct RecordView: Equatable, Sendable {
     package let foreignOwner: UInt16?
     /// Whether this revision raises no alert and opens no incident.
     package let suppressesAlerts: Bool
+    /// Whether this is a start that arrived after its stop. An event's current revision is its newest
+    /// one without this mark.
+    package let isLateStart: Bool
     package internal(set) var startedAt: Timestamp
     package internal(set) var stoppedAt: Timestamp
     /// SHA-256 of the content; in administrative records the `RecordOrigin`.
@@ -42,6 +45,7 @@ package struct RecordView: Equatable, Sendable {
         foreignOwner = RecordLayout.foreignOwner(bytes, at: offset)
         suppressesAlerts =
             bytes[offset + RecordLayout.flagsOffset] & RecordLayout.suppressesAlertsFlag != 0
+        isLateStart = RecordLayout.isLateStart(bytes, at: offset)
         startedAt = Timestamp(
             microseconds: bytes.littleEndian(at: offset + RecordLayout.startTimeOffset))
         stoppedAt = Timestamp(

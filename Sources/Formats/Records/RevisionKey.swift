@@ -98,15 +98,18 @@ package struct RevisionRow: Equatable, Sendable {
     package let digest: Digest
     /// Whether somebody else than the event's owner wrote it (`RecordView.foreignOwner`).
     package let isForeign: Bool
+    /// A late start is never current, and supersedes nothing (`RecordView.isLateStart`).
+    package let isLateStart: Bool
 
     package init(
         key: RevisionKey, sequence: Sequence, revision: Revision, digest: Digest,
-        isForeign: Bool = false
+        isForeign: Bool = false, isLateStart: Bool = false
     ) {
         self.key = key
         self.sequence = sequence
         self.revision = revision
         self.digest = digest
         self.isForeign = isForeign
+        self.isLateStart = isLateStart
     }
 }

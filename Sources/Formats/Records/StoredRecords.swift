@@ -6,6 +6,14 @@ package struct StoredRecords {
         case record(RecordView)
         case stub(RecordStub)
         case pruned(PrunedRun)
+
+        package var isLateStart: Bool {
+            switch self {
+            case .record(let record): record.isLateStart
+            case .stub(let stub): stub.isLateStart
+            case .pruned: false
+            }
+        }
     }
 
     private var offset: Int

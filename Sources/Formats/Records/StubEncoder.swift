@@ -45,7 +45,9 @@ package struct StubEncoder {
         output.append(
             bytes.extracting((record.uniqueID.lowerBound - 2)..<record.uniqueID.upperBound))
         guard keepingWriter else { return }
-        RecordLayout.put(foreignOwner: record.foreignOwner, at: start, in: &output)
+        RecordLayout.put(
+            foreignOwner: record.foreignOwner, isLateStart: record.isLateStart, at: start,
+            in: &output)
         output.append(
             bytes.extracting((record.application.lowerBound - 2)..<record.application.upperBound))
         let user = Writer.userRange(bytes, record.writtenBy) ?? 0..<0

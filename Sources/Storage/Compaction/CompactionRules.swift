@@ -26,6 +26,9 @@ package struct CompactionRules: Equatable, Sendable {
     package var knownUsers: Set<UserID>?
     /// Whether stubs say who wrote their records: the log has the third rules at the COMPACT entry.
     package var keepsWriters: Bool
+    /// Whether a stop stays as long as a start that followed it: the log has the sixth rules at the
+    /// COMPACT entry.
+    package var keepsStops: Bool = false
     /// What entries up to this one say of subscriptions goes.
     package var settled: LogIndex
     /// The newest erasure of records: commands before it lose the text that they quote.
@@ -189,6 +192,10 @@ package struct SupersededBits: Equatable, Sendable {
     /// For an expiry: revisions whose unique_id has another one at or after a later time bound, the
     /// cluster's or an application's, with the latest such bound.
     package var continued: [Sequence: Timestamp] = [:]
+    /// The same for stops, counting only their late starts. These stops stay whole.
+    package var continuedStops: [Sequence: Timestamp] = [:]
+    /// The starts that `latest` keeps, and that may follow their stops without a mark.
+    package var openRuns: OpenRuns = .init()
     /// Revisions that stay because a hold covers another one of their unique_id.
     package var pinned: Set<Sequence> = []
     /// The same by unique_id, where the covered revision is at or above the cut.

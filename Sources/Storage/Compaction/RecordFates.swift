@@ -67,7 +67,11 @@ struct RecordFates {
         case .latest, .newerThan:
             guard stored.resource == .auditEvent else { return .stays }
             let record: RecordView = try stored.view(bytes)
-            return isHeld(record, bytes, sequence, recordedAt) ? .stays : .compacted
+            let stays =
+                isHeld(record, bytes, sequence, recordedAt)
+                || hasLateStart(sequence, since: rules.timeBound)
+                || superseded.openRuns.hasStart(after: record, at: sequence, in: bytes)
+            return stays ? .stays : .compacted
         }
     }
 
@@ -110,9 +114,9 @@ struct RecordFates {
             let bound: Timestamp = bound(
                 ofOwner: record.foreignOwner,
                 writer: boundsBySlug.isEmpty ? [] : bytes.copy(record.application))
-            guard recordedAt < bound, !isHeld(record, bytes, sequence, recordedAt) else {
-                return .stays
-            }
+            guard recordedAt < bound, !isHeld(record, bytes, sequence, recordedAt),
+                !hasLateStart(sequence, since: bound)
+            else { return .stays }
             return continues(sequence, past: bound) ? .compacted : gone
         case .stub:
             let stub = try RecordStub(decoding: bytes, in: stored.range)
@@ -133,6 +137,10 @@ struct RecordFates {
     private func bound(ofOwner foreignOwner: UInt16?, writer: [UInt8]) -> Timestamp {
         if let foreignOwner { return boundsByNumber[UInt32(foreignOwner)] ?? rules.timeBound }
         return boundsBySlug[writer] ?? rules.timeBound
+    }
+
+    private func hasLateStart(_ stop: Sequence, since bound: Timestamp) -> Bool {
+        superseded.continuedStops[stop].map { $0 >= bound } ?? false
     }
 
     private func continues(_ sequence: Sequence, past bound: Timestamp) -> Bool {

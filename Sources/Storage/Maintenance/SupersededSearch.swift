@@ -11,7 +11,7 @@ struct SupersededSearch {
     struct Question: Equatable {
         let policy: CompactionPolicy
         let cut: Sequence
-        /// Of an expiry: the cluster's and those of applications, in ascending order.
+        /// The cluster's and those of applications, in ascending order; empty if they decide nothing here.
         let timeBounds: [Timestamp]
         let holdsChangedAt: LogIndex
 
@@ -21,7 +21,7 @@ struct SupersededSearch {
             holdsChangedAt = rules.cases.changedAt
             let all: [Timestamp] = [rules.timeBound] + rules.expiry.applications.map(\.timeBound)
             timeBounds =
-                policy == .expire
+                policy == .expire || policy == .newerThan && rules.keepsStops
                 ? Set(all.map(\.microseconds)).sorted().map { Timestamp(microseconds: $0) } : []
         }
     }
@@ -29,7 +29,7 @@ struct SupersededSearch {
     enum Stage {
         /// The next pass over the index has yet to begin.
         case waiting
-        /// Not for an expiry, whose own pass finds them.
+        /// Not with time bounds, whose own pass finds them.
         case findingPinned(ContinuedPass)
         case findingSuperseded(SupersededPass)
         case findingContinued(ContinuedPass)
@@ -40,6 +40,7 @@ struct SupersededSearch {
     let question: Question
     var stage: Stage = .waiting
     var coverage: CoverageScan = .init()
+    var openRuns: OpenRunScan = .init()
     /// The result of `findingPinned`.
     var pinned: SequenceBits?
 
@@ -81,9 +82,11 @@ struct SupersededSearch {
             let (first, words): (Sequence, [UInt64]) = found.bitmap(of: range)
             bits = SupersededBits(first: first, words: words)
             bits.pinned = Set(pinned?.elements(in: range) ?? [])
+            bits.openRuns = openRuns.found
         case .continued(let found):
             bits = SupersededBits(words: [])
             bits.continued = found.continued(in: range)
+            bits.continuedStops = found.continuedStops(in: range)
             bits.pinned = Set(found.pinned.elements(in: range))
         }
         bits.pinnedIDs = coverage.revisedIDs
@@ -119,10 +122,10 @@ extension Maintainer {
         _ search: inout SupersededSearch?, for rules: CompactionRules,
         of inputs: [SegmentDescriptor], tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededBits? {
-        guard rules.policy == .latest || rules.policy == .expire || !rules.cases.isEmpty,
+        let question = SupersededSearch.Question(rules)
+        guard rules.policy == .latest || !question.timeBounds.isEmpty || !rules.cases.isEmpty,
             let first = inputs.first, let last = inputs.last
         else { return SupersededBits(words: []) }
-        let question = SupersededSearch.Question(rules)
         var current: SupersededSearch = search.take() ?? SupersededSearch(question: question)
         if current.question != question { current = SupersededSearch(question: question) }
         defer { search = current }
@@ -134,6 +137,12 @@ extension Maintainer {
         } catch {
             throw try discarding(error)
         }
+        if rules.policy == .latest, rules.keepsStops, case .superseded(let bits) = current.stage,
+            !bits.isEmpty,
+            try !current.openRuns.advance(to: rules.cut, skipping: bits, tail: tail, self)
+        {
+            return nil
+        }
         return current.bits(in: first.firstSequence..<last.nextSequence)
     }
 
@@ -143,7 +152,9 @@ extension Maintainer {
         let question: SupersededSearch.Question = search.question
         let covered: SequenceBits = search.coverage.covered
         let needsPinned: Bool = search.pinned == nil && !covered.isEmpty
-        if question.policy == .newerThan, !needsPinned { return .superseded(SequenceBits()) }
+        if question.policy == .newerThan, question.timeBounds.isEmpty, !needsPinned {
+            return .superseded(SequenceBits())
+        }
         let tailRows: SegmentRows? = try rows(of: tail, before: question.cut)
         let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : question.cut
         let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : question.cut
@@ -153,13 +164,13 @@ extension Maintainer {
             bounds.append(ContinuedPass.Bound(time: time, sequence: sequence))
         }
         do throws(IndexFailure) {
-            guard question.policy == .expire || needsPinned else {
+            guard !bounds.isEmpty || needsPinned else {
                 return .findingSuperseded(
                     try SupersededPass(tables, tail: tailRows, cut: cut, disk: disk))
             }
             let pass = try ContinuedPass(
                 tables, tail: tailRows, cut: cut, bounds: bounds, covered: covered, disk: disk)
-            return question.policy == .expire ? .findingContinued(pass) : .findingPinned(pass)
+            return bounds.isEmpty ? .findingPinned(pass) : .findingContinued(pass)
         } catch {
             throw try discarding(error)
         }

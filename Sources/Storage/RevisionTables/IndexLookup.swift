@@ -13,7 +13,7 @@ enum ContentRows {
         guard row.revision >= firstRevision else { return nil }
         return RevisionRow(
             key: row.key.content(row.digest), sequence: row.sequence, revision: row.revision,
-            digest: row.digest, isForeign: row.isForeign)
+            digest: row.digest, isForeign: row.isForeign, isLateStart: row.isLateStart)
     }
 }
 
@@ -92,7 +92,7 @@ extension IndexTables {
             guard row.digest == digest, !expired.contains(row.sequence) else { return true }
             found = RevisionRow(
                 key: key, sequence: row.sequence, revision: row.revision, digest: digest,
-                isForeign: row.isForeign)
+                isForeign: row.isForeign, isLateStart: row.isLateStart)
             return false
         }
         guard found == nil else { return found }

@@ -3,7 +3,7 @@ package import Records
 package import SegmentLog
 
 // Invariant: a bit of a table that was passed whole is set if and only if a later revision of the event's unique_id has
-// its row in the same table.
+// its row in the same table. Late starts are left out on both sides.
 
 /// Tells a thread that asks about many events which of them have a later revision.
 ///
@@ -35,7 +35,9 @@ package final class LaterRevisions<D: Disk> {
                 let start = block * BlockLayout.byteCount
                 let count = bytes.littleEndian(UInt32.self, at: start + BlockLayout.countOffset)
                 for row in 0..<Int(count) {
-                    let next = RowLayout.order(bytes, at: start + row * RowLayout.byteCount)
+                    let offset = start + row * RowLayout.byteCount
+                    guard !RowLayout.isLateStart(bytes, at: offset) else { continue }
+                    let next = RowLayout.order(bytes, at: offset)
                     if next.0 == last.0, last.1 != .greatest { bits.insert(last.1) }
                     last = next
                 }
@@ -54,7 +56,8 @@ package final class LaterRevisions<D: Disk> {
         blocks = BlockReader(disk)
     }
 
-    /// Whether a revision of `key` is among the events behind `sequence` and before `end`.
+    /// Whether a revision of `key` is among the events behind `sequence` and before `end`. Late starts
+    /// do not count, and `sequence` must not be one.
     package func isFollowed(
         _ key: RevisionKey, _ sequence: Sequence, before end: Sequence, _ tables: IndexTables
     ) throws(IndexFailure) -> Bool {
@@ -70,7 +73,7 @@ package final class LaterRevisions<D: Disk> {
             }
             var isFound = false
             try table.visit(key, in: wanted, .newestFirst, &blocks) { row in
-                isFound = !tables.expired.contains(row.sequence)
+                isFound = !row.isLateStart && !tables.expired.contains(row.sequence)
                 return !isFound
             }
             if isFound { return true }

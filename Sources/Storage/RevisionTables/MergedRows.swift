@@ -78,10 +78,10 @@ struct MergedRows {
     var isEmpty: Bool { heads.isEmpty }
     var key: RevisionKey { heads[0].key }
     var sequence: Sequence { heads[0].sequence }
-    var isForeign: Bool {
+    var row: RevisionRow {
         let stream = streams[heads[0].stream]
         let buffer = stream.buffer
-        return RowLayout.isForeign(buffer.span, at: stream.offset)
+        return RowLayout.row(buffer.span, at: stream.offset)
     }
 
     /// Appends the present row to `writer`.

@@ -29,7 +29,7 @@ struct RowPass {
     /// Handles about `byteBudget` bytes of rows; true when all are handled.
     mutating func step(
         byteBudget: Int, disk: some Disk,
-        _ visit: (RevisionKey, Sequence, _ isForeign: Bool) -> Void
+        _ visit: (RevisionRow) -> Void
     ) throws(IndexFailure) -> Bool {
         var rowsLeft: Int = max(1, byteBudget / RowLayout.byteCount)
         while !rows.isEmpty {
@@ -38,15 +38,15 @@ struct RowPass {
             while let row = tailRows.first,
                 RowLayout.precedes(row.key, row.sequence, rows.key, rows.sequence)
             {
-                visit(row.key, row.sequence, row.isForeign)
+                visit(row)
                 tailRows.removeFirst()
             }
             if rows.sequence < cut, !expired.contains(rows.sequence) {
-                visit(rows.key, rows.sequence, rows.isForeign)
+                visit(rows.row)
             }
             try rows.advance(disk: disk)
         }
-        while let row = tailRows.popFirst() { visit(row.key, row.sequence, row.isForeign) }
+        while let row = tailRows.popFirst() { visit(row) }
         return true
     }
 }

@@ -34,7 +34,7 @@ package struct SegmentRows {
             RevisionRow(
                 key: RevisionKey(bytes, record.uniqueID, seed: seed), sequence: sequence,
                 revision: record.revision, digest: Digest(bytes, at: record.digest.lowerBound),
-                isForeign: record.foreignOwner != nil))
+                isForeign: record.foreignOwner != nil, isLateStart: record.isLateStart))
     }
 
     /// Takes what a compaction left of a record. What an erasure or an expiry left has no row.
@@ -45,7 +45,7 @@ package struct SegmentRows {
             RevisionRow(
                 key: RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: seed),
                 sequence: sequence, revision: revision, digest: digest,
-                isForeign: authorship?.foreignOwner != nil))
+                isForeign: authorship?.foreignOwner != nil, isLateStart: stub.isLateStart))
     }
 
     /// Takes a row that is already known, in log order like the others.

@@ -3,7 +3,8 @@ package import SegmentLog
 
 /// Finds which events below a cut are superseded: a later revision of their unique_id is below the cut
 /// too, and its owner's side wrote that, or nobody of it wrote the event either. So the newest revision
-/// of the owner's side stays, whatever others wrote later.
+/// of the owner's side stays, whatever others wrote later. A late start is always superseded, and
+/// supersedes nothing.
 ///
 /// One pass over all tables in the order of keys, in steps; a pure function of the log up to the cut.
 /// Rows under the key of a content are a part of a unique_id's, and what follows from them is so.
@@ -28,21 +29,20 @@ package struct SupersededPass {
         byteBudget: Int, disk: some Disk
     ) throws(IndexFailure) -> SequenceBits? {
         var next: RowPass = rows
-        let isDone: Bool = try next.step(byteBudget: byteBudget, disk: disk) {
-            take($0, $1, isForeign: $2)
-        }
+        let isDone: Bool = try next.step(byteBudget: byteBudget, disk: disk) { take($0) }
         rows = next
         return isDone ? bits : nil
     }
 
-    private mutating func take(_ key: RevisionKey, _ sequence: Sequence, isForeign: Bool) {
-        if self.key != key { (self.key, newest, newestForeign) = (key, nil, nil) }
+    private mutating func take(_ row: RevisionRow) {
+        guard !row.isLateStart else { return bits.insert(row.sequence) }
+        if key != row.key { (key, newest, newestForeign) = (row.key, nil, nil) }
         if let newestForeign { bits.insert(newestForeign) }
-        if isForeign {
-            newestForeign = sequence
+        if row.isForeign {
+            newestForeign = row.sequence
         } else {
             if let newest { bits.insert(newest) }
-            (newest, newestForeign) = (sequence, nil)
+            (newest, newestForeign) = (row.sequence, nil)
         }
     }
 }

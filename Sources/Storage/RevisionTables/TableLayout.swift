@@ -4,13 +4,14 @@ package import Records
 // The bytes of an index table; docs/reference/segment-format.md has the tables.
 
 /// One row of a table: key (16), sequence (8), revision (4), content digest (32). The revision's top
-/// bit is set where somebody else than the event's owner wrote it.
+/// bit is set where somebody else than the event's owner wrote it, and the next one for a late start.
 enum RowLayout {
     static let byteCount = 60
     static let sequenceOffset = 16
     static let revisionOffset = 24
     static let digestOffset = 28
     private static let foreign: UInt32 = 1 << 31
+    private static let lateStart: UInt32 = 1 << 30
 
     /// What rows are ordered by.
     static func order(_ bytes: Span<UInt8>, at offset: Int) -> (RevisionKey, Sequence) {
@@ -30,20 +31,26 @@ enum RowLayout {
         output.append(littleEndian: row.key.high)
         output.append(littleEndian: row.key.low)
         output.append(littleEndian: row.sequence.value)
-        output.append(littleEndian: row.revision.value | (row.isForeign ? foreign : 0))
+        let marks = (row.isForeign ? foreign : 0) | (row.isLateStart ? lateStart : 0)
+        output.append(littleEndian: row.revision.value | marks)
         row.digest.append(to: &output)
     }
 
     static func row(_ bytes: Span<UInt8>, at offset: Int) -> RevisionRow {
         RevisionRow(
             key: key(bytes, at: offset), sequence: sequence(bytes, at: offset),
-            revision: Revision(bytes.littleEndian(at: offset + revisionOffset) & ~foreign),
+            revision: Revision(
+                bytes.littleEndian(at: offset + revisionOffset) & ~(foreign | lateStart)),
             digest: Digest(bytes, at: offset + digestOffset),
-            isForeign: isForeign(bytes, at: offset))
+            isForeign: isForeign(bytes, at: offset), isLateStart: isLateStart(bytes, at: offset))
     }
 
     static func isForeign(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
         bytes.littleEndian(UInt32.self, at: offset + revisionOffset) & foreign != 0
+    }
+
+    static func isLateStart(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
+        bytes.littleEndian(UInt32.self, at: offset + revisionOffset) & lateStart != 0
     }
 
     static func key(_ bytes: Span<UInt8>, at offset: Int) -> RevisionKey {

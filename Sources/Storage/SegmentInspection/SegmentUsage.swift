@@ -8,7 +8,7 @@ package import Records
 package struct SegmentUsage: Equatable, Sendable {
     /// Records that nothing replaced, administrative ones among them.
     package internal(set) var liveBytes = 0
-    /// Records of which a later revision stands before the segment's cut.
+    /// Late starts, and records of which a later revision stands before the segment's cut.
     package internal(set) var supersededBytes = 0
     /// The newest record of an event that an erasure hides, and the stubs that erasures left.
     package internal(set) var erasedBytes = 0
@@ -50,10 +50,16 @@ package struct UsageCount {
                 segments[current].records += 1
                 segments[current].liveBytes += event.byteCount
                 guard record.resource == .auditEvent else { continue }
+                guard !record.isLateStart else {
+                    segments[current].liveBytes -= event.byteCount
+                    segments[current].supersededBytes += event.byteCount
+                    continue
+                }
                 let key = RevisionKey(bytes, record.uniqueID, seed: seed)
                 replace(key, with: event.byteCount, event.sequence)
-            case .stub(.compacted(_, _, _, _, let uniqueID, _)):
+            case .stub(.compacted(_, _, _, _, let uniqueID, let authorship)):
                 segments[current].stubs += 1
+                guard authorship?.isLateStart != true else { continue }
                 let key = RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: seed)
                 replace(key, with: 0, event.sequence)
             case .stub(.erased):

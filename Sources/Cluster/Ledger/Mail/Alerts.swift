@@ -44,6 +44,7 @@ struct Alerts: Equatable, Sendable {
         for rule in rules.alerts where rule.matches(record, in: bytes, by: version) {
             let event = AlertedEvent(record, in: bytes, sequence: sequence, rule: rule)
             if let delay = rule.delay {
+                if record.isLateStart { continue }
                 if let marks, hasStopped(record, in: bytes, marks) { continue }
                 let watch = AlertWatch(
                     endsAt: time.advanced(byMicroseconds: delay), event: event,

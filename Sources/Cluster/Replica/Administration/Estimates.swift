@@ -38,7 +38,7 @@ extension Administration {
         }
         guard estimate == nil else { return nil }
         let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(turn))
-        guard let rules = CompactionRules(step, log.ledger.retention) else {
+        guard let rules = CompactionRules(step, log.ledger) else {
             preconditionFailure("no rules for the policy \(order.policy)")
         }
         // The run counts segments as they were sealed, and an expiry has merged some since.

@@ -152,7 +152,8 @@ struct Compacting {
 
 extension CompactionRules {
     /// The rules of a step, or of its preview; nil for a policy that this version does not know.
-    init?(_ step: OpenCompaction, _ retention: Retention) {
+    init?(_ step: OpenCompaction, _ ledger: Ledger) {
+        let retention = ledger.retention
         let earlier: ArraySlice<Erased> = retention.erasures.rows(before: step.erasureBound)
         if step.compaction.dropsDamaged {
             self.init(
@@ -173,6 +174,7 @@ extension CompactionRules {
             knownUsers: step.users.map { Set($0) }, keepsWriters: step.keepsWriters,
             settled: step.settled)
         cases = step.cases
+        keepsStops = ledger.rules.version >= .v6 && ledger.rules.since <= step.index
         spared = Set(pending.flatMap(\.sequences))
         quotesErasedBefore = removed.last { RecordErasure.isMark($0.mark) }?.index ?? .zero
     }
@@ -284,7 +286,7 @@ extension Archive {
     private mutating func makeOutputs(_ log: ReplicatedLog, _ turn: inout Turn) {
         let part = compacting.parts[0]
         guard let inputs = inputs(of: part, log),
-            let rules = CompactionRules(part.open, log.ledger.retention)
+            let rules = CompactionRules(part.open, log.ledger)
         else {
             compacting.parts[0].phase = .failed
             turn.notices.append(.compactionFailed(part.open.index, "an input is not there"))

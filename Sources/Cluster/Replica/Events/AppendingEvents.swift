@@ -28,7 +28,7 @@ extension ReplicatedLog {
                 // it is there, and nothing else.
                 switch try claim(item.record, bytes, on: newest, &turn) {
                 case .revise(let whose, let foreign): (owner, foreignOwner) = (whose, foreign)
-                case .repeats(let first): return duplicate(of: first, &turn)
+                case .repeats(let first): return duplicate(of: first, current: nil, &turn)
                 case .nothing: return mayWrite ? .foreign : .tokenRefused
                 case nil: return turn.failure == nil ? .unread : nil
                 }
@@ -38,14 +38,21 @@ extension ReplicatedLog {
             {
             // Whatever the token: what is recorded is recorded, and a gateway may be asking again for
             // an event whose token was revoked since.
-            case .duplicate(let first): return duplicate(of: first, &turn)
+            case .duplicate(let first):
+                let current = try current(upTo: newest)?.revision ?? .zero
+                let isTold = ledger.rules.version >= .v6 && current != first.revision
+                return duplicate(of: first, current: isTold ? current : nil, &turn)
             case .conflict(let current): return mayWrite ? .conflict(current) : .tokenRefused
             case .append(let revision):
                 guard mayWrite else { return .tokenRefused }
-                return .appended(
-                    take(
-                        item.record, bytes, revision: revision, owner: owner,
-                        foreignOwner: foreignOwner))
+                let current = try current(upTo: newest)
+                guard let isLate = isLateStart(item, after: current, &turn) else {
+                    return turn.failure == nil ? .unread : nil
+                }
+                let added = take(
+                    item.record, bytes, revision: revision, owner: owner,
+                    foreignOwner: foreignOwner, isLateStart: isLate)
+                return .appended(added, current: isLate ? current?.revision : nil)
             }
         } catch {
             turn.failure = .index(error.reason)
@@ -53,14 +60,74 @@ extension ReplicatedLog {
         }
     }
 
+    /// The event's current revision. Passing its late starts counts against the turn's look-ups.
+    private mutating func current(
+        upTo newest: IndexedRevision?
+    ) throws(IndexDamage) -> IndexedRevision? {
+        guard let newest, newest.row.isLateStart else { return newest }
+        lookupCount += 1 + Int(newest.revision.value / 64)
+        return try ledger.index.current(upTo: newest)
+    }
+
+    /// Whether `item` is the start of the run that `current` has stopped; nil if that cannot be read now.
+    private mutating func isLateStart(
+        _ item: Submit.Item, after current: IndexedRevision?, _ turn: inout Turn
+    ) -> Bool? {
+        guard item.record.stopTime == nil, item.expected == nil, let current, current.mayBeStop,
+            ledger.rules.version >= .v6
+        else { return false }
+        let start = item.record.startedAt
+        do throws(EntryDefect) {
+            if let place = current.place, place.entry > catalogue.lastIndex {
+                return try Self.isStop(at: place.offset, in: batch.bytes, ofRunAt: start)
+            }
+            guard let entry = entry(ofStop: current.sequence, &turn) else { return nil }
+            // A compaction moves the records of archived entries.
+            if let place = current.place, catalogue.place(of: place.entry) != nil {
+                return try Self.isStop(at: place.offset, in: entry.bytes, ofRunAt: start)
+            }
+            lookupCount += 1 + entry.header.recordCount / 256
+            let offset = try offset(of: current.sequence, in: entry)
+            return try Self.isStop(at: offset, in: entry.bytes, ofRunAt: start)
+        } catch {
+            turn.failure = .ledger("event \(current.sequence): \(error)")
+            return nil
+        }
+    }
+
+    private mutating func entry(ofStop sequence: Sequence, _ turn: inout Turn) -> Entry? {
+        if let lastRead,
+            (lastRead.header.firstSequence..<lastRead.header.nextSequence).contains(sequence)
+        {
+            return lastRead
+        }
+        (lastRead, lastReadForStop) = (lastReadForStop, lastRead)
+        defer { (lastRead, lastReadForStop) = (lastReadForStop, lastRead) }
+        return entry(holding: sequence, &turn)
+    }
+
+    /// False for a stub, which has no times.
+    private static func isStop(
+        at offset: Int, in bytes: [UInt8], ofRunAt start: Timestamp
+    ) throws(EntryDefect) -> Bool {
+        let head = try StoredHead(decoding: bytes.span, at: offset, end: bytes.count)
+        guard head.resource == .auditEvent else { return false }
+        let record = try RecordView(decoding: bytes.span, at: offset, end: bytes.count)
+        return record.stopTime != nil && record.startedAt == start
+    }
+
     /// Where events expire, the receipt of an archived one is read at once: its record may be gone when
     /// the answer is due. A leader that lacks a finished compaction does not know whether an old event
     /// is still recorded, and has the post repeated.
-    private mutating func duplicate(of first: IndexedRevision, _ turn: inout Turn)
+    private mutating func duplicate(
+        of first: IndexedRevision, current: Revision?, _ turn: inout Turn
+    )
         -> PendingSubmit.Decision?
     {
-        guard let bound = ledger.expiryBound, first.place == nil else { return .duplicate(first) }
-        guard let found = receipt(.duplicate, of: first, &turn) else {
+        guard let bound = ledger.expiryBound, first.place == nil else {
+            return .duplicate(first, current: current)
+        }
+        guard let found = receipt(.duplicate, of: first, current: current, &turn) else {
             return turn.failure == nil ? .unread : nil
         }
         let mayBeGone: Bool = !hasCompacted && found.recordedAt < bound
@@ -71,7 +138,7 @@ extension ReplicatedLog {
     /// the overlay.
     private mutating func take(
         _ record: RecordView, _ bytes: Span<UInt8>, revision: Revision, owner: NumberedWriter,
-        foreignOwner: UInt16?
+        foreignOwner: UInt16?, isLateStart: Bool
     ) -> IndexedRevision {
         if batch.isEmpty {
             batch.bytes.append(
@@ -81,12 +148,14 @@ extension ReplicatedLog {
         let sequence = catalogue.nextSequence.advanced(by: batch.count)
         batch.bytes.append(bytes.extracting(record.range))
         RecordEncoder.decide(
-            revision: revision, foreignOwner: foreignOwner, salts: salts, at: offset,
+            revision: revision, foreignOwner: foreignOwner, isLateStart: isLateStart, salts: salts,
+            at: offset,
             in: &batch.bytes)
         batch.count += 1
         return ledger.propose(
             record, in: bytes, recordOffset: offset, entry: catalogue.lastIndex.next,
-            sequence: sequence, revision: revision, owner: owner, isForeign: foreignOwner != nil)
+            sequence: sequence, revision: revision, owner: owner, isForeign: foreignOwner != nil,
+            isLateStart: isLateStart)
     }
 
     /// Whether the unique_id in `range` is erased, or about to be.
@@ -116,14 +185,17 @@ extension ReplicatedLog {
         case .foreign: return Receipt(verdict: .foreign, revision: .zero)
         case .unread: return Receipt(verdict: .unjudged, revision: .zero)
         case .conflict(let current): return Receipt(verdict: .conflict, revision: current)
-        case .duplicate(let first): return receipt(.duplicate, of: first, &turn)
+        case .duplicate(let first, let current):
+            return receipt(.duplicate, of: first, current: current, &turn)
         case .repeated(let found): return found
-        case .appended(let added): return receipt(.appended, of: added, &turn)
+        case .appended(let added, let current):
+            return receipt(.appended, of: added, current: current, &turn)
         }
     }
 
     private mutating func receipt(
-        _ verdict: Receipt.Verdict, of revision: IndexedRevision, _ turn: inout Turn
+        _ verdict: Receipt.Verdict, of revision: IndexedRevision, current: Revision?,
+        _ turn: inout Turn
     ) -> Receipt? {
         let entry =
             if let place = revision.place {
@@ -135,9 +207,11 @@ extension ReplicatedLog {
         // Behind a compaction the record has moved.
         let isHeld = catalogue.place(of: entry.header.index) != nil
         do {
-            return try receipt(
+            var found = try receipt(
                 verdict, revision.revision, of: revision.sequence, in: entry,
                 at: isHeld ? revision.place?.offset : nil)
+            if found.isInLog { found.currentRevision = current }
+            return found
         } catch {
             turn.failure = .ledger(
                 "event \(revision.sequence) in entry \(entry.header.index): \(error)")

@@ -32,8 +32,9 @@ struct OpenSubmit {
 /// A submit that waits until all it rests on is committed and applied.
 struct PendingSubmit {
     enum Decision {
-        case appended(IndexedRevision)
-        case duplicate(IndexedRevision)
+        /// `current` is `Receipt.currentRevision`, here and in the next case.
+        case appended(IndexedRevision, current: Revision?)
+        case duplicate(IndexedRevision, current: Revision?)
         /// A duplicate whose record may expire before it is answered.
         case repeated(Receipt)
         case conflict(Revision)

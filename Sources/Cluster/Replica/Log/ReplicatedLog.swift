@@ -42,6 +42,9 @@ struct ReplicatedLog {
     var placement: Placement = .init()
 
     var cache = EntryCache()
+    /// Takes the place of `lastRead` while a start is compared with a stop. Otherwise the entries of a
+    /// bulk's owners and stops would displace each other for every event.
+    var lastReadForStop: Entry?
     /// The entry that was read back last: answers about one often come in a row.
     var lastRead: Entry?
     /// The record of it, or of another entry, that was looked for last.
@@ -184,7 +187,7 @@ struct ReplicatedLog {
     mutating func adopt(_ manifest: Manifest) {
         catalogue.adopt(manifest, holding: settings.log.heldSegments)
         consensus.releaseLog(through: catalogue.replicationBase)
-        lastRead = nil
+        (lastRead, lastReadForStop) = (nil, nil)
         lastRecord = nil
     }
 

@@ -104,7 +104,7 @@ extension ReplicatedLog {
         owed.append(.nothing)
         cache.truncate(from: index)
         changes.forget(from: index)
-        lastRead = nil
+        (lastRead, lastReadForStop) = (nil, nil)
         turn.notices.append(.truncated(from: index))
     }
 

@@ -1,4 +1,5 @@
 import Bytes
+import Ledger
 import PeerWire
 import Records
 
@@ -36,6 +37,7 @@ extension ReplicatedLog {
                 }
                 receipt.salt = Identifier(salt.span, at: 0)
                 receipt.leafHash = leaf.hash(entry: leafEntry)
+                receipt.isCompacted = ledger.rules.version >= .v6
                 return receipt
             }
         }

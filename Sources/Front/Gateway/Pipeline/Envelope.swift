@@ -64,6 +64,14 @@ package enum Envelope {
         RFC3339.append(receipt.recordedAt, to: &output)
         JSONWriter.appendRaw("\",\"duplicate\":", to: &output)
         JSONWriter.append(receipt.verdict == .duplicate, to: &output)
+        if let current = receipt.currentRevision {
+            JSONWriter.appendRaw(",\"current\":false", to: &output)
+            if current > .zero {
+                JSONWriter.appendRaw(",\"current_revision\":", to: &output)
+                JSONWriter.append(UInt64(current.value), to: &output)
+            }
+        }
+        if receipt.isCompacted { JSONWriter.appendRaw(",\"compacted\":true", to: &output) }
         JSONWriter.appendRaw(",\"leaf_hash\":\"", to: &output)
         receipt.leafHash.appendHex(to: &output)
         JSONWriter.appendRaw("\",\"salt\":\"", to: &output)

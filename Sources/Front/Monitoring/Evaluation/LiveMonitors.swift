@@ -111,6 +111,10 @@ struct LiveMonitors: Sendable {
         _ environment: MonitorEnvironment, _ book: MonitorBook, _ journal: inout IncidentJournal,
         work: inout Int
     ) -> Bool {
+        guard !item.record.isLateStart else {
+            work -= 1
+            return true
+        }
         var current: Event = event ?? begin(item, in: bytes)
         if event == nil { work -= 4 + item.record.range.count / 16 }
         event = nil

@@ -39,7 +39,7 @@ package enum RowFlag: Int, CaseIterable, Sendable {
     case finished
     /// Its outcome; with neither it is `ok`.
     case failed, running
-    /// A later row of the block is a revision of the same unique_id.
+    /// A later row of the block is a revision of the same unique_id, or it is a late start.
     case superseded
     /// Its notes have a backslash.
     case escaped

@@ -77,9 +77,8 @@ package struct ColumnBlock {
         return RowSet(words: words)
     }
 
-    /// The rows that have a later revision in this block, before `end`.
+    /// Late starts, and the rows that have a later revision in this block, before `end`.
     package func superseded(before end: Sequence) throws(ByteDefect) -> RowSet {
-        guard end > sequences.lowerBound else { return rowSet(of: end..<end) }
         var superseded: RowSet = try rows(with: .superseded)
         guard end < sequences.upperBound else { return superseded }
         let later: Range<Int> = rows(of: end..<sequences.upperBound)

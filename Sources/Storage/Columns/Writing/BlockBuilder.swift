@@ -74,12 +74,15 @@ struct BlockBuilder {
         if sequences.contains(previous) {
             linkRows.append(Int32(row))
             linkDistances.append(sequence.value - previous.value)
-            set(.superseded, Int(previous.value - base))
+            supersede(previous)
         } else {
             farLinks.append(littleEndian: UInt32(row))
             farLinks.append(littleEndian: previous.value)
         }
     }
+
+    /// Marks a row that has been begun as not current.
+    mutating func supersede(_ sequence: Sequence) { set(.superseded, Int(sequence.value - base)) }
 
     /// Fills the row that was begun last.
     mutating func append(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) {

@@ -5,6 +5,7 @@ import RevisionTables
 import SegmentLog
 
 // Invariant: whatever has a row in the revision index links to the previous row of its unique_id.
+// Late starts stand outside that chain.
 
 /// Turns the entries of one segment into blocks.
 struct SegmentEncoder {
@@ -17,7 +18,7 @@ struct SegmentEncoder {
     private let zstd: Zstandard
     /// Everything before it is encoded.
     private(set) var nextSequence: Sequence
-    /// The newest revision of each unique_id from `mappedFrom` on.
+    /// The current revision of each unique_id from `mappedFrom` on.
     private(set) var newest: [RevisionKey: Sequence] = [:]
     private var mappedFrom: Sequence
     private var open: BlockBuilder?
@@ -37,7 +38,7 @@ struct SegmentEncoder {
 
     /// Takes the entry at `start` of `bytes`. After a failure it can be passed again.
     ///
-    /// `findPrevious` returns the newest revision of a key before a sequence.
+    /// `findPrevious` returns the current revision of a key before a sequence.
     mutating func append(
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int, _ tables: IndexTables,
         mayRevisionsRestart: Bool,
@@ -56,13 +57,14 @@ struct SegmentEncoder {
             if open?.hasRoom(for: sequence, rowLimit: rowLimit) == false {
                 finishBlock(before: sequence, tables)
             }
-            var previous: Sequence? = newest[key]
-            if previous == nil, mayRevisionsRestart || !Self.isFirstRevision(stored) {
+            let isLateStart = stored.isLateStart
+            var previous: Sequence? = isLateStart ? nil : newest[key]
+            if previous == nil, !isLateStart, mayRevisionsRestart || !Self.isFirstRevision(stored) {
                 do { previous = try findPrevious(key, mappedFrom) } catch { throw .index(error) }
             }
-            newest[key] = sequence
             if open == nil { open = BlockBuilder(first: sequence, seed: tables.seed) }
             open?.link(sequence, to: previous)
+            if isLateStart { open?.supersede(sequence) } else { newest[key] = sequence }
             if case .record(let record) = stored {
                 open?.append(record, in: bytes, recordedAt: records.recordedAt)
             }
@@ -101,15 +103,15 @@ struct SegmentEncoder {
 }
 
 extension IndexTables {
-    /// The newest revision of `key` before `end`.
+    /// The current revision of `key` before `end`.
     func previous(
         of key: RevisionKey, before end: Sequence, disk: some Disk
     ) throws(IndexFailure) -> Sequence? {
         var blocks = BlockReader(disk)
         var found: Sequence?
         try visit(key, in: .zero..<end, .newestFirst, &blocks) { row in
-            found = row.sequence
-            return false
+            if !row.isLateStart { found = row.sequence }
+            return found == nil
         }
         return found
     }

@@ -14,7 +14,7 @@ enum EventJSON {
             .optional("start_time_utc", .time), .optional("stop_time_utc", .time),
             .optional("duration_seconds", .number), .optional("outcome", outcome),
             .optional("outcome_note", .integer()), .optional("outcome_rule", outcomeRule),
-            .optional("alerts_suppressed", .constant(true)),
+            .optional("alerts_suppressed", .constant(true)), .optional("current", .constant(false)),
             .optional("erased", .constant(true)), .optional("compacted", .constant(true)),
             .required("sequence", .integer()), .optional("revision", .integer()),
             .required("recorded_at", .time), .required("leaf_hash", .hexadecimal(64)),
@@ -39,6 +39,7 @@ enum EventJSON {
         .optional("duration_seconds", .number), .optional("outcome", outcome),
         .optional("outcome_note", .integer()), .optional("outcome_rule", outcomeRule),
         .required("sequence", .integer()), .required("revision", .integer()),
+        .optional("current", .constant(false)),
     ])
 
     /// An administrative event.
@@ -57,6 +58,7 @@ enum EventJSON {
             .optional("revision", .integer()), .optional("recorded_at", .time),
             .required("duplicate", .flag), .optional("erased", .constant(true)),
             .optional("leaf_hash", .hexadecimal(64)), .optional("salt", .hexadecimal(32)),
-            .optional("proof", .text()),
+            .optional("proof", .text()), .optional("current", .constant(false)),
+            .optional("current_revision", .integer()), .optional("compacted", .constant(true)),
         ]))
 }
