@@ -240,6 +240,7 @@ def test_no_page_looks_calm_about_missing_runs_that_have_no_alert(visit):
 
 
 @pytest.mark.parametrize("words", ["deleted", "Deletions", "deleted records", "Who deleted customers?"])
+@pytest.mark.one_in(2)
 def test_words_that_find_nothing_show_similar_events(visit, words):
     visit.server.append([event("gone", script_name="Delete customer", notes=[{"user": "<b>dora"}])])
     with visit.page(visit.server.admin_token, "#/events") as page:

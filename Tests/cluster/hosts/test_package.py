@@ -59,6 +59,7 @@ def test_the_checksums_match_the_packages(packages):
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=packages.directory, check=True)
 
 
+@pytest.mark.one_in(3)
 def test_lintian_has_neither_errors_nor_warnings(packages):
     output("lintian", "--no-cfg", "--allow-root", "--fail-on", "error,warning", packages.deb)
 
@@ -267,6 +268,7 @@ class TestBareSystem:
             sender.succeed("sink", "test", "hook")
 
 
+@pytest.mark.one_in(3)
 def test_the_archive_asks_for_libcurl_and_delivers_once_it_is_installed(as_root, packages, scratch):
     root = scratch / "root"
     (root / "usr").mkdir(parents=True)

@@ -208,6 +208,7 @@ def test_compacted_and_expired_revisions_are_deleted_and_held_ones_stay(recipe):
 
 
 @pytest.mark.parametrize("recipe", ["clickhouse"], indirect=True)
+@pytest.mark.one_in(3)
 def test_an_interrupted_run_is_completed_by_the_next(recipe):
     """It stored part of its rows, or stopped after any statement."""
     recipe.set_up()

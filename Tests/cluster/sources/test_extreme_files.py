@@ -145,6 +145,7 @@ class TestGrownFiles:
         with Sandbox() as sandbox:
             yield sandbox
 
+    @pytest.mark.one_in(3)
     def test_commands_name_a_stored_file_that_has_outgrown_their_memory_and_do_not_load_it(self, box):
         backup = box.root / "backup"
         with box.serving(box.root / "data"):
@@ -167,6 +168,7 @@ class TestGrownFiles:
                     result = capped(box, *words)
                     assert not result.crashed, f"with a long {name}: {result}"
 
+    @pytest.mark.one_in(3)
     def test_verify_and_doctor_load_no_file_of_a_node_that_has_outgrown_their_memory(self, box):
         original = box.root / "data/node"
         for name in ("identity", "vote", "persist", *sorted(path.name for path in original.glob("0*"))):

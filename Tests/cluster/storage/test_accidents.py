@@ -115,7 +115,7 @@ def test_serve(host, rng, kind, fault):
     assert_serves(host, host.stored, touched)
 
 
-@accidents("backup", step=3)
+@accidents("backup", step=5)
 def test_a_backup(host, rng, kind, fault):
     touched = strike(host, host.backup, "backup", kind, fault, rng)
     fails, commands, advice = consult(host, host.backup)

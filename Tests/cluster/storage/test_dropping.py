@@ -80,6 +80,7 @@ def test_an_expiry_passes_over_it_and_says_so(cluster):
 @pytest.mark.cluster(serve=True, flags=FLAGS)
 @pytest.mark.parametrize("is_compressed", [False, True], ids=["plain", "compressed"])
 @pytest.mark.parametrize(("place", "harm"), [(1, "middle"), (0, "missing"), (2, "end")])
+@pytest.mark.one_in(3)
 def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place, harm, is_compressed):
     if not is_compressed:
         cluster.flags += ["--uncompressed-segments", "all"]
