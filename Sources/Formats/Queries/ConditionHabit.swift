@@ -11,11 +11,14 @@ struct ConditionHabit {
     private(set) var openedGroup: QueryField?
     private var start: Int
     private var isResultEmpty: Bool
+    /// Only a field with its colon takes a month or a year: `time:2025` may be pasted text.
+    private var readsPeriods: Bool = false
 
     /// nil if no condition is next. Within `group`, it is a value.
     init?(_ scanner: QueryScanner, in group: QueryField?, isResultEmpty: Bool) {
         (self.scanner, start, self.isResultEmpty) = (scanner, scanner.offset, isResultEmpty)
         if let group {
+            readsPeriods = true
             guard translate(nil, group, Relation(.colon)) else { return nil }
             return
         }
@@ -67,6 +70,7 @@ struct ConditionHabit {
             return true
         }
         var value = ValueHabit(scanner, field, isInGroup: name == nil, isResultEmpty: isResultEmpty)
+        value.readsPeriods = readsPeriods
         guard let written = value.read(relation) else { return false }
         (scanner, doubt) = (value.scanner, doubt ?? value.doubt)
         let isNegated = relation.isNegated != value.isNegated
@@ -81,6 +85,7 @@ struct ConditionHabit {
     private mutating func translateField(_ name: String, _ field: QueryField, _ relation: Relation)
         -> Bool
     {
+        readsPeriods = relation.kind == .colon
         if relation.isSentence {
             doubt = "a value must follow the colon without a space"
         } else if relation.isVerb {

@@ -30,6 +30,17 @@ enum QueryField: Equatable, Sendable {
     /// The short name; `notes` for a member.
     var name: String { Self.named.first { $0.field == self }?.name ?? "notes" }
 
+    /// Advice for a name that rows have and queries lack; nil for any other.
+    static func advice(onMissing name: String) -> String? {
+        switch name {
+        case "written_by", "written_by_name":
+            "a query cannot select by the token or user that wrote an event"
+        case "revision":
+            "a query cannot select by revision: an event's history lists its revisions"
+        default: nil
+        }
+    }
+
     /// The field that `name` is a misspelling of.
     static func nearest(to name: String) -> String? {
         Spelling.nearest(to: name, among: named.map(\.name))

@@ -148,7 +148,8 @@ struct QueryParser {
         if value.first == "(" { rest.offset = valueStart }
         throw QueryError(
             at: start,
-            "unknown field \"\(name)\" (to search for it as text, put it in double quotes)",
+            "unknown field \"\(name)\" (to search for it as text, put it in double quotes)"
+                + (QueryField.advice(onMissing: name).map { "; \($0)" } ?? ""),
             suggestion: (nearest ?? "notes.\(name)") + rest.text(from: nameEnd))
     }
 

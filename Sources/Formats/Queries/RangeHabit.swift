@@ -19,6 +19,8 @@ struct RangeHabit {
     private(set) var scanner: QueryScanner
     private(set) var doubt: String?
     private let field: QueryField
+    /// Whether a month or a year stands for all its days.
+    var readsPeriods: Bool = false
 
     init(_ scanner: QueryScanner, _ field: QueryField) {
         (self.scanner, self.field) = (scanner, field)
@@ -91,6 +93,10 @@ struct RangeHabit {
     /// nil if a member is compared with something other than a number.
     private mutating func bound(_ symbol: String, _ text: String) -> String? {
         guard !isMember else { return Double(text)?.isFinite == true ? symbol + text : nil }
+        if isTime, readsPeriods, let period = CalendarPeriod(text) {
+            guard !symbol.isEmpty else { return "(>=\(period.firstDay) <=\(period.lastDay))" }
+            return symbol + ([">=", "<"].contains(symbol) ? period.firstDay : period.lastDay)
+        }
         return symbol + Self.spell(isTime ? time(text) : length(text) ?? text)
     }
 

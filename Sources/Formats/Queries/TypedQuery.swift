@@ -69,6 +69,11 @@ package struct TypedQuery: Equatable, Sendable {
     /// An empty result also makes terms suspect that are often meant as they are written.
     package func hint(isResultEmpty: Bool) -> Hint? {
         guard hint == nil, isResultEmpty, let scanner = try? QueryScanner(text) else { return hint }
+        for case .member(let member) in query.expression.terms where member.path.count == 1 {
+            let name = String(decoding: member.path[0], as: UTF8.self)
+            guard let advice = QueryField.advice(onMissing: name) else { continue }
+            return Hint(message: "\(name) was looked for in the notes; \(advice)", query: nil)
+        }
         let habits = QueryHabits(scanner, isResultEmpty: true)
         return habits.firstDoubt.map {
             Hint(

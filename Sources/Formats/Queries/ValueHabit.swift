@@ -19,6 +19,8 @@ struct ValueHabit {
     private(set) var doubt: String?
     /// Whether the term has to be negated.
     private(set) var isNegated: Bool = false
+    /// Whether a month or a year stands for all its days.
+    var readsPeriods: Bool = false
     private let field: QueryField
     private let mayHaveEscape: Bool
     private let isInGroup: Bool
@@ -57,6 +59,7 @@ struct ValueHabit {
         }
         if isOrdered || isMember {
             var range = RangeHabit(scanner, field)
+            range.readsPeriods = readsPeriods
             if let text = range.read(relation.kind) {
                 (scanner, doubt) = (range.scanner, range.doubt)
                 return text

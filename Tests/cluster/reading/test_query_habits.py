@@ -45,6 +45,7 @@ def search(server, query):
         ("locked or 301", "coded locked pasted"),
         ("*", "bare coded locked pasted"),
         ("-notes:*", "bare"),
+        ("started:2026-01", "locked"),
         ("started:>=2026-06-05 08:30", "bare pasted"),
     ],
 )
@@ -68,7 +69,18 @@ def test_an_empty_result_gets_a_hint_and_another_one_none(server):
     assert "try script:*Import*" in server.run("search", "--query", "script:Import").stderr
     assert server.run("search", "--query", "host:fm1").stderr == ""
     assert "--query outcome:failed" in server.run("search", "outcome:failed").stderr.replace("'", "")
-    assert server.run("search", "absent").stderr == ""
+    assert "--query" not in server.run("search", "absent").stderr
+    assert "--query outcome:failed" in server.run("search", "failed").stderr.replace("'", "")
+    assert "cannot select by revision" in search(server, "revision:2")["hint"]["message"]
+    assert "cannot select by the token" in server.run("search", "-q", "written_by:ann", code=1).stderr
+    # Months and years stand for all their days, but only after a field of Daybook's.
+    for typed, meant in (
+        ("started:2024-02", "started:(>=2024-02-01 <=2024-02-29)"),
+        ("recorded:>2025", "recorded:>2025-12-31"),
+        ("started:2025..2026-04", "started:(>=2025-01-01 <=2026-04-30)"),
+        ("time:2025", '(notes.time:2025 OR "time:2025")'),
+    ):
+        assert search(server, typed)["read_as"] == meant
 
 
 def test_an_erasure_first_shows_what_it_understood(server):
