@@ -12,6 +12,8 @@ struct HTTPRequest: Sendable {
     var headers: [(name: String, value: String)] = []
     /// Whether it selects events by `q` or `outcome`, which older gateways ignore.
     var hasQuery: Bool = false
+    /// Flags that older gateways ignore. Newer ones confirm `--NAME` with a header `Daybook-NAME`.
+    var confirmedFlags: [String] = []
 
     /// Each page of a result repeats them.
     private static let printedHints: Mutex<Set<String>> = Mutex([])
@@ -23,6 +25,11 @@ struct HTTPRequest: Sendable {
             let text = PercentEncoding.decode(Array(hint.utf8))
         {
             Warnings.print("hint: " + String(decoding: text, as: UTF8.self))
+        }
+        if let flag = confirmedFlags.first(where: { head.value("daybook-\($0)") == nil }) {
+            throw CommandFailure(
+                .refused,
+                "the gateway runs an older release, which does not support --\(flag): upgrade it")
         }
         guard hasQuery, head.value("daybook-query-time") == nil else { return }
         throw CommandFailure(

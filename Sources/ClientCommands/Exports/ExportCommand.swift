@@ -23,6 +23,7 @@ package enum ExportCommand {
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
+                .asOf,
                 .value("columns", "NAME", "outcome: add a CSV column with ok, failed or running"),
                 .value(
                     "format", "FORM",
@@ -79,6 +80,10 @@ package enum ExportCommand {
         let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
         if isTar || query.isComplete {
             guard let path else { throw UsageError("tar exports require --out") }
+            guard query.asOf == nil else {
+                throw UsageError(
+                    "a tar proves a period: use --recorded-until or --until, not --as-of")
+            }
             query.format = "tar"
             var download = ProofDownload(
                 client: try HTTPClient(arguments), request: query.request, path: path,
@@ -113,6 +118,7 @@ package enum ExportCommand {
             client: try HTTPClient(arguments), query: query, output: files,
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
         try run.carryOut()
+        HistoryHints(arguments).printMomentHints(isResultEmpty: !run.hasRows)
         return .done
     }
 

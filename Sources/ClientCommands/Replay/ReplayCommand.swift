@@ -96,6 +96,7 @@ struct ReplayQuery: Sendable {
     /// Of an export.
     var format = "ndjson"
     var revisions: String?
+    var asOf: String?
     var isComplete: Bool = false
     var omitsNames: Bool = false
     var includesRemoved: Bool = false
@@ -128,6 +129,7 @@ struct ReplayQuery: Sendable {
         queryTime = arguments.time("query-time")
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
+        asOf = try arguments.asOf()
         includesRemoved = arguments.isSet("include-removed")
         let resources = ["audit_events_fmp", "administration", "all"]
         if let resource, !resources.contains(resource) {
@@ -158,13 +160,16 @@ struct ReplayQuery: Sendable {
 
     var request: HTTPRequest {
         let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
-        return HTTPRequest(target: target, hasQuery: !text.isEmpty || hasOutcome)
+        return HTTPRequest(
+            target: target, hasQuery: !text.isEmpty || hasOutcome,
+            confirmedFlags: asOf == nil ? [] : ["as-of"])
     }
 
     private var target: String {
         var parts = [isExport ? "format=\(format)" : "keep_alive=true"]
         if isComplete { parts.append("complete=true") }
         if omitsNames { parts.append("omit_names=true") }
+        if let asOf { parts.append("as_of=\(PercentEncoding.encode(asOf))") }
         if let revisions { parts.append("revisions=\(revisions)") }
         if includesRemoved { parts.append("include_removed=true") }
         if let countFrom { parts.append("count_from=\(countFrom)") }
@@ -200,6 +205,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     private var patience: Patience
     /// Whether the line came that ends an export.
     private var isWhole = false
+    private(set) var hasRows: Bool = false
     private var hasWarned: Bool = false
     private var warnings = Warnings()
     private var damage: DamageWatch = .init()
@@ -321,6 +327,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         } catch {
             throw CommandFailure(.local, "\(error)\(place)")
         }
+        if !isWhole || start > 0 { hasRows = true }
         if next != query.from {
             if query.isExport { query.countFrom = query.countFrom ?? query.from ?? 0 }
             query.from = next

@@ -19,6 +19,7 @@ package enum ReportCommand {
                   recorded                                        all that reached Daybook, over time
                 """,
             flags: Flag.selection + [
+                .asOf,
                 .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
                 .value(
                     "time-zone", "ZONE",
@@ -72,6 +73,7 @@ package enum ReportCommand {
         let answer: JSONAnswer = try client.report(try request(kind, arguments))
         guard !arguments.isSet("json") else {
             try printJSON(answer, arguments)
+            HistoryHints(arguments).print(isResultEmpty: false)
             return .done
         }
         let data = try DirectoryCall.data(answer)
@@ -81,6 +83,7 @@ package enum ReportCommand {
             StandardStream.error.write(
                 "the gateway runs an older release, which does not list empty buckets\n")
         }
+        HistoryHints(arguments).print(isResultEmpty: answer.text("count", data) == "0")
         if answer.text("count", data) == "0" { arguments.warnOfUnknownApplications() }
         ExpiryWarning(answer, data)?.print()
         if answer.member("too_many_values", data) != nil {
@@ -157,11 +160,14 @@ package enum ReportCommand {
             object.member("filters_in_time_zone", true, to: &body)
         }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
+        let asOf = try arguments.asOf()
+        if let asOf { object.member("as_of", asOf, to: &body) }
         object.member("filters", try arguments.filters(), to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
-            contentType: "application/json", body: body, hasQuery: !query.isEmpty)
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty,
+            confirmedFlags: asOf == nil ? [] : ["as-of"])
     }
 
     private static func values(
@@ -223,6 +229,9 @@ package enum ReportCommand {
     private static func volume(_ arguments: Arguments) throws -> ExitCode {
         guard arguments.value("query") == nil else {
             throw UsageError("`report recorded` does not support --query")
+        }
+        guard arguments.value("as-of") == nil else {
+            throw UsageError("`report recorded` takes no --as-of: use --filter recorded_until:TIME")
         }
         try arguments.refuseStartTimes(
             in: "`report recorded`", use: "--filter recorded_since:TIME or recorded_until:TIME")

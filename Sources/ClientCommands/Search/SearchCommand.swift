@@ -18,6 +18,11 @@ package enum SearchCommand {
                 `daybook history UNIQUE_ID` shows how an event was changed.
                 """,
             flags: Flag.selection + [
+                .asOf,
+                .value(
+                    "revisions", "WHICH",
+                    "newest (default), or any: list each version that matches, also earlier ones"
+                ).withoutVariable,
                 .value("limit", "N", "show at most N events, 0 for all (default: 50)"),
                 .toggle("count", "print only the number of matches"), .json,
                 .value(
@@ -35,6 +40,7 @@ package enum SearchCommand {
             examples: [
                 "daybook search --query outcome:failed --since yesterday",
                 "daybook search 48213",
+                "daybook search --query outcome:failed --as-of 2026-03-31",
                 "daybook search --query 'order 48213 host:(fm1 OR fm2)' --since 7d",
                 "daybook search --since 2026-03-01 --before 2026-04-01 --count",
             ], run: run)
@@ -55,7 +61,10 @@ package enum SearchCommand {
         }
     }
 
-    private static func explainEmptyResult(_ arguments: Arguments) {
+    private static func explain(_ arguments: Arguments, isResultEmpty: Bool) {
+        let history = HistoryHints(arguments)
+        history.print(isResultEmpty: isResultEmpty)
+        guard isResultEmpty else { return }
         hint(at: arguments.positional.first)
         if let query = arguments.value("query"), let quoted = quotingName(in: query),
             (try? TypedQuery(query, now: .now, times: TimeReading()))?.hint == nil
@@ -63,6 +72,7 @@ package enum SearchCommand {
             Warnings.print(
                 "hint: a name with spaces needs quotes: --query \(ShellWord.quoted(quoted))")
         }
+        history.suggestEarlierRevisions()
         arguments.warnOfUnknownApplications()
         arguments.warnOfEmptyPeriod()
     }
@@ -88,6 +98,9 @@ package enum SearchCommand {
         if case .term(.word(let word)) = typed.query.expression, typed.hint == nil,
             word.folded.count == term.utf8.count
         {
+            if let hint = typed.hint(isResultEmpty: true), let query = hint.query {
+                Warnings.print("hint: \(hint.message); try --query \(ShellWord.quoted(query))")
+            }
             return
         }
         Warnings.print(
@@ -100,7 +113,7 @@ package enum SearchCommand {
         _ query: SearchQuery, _ client: HTTPClient, _ arguments: Arguments
     ) throws -> ExitCode {
         let isTerminal: Bool = StandardStream.output.isTerminal
-        var table: Table = isTerminal ? terminalTable : Self.table
+        var table: Table = isTerminal ? terminalTable(for: query) : Self.table
         var query = query
         var shown: UInt64 = 0
         var expiry: ExpiryWarning?
@@ -116,7 +129,7 @@ package enum SearchCommand {
                 if arguments.isSet("json") {
                     StandardStream.output.write(page.answer.raw(row) + "\n")
                 } else if isTerminal {
-                    append(row, page.answer, to: &table)
+                    append(row, page.answer, for: query, to: &table)
                 } else {
                     table.append(cells(row, page.answer))
                 }
@@ -134,7 +147,7 @@ package enum SearchCommand {
             StandardStream.output.write(
                 isTerminal && shown == 0 ? "No events match.\n" : table.text(width: .max))
         }
-        if shown == 0, arguments.value("after") == nil { explainEmptyResult(arguments) }
+        if arguments.value("after") == nil { explain(arguments, isResultEmpty: shown == 0) }
         // Newest first, the expired events would come last.
         if query.after == nil || query.order == "asc" { expiry?.print() }
         if let after = query.after {
@@ -168,7 +181,7 @@ package enum SearchCommand {
             expiry = page.expiry ?? expiry
             if page.isComplete || page.next == nil {
                 StandardStream.output.write("\(page.count)\n")
-                if page.count == "0" { explainEmptyResult(arguments) }
+                explain(arguments, isResultEmpty: page.count == "0")
                 expiry?.print()
                 return .done
             }
@@ -178,22 +191,26 @@ package enum SearchCommand {
         }
     }
 
-    private static var terminalTable: Table {
-        Table([
-            ("STARTED", .left), ("OUTCOME", .left), ("LASTED", .right), ("SCRIPT", .left),
-            ("HOST", .left), ("UNIQUE ID", .left),
-        ])
+    private static func terminalTable(for query: SearchQuery) -> Table {
+        Table(
+            [
+                ("STARTED", .left), ("OUTCOME", .left), ("LASTED", .right), ("SCRIPT", .left),
+                ("HOST", .left), ("UNIQUE ID", .left),
+            ] + (query.includesEarlier ? [("REVISION", .right)] : []))
     }
 
     /// Below the row is why the run failed, or else the beginning of its notes.
-    private static func append(_ row: Int, _ answer: JSONAnswer, to table: inout Table) {
+    private static func append(
+        _ row: Int, _ answer: JSONAnswer, for query: SearchQuery, to table: inout Table
+    ) {
         let remark: String = failure(row, answer) ?? notes(row, answer)
+        let revision = query.includesEarlier ? [answer.text("revision", row)] : []
         table.append(
             [
                 EventTimes.short(EventTimes.started(row, answer)), answer.text("outcome", row),
                 EventTimes.lasted(row, answer), answer.text("script_name", row),
                 answer.text("host_name", row), answer.text("unique_id", row),
-            ], remarks: remark == "-" ? [] : [remark])
+            ] + revision, remarks: remark == "-" ? [] : [remark])
     }
 
     /// In the words of `daybook scripts` and of alerts; nil unless the run failed.
@@ -249,6 +266,9 @@ struct SearchQuery: Equatable, Sendable {
     var query: String = ""
     var attributes: [String] = []
     var filters: [String] = []
+    var asOf: String?
+    /// Whether earlier revisions match too.
+    var includesEarlier: Bool = false
     var sort: String?
     var order = "desc"
     /// 0: all.
@@ -267,6 +287,12 @@ struct SearchQuery: Equatable, Sendable {
         query = arguments.query ?? ""
         attributes = arguments.all("attribute")
         filters = try arguments.filters()
+        asOf = try arguments.asOf()
+        let revisions = arguments.value("revisions") ?? "newest"
+        includesEarlier = revisions == "any"
+        guard includesEarlier || revisions == "newest" else {
+            throw UsageError("--revisions must be newest or any, not \"\(revisions)\"")
+        }
         sort = arguments.value("sort")
         order = arguments.value("order") ?? order
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit
@@ -285,7 +311,8 @@ struct SearchQuery: Equatable, Sendable {
     var request: HTTPRequest {
         HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/index",
-            contentType: "application/json", body: body, hasQuery: !query.isEmpty)
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty,
+            confirmedFlags: (asOf == nil ? [] : ["as-of"]) + (includesEarlier ? ["revisions"] : []))
     }
 
     private var body: [UInt8] {
@@ -295,6 +322,8 @@ struct SearchQuery: Equatable, Sendable {
         if !query.isEmpty { object.member("q", query, to: &body) }
         Self.append(attributes, as: "search.attributes", &object, to: &body)
         Self.append(filters, as: "filters", &object, to: &body)
+        if let asOf { object.member("as_of", asOf, to: &body) }
+        if includesEarlier { object.member("revisions", "any", to: &body) }
         if counts { object.member("count", true, to: &body) }
         object.member("page.size", size, to: &body)
         if let after { object.member("page.after", after, to: &body) }

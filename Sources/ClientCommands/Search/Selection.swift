@@ -1,4 +1,5 @@
 import JSON
+import Linux
 import Queries
 import Records
 import Times
@@ -18,6 +19,11 @@ extension Flag {
                 + "an application with another time zone"
         ).withoutVariable,
     ]
+
+    static let asOf: Flag = .value(
+        "as-of", "TIME",
+        "events as Daybook knew them at TIME. A date means its end; a number is a sequence"
+    ).withoutVariable
 
     /// `--search`, where a command has no operand for it.
     static let text: Flag = .value("search", "TEXT", "only events that contain this exact text")
@@ -64,6 +70,18 @@ extension Arguments {
             throw UsageError("--\(flag) is empty: give a time, such as 2026-03-01 or yesterday")
         }
         return givenFilters.map { Self.resolve(filter: $0.filter) }
+    }
+
+    /// The value of `--as-of`. A day such as `yesterday` becomes a date of this machine's calendar.
+    func asOf() throws(UsageError) -> String? {
+        guard let text = value("as-of") else { return nil }
+        guard !text.allSatisfy(\.isWhitespace) else {
+            throw UsageError("--as-of is empty: give a time, such as 2026-03-01, or a sequence")
+        }
+        guard let time = RelativeTime(text), case .day = time else { return text }
+        let now = Timestamp.now
+        let offset = Clock.secondsAheadOfUTC(at: now.microseconds)
+        return time.text(now: now, secondsAhead: offset) ?? text
     }
 
     /// For output that covers a period of recording times. `what` names it.

@@ -263,6 +263,11 @@ class TestSweep:
         for name in (SEARCH, COUNTS, "GET /v1/events", "GET /v1/export"):
             sweep.run(sweep.operations[name].combinations({}, moments))
 
+    def test_past_moments_at_the_ends_of_the_log_and_of_time(self, sweep):
+        moments = {"as_of": [0, 1, 2**62, 2**64, f"{10**6}d", "2199-12", *TIMES[:5]]}
+        for name in (SEARCH, COUNTS, "GET /v1/export"):
+            sweep.run(sweep.operations[name].combinations({}, moments))
+
     def test_each_kind_of_schedule_at_the_bounds_of_its_numbers(self, sweep):
         seconds = [0, 1, 400 * 86_400]
         numbers_in_range = {"grace_seconds": seconds, "max_duration_seconds": seconds, "misses": [1, 1000]}

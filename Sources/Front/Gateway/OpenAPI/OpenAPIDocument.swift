@@ -235,6 +235,13 @@ private struct Operation {
             route.query.contains { "\($0.name)" == ParameterName.queryTime.text }
             || route.parameters.contains { $0.name == .queryTime }
         if code == 200, takesQuery { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
+        let takesMoment =
+            route.query.contains { "\($0.name)" == ParameterName.asOf.text }
+            || route.parameters.contains { $0.name == .asOf }
+        if code == 200, takesMoment { names.append("Daybook-As-Of") }
+        if code == 200, route.parameters.contains(where: { $0.name == .revisions }) {
+            names.append("Daybook-Revisions")
+        }
         return names.map { (name: $0, isRequired: false) }
     }
 
@@ -310,6 +317,7 @@ extension RouteParameter {
         case .view: .words(ViewDetail.allCases.map(\.rawValue))
         case .rowView: .words(ViewDetail.allCases.map(\.rawValue) + ["list"])
         case .time: .text(64)
+        case .moment: .either([.text(64), .integer(0...UInt64(Int64.max))])
         }
     }
 }

@@ -13,6 +13,7 @@ struct ExportRequest {
     let isTar: Bool
     /// What to read and how to write it. For a tar, `PeriodPlan` adjusts the range first.
     let replay: ReplayPlan
+    let asOf: PastMoment?
 
     /// A missing permission is reported before invalid parameters.
     init(_ request: Request, _ state: GatewayState) throws(Refusal) {
@@ -26,6 +27,7 @@ struct ExportRequest {
         if file.isTar { faults += Self.faults(ofFutureIn: filter, now: request.time.wall) }
         let requested: RequestedQuery? = Self.requireQuery(
             of: request, file, times, in: &filter, &faults)
+        asOf = AsOfParameter.moment(query.word("as_of"), now: request.time.wall, times, &faults)
         let isComplete: Bool = query.flag("complete", &faults)
         let omitsNames: Bool = query.flag("omit_names", &faults)
         if isComplete {
@@ -155,6 +157,10 @@ private struct FileOptions {
         }
         countFrom = query.sequence("count_from", &faults)
         if isTar {
+            if query.text("as_of") != nil {
+                let detail = "a tar proves a period: end it at a time of recording or a sequence"
+                faults.append(ParameterFault("as_of", .notAllowed, detail))
+            }
             let detail: String = "a tar has a line for each sequence"
             if includesRemoved {
                 faults.append(ParameterFault("include_removed", .notAllowed, detail))

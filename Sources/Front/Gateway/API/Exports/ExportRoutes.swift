@@ -27,7 +27,7 @@ enum ExportRoutes {
         let plan: RequestPlan =
             export.isTar
             ? .readLog(PeriodPlan(export.replay, origin, rules: state.logRules, mayWait: mayWait))
-            : .readLog(export.replay)
+            : export.replay.plan(asOf: export.asOf)
         // Older log rules have no records of exports.
         guard state.knowsOwners else { return plan }
         let id: Identifier = request.entropy().request
@@ -39,6 +39,7 @@ enum ExportRoutes {
 
     private static let parameters: [NativeParameter] = [
         .query("format", .words(ExportRequest.formats), "the file format; csv by default"),
+        AsOfParameter.native,
         .query(
             "revisions", .words(ExportRun.Revisions.allCases.map(\.rawValue)),
             "each one that matches (default), the newest, or all of events whose newest matches"),

@@ -64,6 +64,9 @@ package struct ExportRun: Sendable {
             ? .findingEnd(from: .zero) : .scanning(from: self.countFrom, revisionsFrom: .zero)
     }
 
+    /// Ignores the events from `end` on. Called before the first slice.
+    mutating func rewind(to end: Sequence) { requestedUntil = min(requestedUntil ?? end, end) }
+
     package var isOver: Bool { if case .done = stage { true } else { false } }
 
     package var heldBytes: Int { selection.heldBytes }

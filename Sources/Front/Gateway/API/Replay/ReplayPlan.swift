@@ -17,6 +17,13 @@ package struct ReplayPlan: Sendable {
     package var export: ExportRun?
 }
 
+extension ReplayPlan: RewindableReader {
+    mutating func rewind(to end: Sequence) {
+        export?.rewind(to: end)
+        form.pastEnd = end
+    }
+}
+
 extension ReplayPlan: LogReader {
     package var firstQuestion: Query.Subject? { .slice(slice) }
 

@@ -32,6 +32,8 @@ package struct StreamForm: Sendable {
     var lacksUnsigned: Bool = false
     /// nil unless its filter has a query.
     var query: RequestedQuery?
+    /// The first sequence after an export's `as_of`; nil without that parameter.
+    var pastEnd: Sequence?
     private var content = Content.rows
     /// Not in `content`, where it could not be changed in place: it holds megabytes.
     private var archive: ProofArchive?
@@ -114,6 +116,7 @@ package struct StreamForm: Sendable {
         ]
         // Older gateways ignore the parameter, so clients look for this confirmation.
         if isCompleteExport { fields.append(("Daybook-Complete", "true")) }
+        fields += AsOfParameter.headers(end: pastEnd)
         if lacksUnsigned { fields.append(("Daybook-Unsigned", "true")) }
         return fields + (until.map { [("Daybook-Until", "\($0.value)")] } ?? [])
     }

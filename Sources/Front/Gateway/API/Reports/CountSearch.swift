@@ -27,7 +27,8 @@ struct CountSearch: SliceReport {
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         try CountsResponse(self).response(
-            horizon: search.horizon, views: search.views, requestID: requestID)
+            horizon: search.horizon, pastEnd: search.pastEnd, views: search.views,
+            requestID: requestID)
     }
 
     func question(_ filter: EventFilter) -> SliceRequest {

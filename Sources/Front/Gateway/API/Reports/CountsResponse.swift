@@ -24,7 +24,7 @@ struct CountsResponse {
             .optional("others", .object(names.map { .optional($0, .integer()) })),
             .optional("buckets", buckets),
             .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
-            .optional("too_many_values", .array(.text())),
+            .optional("too_many_values", .array(.text())), AsOfParameter.member,
             .optional("expired", ExpiryHorizon.schema),
         ])
 
@@ -94,7 +94,9 @@ struct CountsResponse {
         }
     }
 
-    func response(horizon: ExpiryHorizon?, views: Views, requestID: String) -> Response {
+    func response(horizon: ExpiryHorizon?, pastEnd: Sequence?, views: Views, requestID: String)
+        -> Response
+    {
         let overflowed: [String] = zip(request.names, aggregate.values).compactMap {
             $1.hasOverflowed ? $0 : nil
         }
@@ -117,6 +119,7 @@ struct CountsResponse {
             appendBuckets(keys, groups: aggregate.buckets, in: &object, to: &output)
             object.member("complete", searched == nil && overflowed.isEmpty, to: &output)
             if !overflowed.isEmpty { object.member("too_many_values", overflowed, to: &output) }
+            AsOfParameter.append(end: pastEnd, in: &object, to: &output)
             if let searched { SearchResponse.append(searched, in: &object, to: &output) }
             horizon?.append(in: &object, to: &output)
             object.close(to: &output)

@@ -17,9 +17,10 @@ enum ReportRoutes {
             .optional(.emptyBuckets, .flag), .optional(.timeZone, .slug),
             .optional(.filtersInTimeZone, .flag), .optional(.sortBy, .slug),
             .optional(.pageSize, .integer), .optional(.pageSeconds, .integer),
+            AsOfParameter.compatible,
         ], data: CountsResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
-        .readLog(try countSearch(&request, bytes, state))
+        try countSearch(&request, bytes, state)
     }
 
     static let volume: Route = .init(
@@ -38,7 +39,7 @@ enum ReportRoutes {
 
     private static func countSearch(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
-    ) throws(Refusal) -> SearchRun {
+    ) throws(Refusal) -> RequestPlan {
         let inTimeZone: Bool = request.parameters.flag(.filtersInTimeZone) ?? false
         var (filter, wanted): (EventFilter, IndexRequest) = EventSelection.countFilter(
             &request, bytes, inTimeZone: inTimeZone, state)
@@ -47,14 +48,15 @@ enum ReportRoutes {
             &request.parameters, bytes, for: request.credential.application, state)
         (count.since, count.until) = (filter.since, filter.untilTime)
         request.parameters.readViews()
-        let access = try EventAccess(request.credential, to: .index, state)
+        let access = try EventAccess(request.credential, to: wanted.eventUse, state)
         try access.limit(&filter)
         try request.parameters.validateInDeclaredOrder()
         let search = CountSearch(count)
         try BucketList.validateSize(of: search.aggregate, count)
         return SearchRun(
             search, filter, wanted, access, surface: .compatible,
-            views: request.views(state), now: request.time.now)
+            views: request.views(state), now: request.time.now
+        ).plan(asOf: wanted.asOf)
     }
 
     /// The volume counts every application's events, so the reader must reach them all.

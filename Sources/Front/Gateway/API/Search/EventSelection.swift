@@ -146,6 +146,10 @@ enum EventSelection {
         }
         let times = TimeReading(conventions, zones: state.zones)
         let filter = searchFilter(&request.parameters, &wanted, times)
+        if request.route.parameters.contains(where: { $0.name == .asOf }) {
+            let text = AsOfParameter.text(&request.parameters, bytes)
+            wanted.asOf = AsOfParameter.moment(text, now: now, times, &request.parameters.faults)
+        }
         return (filter, wanted)
     }
 

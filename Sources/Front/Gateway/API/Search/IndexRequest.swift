@@ -5,6 +5,7 @@ import Records
 /// What a request to an index asks for, whatever it is an index of.
 struct IndexRequest {
     enum Order: String, CaseIterable { case asc, desc }
+    enum Revisions: String, CaseIterable { case newest, any }
 
     /// Rows of a page where nothing else is asked for, and at most.
     static let standardSize = 50
@@ -24,6 +25,8 @@ struct IndexRequest {
     var queryTime: Timestamp?
     /// `query` as it was read.
     var typedQuery: TypedQuery?
+    var asOf: PastMoment?
+    var revisions: Revisions = .newest
     var wantsCount = false
     var size = standardSize
     /// From 1; counts where no cursor is given.
@@ -35,6 +38,7 @@ struct IndexRequest {
     var order: Order?
 
     var skipped: Int { (number - 1) * size }
+    var eventUse: EventUse { asOf == nil && revisions == .newest ? .index : .indexWithHistory }
 
     /// The `detail` of an invalid `page.after`.
     static let cursorDetail: String = "what `data.next` of an answer to the same search was"

@@ -10,7 +10,7 @@ package enum SearchResponse {
         .required("results", .array(.either([EventJSON.schema, EventJSON.summary]))),
         .optional("count", .integer()), .required("complete", .flag), .optional("next", .text()),
         .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
-        .optional("read_as", .text()),
+        .optional("read_as", .text()), AsOfParameter.member,
         .optional("hint", .object([.required("message", .text()), .optional("query", .text())])),
     ])
 
@@ -36,6 +36,11 @@ package enum SearchResponse {
         -> Response
     {
         var response = response
+        response.headers += AsOfParameter.headers(end: search.pastEnd)
+        // Older gateways ignore the parameter, so clients look for this confirmation.
+        if search.request.revisions == .any {
+            response.headers.append(("Daybook-Revisions", "any"))
+        }
         if let time = search.request.queryTime {
             let remark = search.request.typedQuery?.remark(isResultEmpty: isEmpty)
             response.headers += RequestedQuery.headers(time: time, remark: remark)
@@ -69,6 +74,7 @@ package enum SearchResponse {
             object.member("complete", result.isComplete, to: &output)
             if let searched = result.searched { append(searched, in: &object, to: &output) }
             search.horizon?.append(in: &object, to: &output)
+            AsOfParameter.append(end: search.pastEnd, in: &object, to: &output)
             if let next = result.next {
                 object.member("next", search.binding.cursor(next), to: &output)
             }

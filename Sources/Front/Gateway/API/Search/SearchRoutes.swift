@@ -1,6 +1,7 @@
 import Bytes
 import Ledger
 import PeerWire
+import Queries
 import Records
 import Times
 
@@ -8,18 +9,23 @@ import Times
 enum SearchRoutes {
     static let all: [Route] = [index]
 
+    private static let history: [RouteParameter] = [
+        AsOfParameter.compatible, .optional(.revisions, .slug),
+    ]
+
     static let index: Route = .init(
         compatible: "audit_events_fmp", "index", summary: "Search the newest revisions of events",
         parameters: RouteParameter.index.map { $0.name == .view ? .optional(.view, .rowView) : $0 }
-            + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters,
+            + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters
+            + history,
         data: SearchResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
-        .readLog(try search(&request, bytes, state))
+        try search(&request, bytes, state)
     }
 
     private static func search(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
-    ) throws(Refusal) -> SearchRun {
+    ) throws(Refusal) -> RequestPlan {
         var wanted: IndexRequest = IndexRequest.read(
             &request.parameters, bytes, sorts: SearchOrder.allCases.map(\.rawValue),
             attributes: TextCondition.Attributes.named.map(\.name))
@@ -28,10 +34,17 @@ enum SearchRoutes {
         EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
         let times: TimeReading = state.times(of: request.credential.application)
         var filter: EventFilter = EventSelection.searchFilter(&request.parameters, &wanted, times)
-        let access = try EventAccess(request.credential, to: .index, state)
+        let moment = AsOfParameter.text(&request.parameters, bytes)
+        wanted.asOf = AsOfParameter.moment(moment, now: now, times, &request.parameters.faults)
+        wanted.revisions = request.parameters.choice(.revisions, wanted.revisions)
+        let access = try EventAccess(request.credential, to: wanted.eventUse, state)
         try access.limit(&filter)
+        var selection = filter.checksummed
+        if wanted.eventUse != .index {
+            selection += "/\(wanted.revisions.rawValue)/\(moment ?? "")".utf8
+        }
         var binding = SearchBinding(
-            cluster: state.settings.clusterTag, search: CRC32C.checksum(filter.checksummed.span),
+            cluster: state.settings.clusterTag, search: CRC32C.checksum(selection.span),
             sort: wanted.sortBy.flatMap(SearchOrder.init) ?? .sequence,
             isFalling: wanted.order == .desc)
         binding.queryTime = wanted.queryTime
@@ -40,9 +53,11 @@ enum SearchRoutes {
         let position: SearchPosition? = wanted.after.flatMap(binding.position)
         validatePaging(wanted, from: position, sort: binding.sort, &request.parameters)
         try request.parameters.validateInDeclaredOrder()
-        return SearchRun(
+        let search = SearchRun(
             filter, wanted, access, from: position, binding: binding, views: request.views(state),
             now: request.time.now)
+        // A cursor carries the moment that the first page found.
+        return search.plan(asOf: position == nil ? wanted.asOf : nil)
     }
 
     /// `position` is that of the request's cursor, if it has a valid one.

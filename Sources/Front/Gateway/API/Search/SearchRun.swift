@@ -1,4 +1,5 @@
 package import PeerWire
+import Queries
 package import Records
 
 // Invariants:
@@ -43,12 +44,14 @@ package struct SearchRun: Sendable {
     let binding: SearchBinding
     let views: Views
     let filter: EventFilter
-    private let from: SearchPosition?
+    private var from: SearchPosition?
     private let deadline: Instant?
     private var way: Way
     /// Outside `way`, so that a slice changes it in place: it can hold many megabytes.
     private(set) var report: (any SliceReport)?
     private var end: Sequence?
+    /// The log's end at the first slice. A node that is only as far as `end` may lack an erasure.
+    private var logEnd: Sequence?
     /// nil unless events that it looked for may have expired.
     private(set) var horizon: ExpiryHorizon?
 
@@ -72,8 +75,13 @@ package struct SearchRun: Sendable {
         surface = .compatible
         from = position
         deadline = request.seconds.map { now.advanced(byNanoseconds: $0 * 1_000_000_000) }
-        way =
-            binding.sort == .start
+        way = Self.way(of: request, from: position, binding)
+    }
+
+    private static func way(
+        of request: IndexRequest, from position: SearchPosition?, _ binding: SearchBinding
+    ) -> Way {
+        binding.sort == .start
             ? .byStart(StartTimeSearch(request, from: position, isFalling: binding.isFalling))
             : .bySequence(SequenceSearch(request, from: position, isFalling: binding.isFalling))
     }
@@ -114,7 +122,10 @@ package struct SearchRun: Sendable {
 
     /// What the next answer must be at least as new as; nil for the first, which must hold all that was
     /// acknowledged.
-    package var known: Sequence? { end }
+    package var known: Sequence? { logEnd ?? end }
+
+    /// The first sequence after `as_of`; nil without that parameter.
+    var pastEnd: Sequence? { request.asOf == nil ? nil : from?.end }
 
     /// Bytes of rows that it keeps.
     package var heldBytes: Int {
@@ -135,13 +146,20 @@ package struct SearchRun: Sendable {
         case .older(let scan): return .page(scan.nextPage)
         case .report:
             guard let report else { preconditionFailure("a report without its state") }
-            return .slice(report.question(filter))
+            var question = report.question(filter)
+            if let pastEnd { (question.until, question.filter.newestBefore) = (pastEnd, pastEnd) }
+            return .slice(question)
         }
     }
 
     private func slice(_ request: SliceRequest) -> Query.Subject {
         var request = request
         if binding.hidesReplaced { request.filter.newestBefore = .greatest }
+        if self.request.revisions == .any {
+            request.filter.newestBefore = nil
+            // Erased events match only a filter without conditions, so add one that is always true.
+            if filter.acceptsErased(isNamed: true) { request.filter.require(.not(.any([]))) }
+        }
         return .slice(request)
     }
 
@@ -149,6 +167,7 @@ package struct SearchRun: Sendable {
     package mutating func take(_ slice: Slice) -> Bool {
         let end = end ?? from?.end ?? slice.head.end
         self.end = end
+        logEnd = logEnd ?? slice.head.end
         guard slice.head.end >= end else { return false }
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
         switch way {
@@ -190,6 +209,17 @@ package struct SearchRun: Sendable {
     }
 }
 
+extension SearchRun: RewindableReader {
+    mutating func rewind(to end: Sequence) {
+        let start = binding.isFalling && binding.sort != .start ? end : .zero
+        var position = SearchPosition(
+            end: end, place: start, skipped: UInt64(request.skipped), counted: start)
+        position.isOfSlices = binding.sort == .start
+        from = position
+        if report == nil { way = Self.way(of: request, from: position, binding) }
+    }
+}
+
 extension SearchRun: BufferedReader {
     private static let foreignCursor: Refusal = .judging([
         ParameterFault(ParameterName.pageAfter.text, .unrecognized, IndexRequest.cursorDetail)
@@ -203,7 +233,7 @@ extension SearchRun: BufferedReader {
     package var auditedRead: AuditedRead? {
         // Routes of other resources search events too, such as a monitor's preview.
         AuditedRead(
-            permission: access.use == .index ? ("audit_events_fmp", "index") : nil,
+            permission: access.use == request.eventUse ? ("audit_events_fmp", "index") : nil,
             uniqueID: filter.uniqueID ?? [], details: report?.auditDetails)
     }
 
@@ -253,11 +283,13 @@ extension SearchRun {
     /// The leader knows no slices: begins anew in its words. False when it has none for this search.
     package mutating func fallBack() -> Bool {
         if filter.spoken < .v6, report?.fallBack() == true { return true }
-        guard report == nil, filter.spoken < .v5, from?.goesDown(binding) != true else {
+        guard report == nil, request.revisions == .newest, filter.spoken < .v5,
+            from?.goesDown(binding) != true
+        else {
             return false
         }
         way = .older(PageSearch(filter, request, from: from, binding: binding))
-        end = nil
+        (end, logEnd) = (nil, nil)
         return true
     }
 

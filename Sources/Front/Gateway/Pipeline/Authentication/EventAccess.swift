@@ -7,6 +7,8 @@ package import Records
 /// What a request does with events.
 package enum EventUse: Equatable, Sendable {
     case append, appendWithoutAlerts, read, history, index
+    /// A search or count that also sees earlier revisions.
+    case indexWithHistory
     case replay(EventFilter.Resources)
     case export(EventFilter.Resources)
     /// Of all applications' audit events and administrative events.
@@ -19,7 +21,9 @@ package enum EventUse: Equatable, Sendable {
         switch self {
         case .replay(let resources), .export(let resources): resources != .auditEvents
         case .completeExport: true
-        case .append, .appendWithoutAlerts, .read, .history, .index, .subscription: false
+        case .append, .appendWithoutAlerts, .read, .history, .index, .indexWithHistory,
+            .subscription:
+            false
         }
     }
 
@@ -29,12 +33,13 @@ package enum EventUse: Equatable, Sendable {
             case .append, .appendWithoutAlerts: ("audit_events_fmp", "create")
             case .read: ("audit_events_fmp", "read")
             case .history: ("audit_events_fmp", "history")
-            case .index: ("audit_events_fmp", "index")
+            case .index, .indexWithHistory: ("audit_events_fmp", "index")
             case .replay: ("events", "replay")
             case .export, .completeExport: ("events", "export")
             case .subscription: ("events", "subscribe")
             }
         if self == .appendWithoutAlerts { return [own, Authorization.suppressAlerts] }
+        if self == .indexWithHistory { return [own, ("audit_events_fmp", "history")] }
         guard whereOwnersAreKnown, readsAdministration else { return [own] }
         return [own, ("administration", "replay")]
     }
@@ -90,6 +95,12 @@ extension EventAccess {
                 .permissionDenied,
                 "A complete export has the events of all applications, so it needs the reach `all`."
             )
+        }
+        if use == .indexWithHistory, reaches == [.all, .own] {
+            throw Refusal(
+                .permissionDenied,
+                "This search shows earlier revisions of all applications' events, so "
+                    + "audit_events_fmp/history needs the reach `all`.")
         }
         if use == .subscription(.all), reaches.contains(.own) {
             throw Refusal(

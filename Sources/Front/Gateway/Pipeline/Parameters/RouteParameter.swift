@@ -16,6 +16,8 @@ package struct RouteParameter: Sendable {
         /// The same, or `list`.
         case rowView
         case time
+        /// A time or a sequence.
+        case moment
     }
 
     package let name: ParameterName
