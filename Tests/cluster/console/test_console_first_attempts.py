@@ -203,6 +203,28 @@ class TestFirstAttempts:
             earlier.get_by_role("link").click()
             expect(page.locator("#history")).to_contain_text("maria")
 
+    def test_a_failure_that_was_corrected_later_shows_as_of_its_moment(self, visit):
+        failed, _ = visit.server.append(
+            event("corrected", application="planox2", notes=[{"outcome": name}]) for name in ("failed", "ok")
+        )
+        address = f"#/events?query=outcome:failed&f=as_of:{failed['recorded_at']}"
+        with visit.page(visit.server.admin_token, address) as page:
+            row = page.locator('tr[data-id="corrected"]')
+            expect(row).to_be_visible()
+            expect(page.locator("#summary")).to_contain_text("failed")
+            visit.look(page, "as-of")
+            page.locator("#export").click()
+            assert "corrected" in download(page, "ndjson").read_text()
+            page.go_back()
+            page.get_by_role("link", name="Back to now").click()
+            expect(row).to_have_count(0)
+            press(page, "As of …")
+            page.get_by_label("as Daybook knew them").fill("2021-01-01T00:00")
+            visit.save(page, "as-of-dialog")
+            press(page, "Add")
+            expect(page.locator("#past")).to_contain_text("as of 1 Jan 2021")
+            expect(page.get_by_text("Nothing matches.")).to_be_visible()
+
     def test_pasted_text_with_a_colon_can_still_be_found(self, visit):
         visit.server.append([event("pasted", application="planox2", notes=["reason:timeout"])])
         with visit.page(visit.server.admin_token, "#/events?query=reason:timeout") as page:

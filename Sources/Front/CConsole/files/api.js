@@ -110,8 +110,9 @@ export async function send(path, options = {}) {
       if (response.ok) {
         log ||= response.headers.get("Daybook-Log") ?? "";
         // Erasures by query send no such header, and older gateways lack their routes.
-        if (!query || path.startsWith("/v1/erasures/") || response.headers.has("Daybook-Query-Time")) return response;
-        // Behind a load balancer, an older gateway may respond and ignore the query.
+        const confirmations = [query && !path.startsWith("/v1/erasures/") && "Daybook-Query-Time", parameter("as_of") && "Daybook-As-Of", parameter("revisions") === "any" && "Daybook-Revisions"];
+        if (confirmations.every((header) => !header || response.headers.has(header))) return response;
+        // Behind a load balancer, an older gateway may respond and ignore these parameters.
         await response.body?.cancel();
         throw Object.assign(new Refusal(503, "not-ready", "This server runs an older release, which cannot do this search."), { reason: "older-release" });
       }

@@ -1,9 +1,9 @@
 // The events that a search misses because only an earlier version matches, such as an order that somebody else changed last.
 
-import { list } from "./api.js";
+import { search } from "./api.js";
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
-import { replayParameters } from "./query.js";
+import { bodyParameters } from "./query.js";
 import { eventAddress } from "./rows.js";
 import { may } from "./session.js";
 import { readTerms } from "./syntax.js";
@@ -22,7 +22,7 @@ const UNFOLDED_EVENTS = 10;
  */
 export function searchesEarlierVersions({ text, filters }) {
   const terms = readTerms(text).filter(({ parts }) => parts.some(Boolean));
-  return may("events/replay") && may("audit_events_fmp/history") && !filters.some((filter) => /^(running$|(not_)?outcome:)/.test(filter))
+  return may("audit_events_fmp/history") && !filters.some((filter) => /^(running$|(not_)?outcome:)/.test(filter))
     && terms.some(({ field }) => ["", "notes"].includes(field)) && !terms.some(({ field, isNegated }) => isNegated || field === "outcome");
 }
 
@@ -38,17 +38,19 @@ function matchLine(row) {
  * @returns {Promise<HTMLElement | null>} null if there is nothing to say
  */
 export async function earlierMatches(query, found, signal) {
-  /** @type {Row[]} */
-  let rows;
+  /** @type {Row} */
+  let page;
   try {
-    rows = await list(`/v1/events?${replayParameters(query)}&newest=${READ_LIMIT}`, signal);
+    page = await search({ ...bodyParameters(query), revisions: "any", view: "list", "page.size": READ_LIMIT, "sort.order": "desc" }, signal);
   } catch (error) {
     return signal.aborted ? null : make("p", { class: "warn" }, `Earlier versions of events could not be searched. ${errorText(error)}`);
   }
+  // Oldest first, so that the map keeps the last match of each event.
+  const rows = /** @type {Row[]} */ (page.results).reverse();
   const isNewerThanSearch = (/** @type {Row} */ row) => Date.parse(row.recorded_at) > Date.parse(query.time ?? "");
-  const events = new Map(rows.filter((row) => row.unique_id && !row.erased && !found.has(row.unique_id) && !isNewerThanSearch(row)).map((row) => [row.unique_id, row]));
-  if (!events.size) return rows.length < READ_LIMIT ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier versions of events. To search them too, choose a shorter period.");
-  const count = `${rows.length >= READ_LIMIT ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
+  const events = new Map(rows.filter((row) => !found.has(row.unique_id) && !isNewerThanSearch(row)).map((row) => [row.unique_id, row]));
+  if (!events.size) return !page.next ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier versions of events. To search them too, choose a shorter period.");
+  const count = `${page.next ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
   return make("details", { id: "earlier-matches", open: events.size <= UNFOLDED_EVENTS },
     make("summary", null, `${count} ${events.size === 1 ? "has" : "have"} a match in an earlier version`),
     make("ul", null, [...events.values()].sort((one, other) => other.sequence - one.sequence).map(matchLine)));

@@ -3,9 +3,10 @@
 import { Refusal, list, session } from "./api.js";
 import { find, make } from "./dom.js";
 import { askForFilter } from "./filter.js";
+import { errorText } from "./forms.js";
 import { Overview } from "./overview.js";
 import { isEdge, periodChoice } from "./period.js";
-import { address, bodyParameters, chip, readQuery, validate, withTypedText, withoutLanguage } from "./query.js";
+import { address, asOf, bodyParameters, chip, isAsOf, readQuery, removing, validate, withTypedText, withoutLanguage, words } from "./query.js";
 import { Results } from "./results.js";
 import { eventRow, eventTable } from "./rows.js";
 import { savedSearches } from "./saved.js";
@@ -52,6 +53,8 @@ export async function showEvents(parameters, signal) {
       find("main").replaceChildren(...head(query, false));
       return find("main").append(syntaxError(error.queryError));
     }
+    // The form stays, so that the moment can be changed or removed.
+    if (asOf(query)) return find("main").replaceChildren(...head(query, false), make("p", { class: "warn", role: "alert" }, errorText(error)));
     if (!error.isFromOlderRelease || !bodyParameters(query).q) throw error;
     const { query: simple, phrase, dropped } = withoutLanguage(query);
     return showHits(query, simple, `It can search only for plain text.${phrase && ` “${phrase}” was searched for as one text.`}${
@@ -77,11 +80,11 @@ function withNotesField(query, { query: text, position, suggestion = "" }) {
 async function showHits(asked, query, warning, signal) {
   const results = new Results(query, signal);
   const overview = new Overview(query, results, signal);
-  const live = may("events/replay") && !session.asksOneNode && liveButton(query, results, signal);
-  find("main").replaceChildren(...head(asked, live), olderWarning(warning), results.remark, overview.figure, overview.summary,
+  const live = may("events/replay") && !session.asksOneNode && !asOf(query) && liveButton(query, results, signal);
+  find("main").replaceChildren(...head(asked, live), olderWarning(warning), pastBanner(asked), results.remark, overview.figure, overview.summary,
     make("div", { class: "columns" }, overview.facets.element, results.element));
   await validate(query, signal);
-  if (session.asksOneNode) {
+  if (session.asksOneNode && !asOf(query)) {
     const rows = await results.loadFromOneNode(new Set());
     if (rows.length) overview.facets.draw(valuesIn(rows), {}, `In the newest ${rows.length} events.`);
     return;
@@ -89,6 +92,15 @@ async function showHits(asked, query, warning, signal) {
   const found = await results.loadFirst();
   if (live) live.removeAttribute("disabled");
   if (found.rows.length) await overview.load(found);
+}
+
+/** @param {Query} query */
+function pastBanner(query) {
+  if (!asOf(query)) return "";
+  const filter = `as_of:${asOf(query)}`;
+  return make("p", { id: "past", class: "banner", role: "status" },
+    make("span", null, make("b", null, `Events ${words(filter)}.`), " Later changes and imports are left out. An event's own page shows it as it is now."),
+    make("a", { class: "button", href: address(removing(query, filter)) }, "Back to now"));
 }
 
 /**
@@ -135,7 +147,8 @@ function form(query, live) {
   const [edges, conditions] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
   return make("form", { class: "query events", role: "search", onsubmit: submit }, box.element,
     periodChoice(query), conditions.map((filter) => chip(query, filter)),
-    make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"), make("span", { class: "grow" }), live,
+    make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"),
+    may("audit_events_fmp/history") && !asOf(query) && make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query, "as_of") }, "As of …"), make("span", { class: "grow" }), live,
     may("events/export") && make("a", { id: "export", class: "button", href: address(query, "export") }, "Export"),
-    make("div", { class: "shortcuts" }, READY_MADE.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges], columns: query.columns }) }, name)), savedSearches(query)));
+    make("div", { class: "shortcuts" }, READY_MADE.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges, ...query.filters.filter(isAsOf)], columns: query.columns }) }, name)), savedSearches(query)));
 }

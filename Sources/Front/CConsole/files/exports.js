@@ -4,7 +4,7 @@ import { Refusal, call, list, send } from "./api.js";
 import { find, make, offer, plural } from "./dom.js";
 import { commandBlock, errorText } from "./forms.js";
 import { isEdge, periodChoice, periodSlug } from "./period.js";
-import { address, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
+import { address, asOf, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
 import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
@@ -73,7 +73,7 @@ async function promise(query, choice, signal) {
   // A tar takes each revision that matches, and a search only the newest.
   const isExact = complete && !isPast && !(isTar(choice) && (query.text || !query.filters.every(isEdge)));
   if (!count) {
-    const isEmpty = isExact || (complete && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
+    const isEmpty = isExact || (complete && !asOf(query) && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
     const searched = query.text && !isTar(choice) ? " The search looks only at the newest version of each event." : "";
     return isEmpty ? `There are no events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
@@ -116,14 +116,14 @@ function explain({ format }) {
 
 /**
  * The lists of formats and revisions. Choosing a period draws the page again, so they begin as the page before had them.
- * @param {boolean} isNarrowed by more than a period
+ * @param {boolean} isNarrowed by more than a period @param {boolean} isPast the search has `as_of`, which no tar takes
  */
-function choiceLists(isNarrowed) {
+function choiceLists(isNarrowed, isPast) {
   const choices = (/** @type {string} */ id, /** @type {[string, string][]} */ options) => {
     const previous = /** @type {HTMLSelectElement | null} */ (document.querySelector(`form.export #${id}`))?.value;
     return /** @type {HTMLSelectElement} */ (make("select", { id }, options.filter(([value]) => value !== "complete" || who().may_export_complete).map(([value, text]) => {
-      const disabled = value === "complete" && isNarrowed;
-      return make("option", { value, disabled, selected: value === previous && !disabled }, text, disabled && " (not for a search)");
+      const disabled = (value === "complete" && isNarrowed) || (value in PROVES && isPast);
+      return make("option", { value, disabled, selected: value === previous && !disabled }, text, disabled && (isPast ? " (not for a past moment)" : " (not for a search)"));
     })));
   };
   return [
@@ -139,7 +139,7 @@ export async function showExport(parameters, signal) {
   const query = readQuery(parameters);
   await validate(query, signal);
   const conditions = [query.text, ...query.filters.filter((filter) => !isEdge(filter)).map(words)].filter(Boolean);
-  const [format, revisions] = choiceLists(conditions.length > 0);
+  const [format, revisions] = choiceLists(conditions.length > 0, Boolean(asOf(query)));
   const choice = () => ({ format: format.value, revisions: revisions.value });
   const rowsLabel = make("label", { for: "revisions" }, "Rows");
   const about = make("p", { class: "wide soft", id: "about" });

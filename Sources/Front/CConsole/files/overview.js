@@ -4,7 +4,7 @@ import { draw } from "./bars.js";
 import { make } from "./dom.js";
 import { Facets } from "./facets.js";
 import { isEdge } from "./period.js";
-import { adding, address } from "./query.js";
+import { adding, address, asOf } from "./query.js";
 import { count, edge, timeOf, volume } from "./sums.js";
 import { LATEST, day, duration, toISO } from "./time.js";
 import { follow } from "./visits.js";
@@ -40,7 +40,7 @@ export class Overview {
     try {
       const from = found.isAll ? 0 : edge(found.rows);
       const isSmall = found.rows[0].sequence < SMALL_LOG;
-      const entries = from && !isSmall ? await volume(this.#query, this.#signal).catch(() => null) : null;
+      const entries = from && !isSmall && !asOf(this.#query) ? await volume(this.#query, this.#signal).catch(() => null) : null;
       this.#showsVolume = Boolean(entries);
       if (entries) this.figure.replaceChildren(draw(entries, "saved change", "to events and settings, by when they were recorded", this.#zoom("recorded_")));
       const since = from ? await timeOf(from, this.#signal) : undefined;

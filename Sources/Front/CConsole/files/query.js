@@ -4,10 +4,10 @@
 import { Refusal, search } from "./api.js";
 import { make } from "./dom.js";
 import { quote, readTerms, shortName } from "./syntax.js";
-import { duration, moment } from "./time.js";
+import { duration, moment, whole } from "./time.js";
 
 /**
- * `text` is in the query language. `filters` are the chips: the API's filters, and `text:` for its `search.term`.
+ * `text` is in the query language. `filters` are the chips: the API's filters, `text:` for its `search.term`, and `as_of:`.
  * `time` is the moment from which relative times count, once a search has fixed it.
  * `columns` are the list's extra ones, such as `notes.price`.
  * @typedef {{ text: string, filters: string[], time?: string, columns?: string[] }} Query
@@ -47,7 +47,7 @@ export function address(query, page = "events") {
 export function adding(query, filter) {
   const name = filter.split(":")[0];
   const rest = filter.slice(name.length);
-  const isSingle = /(since|until|longer_than|shorter_than|text)$/.test(name);
+  const isSingle = /(since|until|longer_than|shorter_than|text|as_of)$/.test(name);
   const opposite = name.startsWith("not_") ? name.slice(4) + rest : `not_${name}${rest}`;
   return {
     text: query.text, columns: query.columns,
@@ -62,6 +62,21 @@ export function removing(query, filter) {
 }
 
 /** @param {string} filter */
+export const isAsOf = (filter) => filter.startsWith("as_of:");
+
+/**
+ * The past time or sequence that the search is about, if any.
+ * @param {Query} query
+ */
+export function asOf(query) { return query.filters.find(isAsOf)?.slice("as_of:".length) || undefined; }
+
+/**
+ * A link may have a date or a local time instead, which only the server can place.
+ * @param {string} text
+ */
+const isInstant = (text) => text.endsWith("Z") && !isNaN(Date.parse(text));
+
+/** @param {string} filter */
 export function words(filter) {
   if (filter === "running") return "not finished";
   if (filter === "finished") return "finished";
@@ -69,6 +84,7 @@ export function words(filter) {
   if (colon < 0) return filter;
   let name = filter.slice(0, colon);
   const value = filter.slice(colon + 1);
+  if (name === "as_of") return `as of ${/^\d+$/.test(value) ? `entry ${value}` : isInstant(value) ? whole(value) : value}`;
   const isNot = name.startsWith("not_");
   if (isNot) name = name.slice(4);
   const shown = /(since|until)$/.test(name) ? moment(value) : name.endsWith("than") ? duration(Number(value)) : value;
@@ -136,7 +152,7 @@ export function bodyParameters(query) {
   const q = (text && terms.length ? [`(${text})`, ...terms].join(" ") : text || terms.join(" ")) || undefined;
   return {
     q, query_time: q && query.time, "search.term": filters.find((filter) => filter.startsWith("text:"))?.slice("text:".length),
-    filters: filters.filter((filter) => !filter.startsWith("text:")),
+    as_of: asOf(query), filters: filters.filter((filter) => !filter.startsWith("text:") && !isAsOf(filter)),
   };
 }
 

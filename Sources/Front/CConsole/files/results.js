@@ -7,7 +7,7 @@ import { earlierMatches, searchesEarlierVersions } from "./earlier-matches.js";
 import { readOneNode } from "./outage.js";
 import { lacksOutcome } from "./outcome.js";
 import { isEdge, lastDays, periodWords } from "./period.js";
-import { adding, address, bodyParameters, removing, words } from "./query.js";
+import { adding, address, asOf, bodyParameters, removing, words } from "./query.js";
 import { eventRow, eventTable } from "./rows.js";
 import { queryRemark } from "./searchbox.js";
 import { may, who } from "./session.js";
@@ -189,7 +189,7 @@ function noMatch(query) {
   const member = /^notes\.(\w+:\S+)$/.exec(query.text)?.[1];
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
     (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, "The search looks only at the newest version of each event."),
-    edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change."),
+    edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change.", may("audit_events_fmp/history") && !asOf(query) && " To see it as it was, use “As of”."),
     make("p", { class: "actions" }, member && link(`Look for the text “${member}”`, { ...query, text: quote(member) }),
       query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),
       edges.length > 0 && [link(`Without “${periodWords(edges)}”`, { ...query, filters: others }), link("In the last 30 days", { ...query, filters: [...others, lastDays(30)] })]),

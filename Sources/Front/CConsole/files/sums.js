@@ -2,7 +2,7 @@
 // the nodes minutes, and is counted when somebody asks for it.
 
 import { Refusal, ask, call, list } from "./api.js";
-import { bodyParameters } from "./query.js";
+import { asOf, bodyParameters } from "./query.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
 import { EARLIEST, LATEST, currentZone } from "./time.js";
@@ -55,7 +55,7 @@ function bound(query, name) {
  */
 function span(query, first, last) {
   const [since, until] = [bound(query, "since"), bound(query, "until")];
-  return [isNaN(since) ? first : since, !isNaN(until) ? until : isNaN(since) ? last + 1 : Math.max(last + 1 || 0, Date.now())];
+  return [isNaN(since) ? first : since, !isNaN(until) ? until : isNaN(since) || asOf(query) ? last + 1 : Math.max(last + 1 || 0, Date.now())];
 }
 
 /**
