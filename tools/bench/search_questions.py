@@ -29,6 +29,11 @@ class Question:
     # Searches are asked of `index`, and are not part of the comparison. The others are asked of `counts`.
     is_search: bool = False
 
+    @property
+    def is_compared(self) -> bool:
+        """Whether the peers are timed too. They keep no past moments."""
+        return not self.is_search and "as_of" not in self.parameters
+
     def ask(self, client: Client, as_query: bool) -> list[int]:
         selection: dict[str, Any] = {"q": self.query} if as_query and self.query else self.conditions
         parameters: dict[str, Any] = {"application": APPLICATION, **self.parameters, **selection}
@@ -70,6 +75,19 @@ REPORT: Question = Question(
     f"select count(*), sum(date_diff('millisecond', start_time, stop_time)) from runs {LARGEST}",
     {"by": ["script_name"], "page.size": PAGE},
 )
+
+
+def past_questions(client: Client) -> list[Question]:
+    """`REPORT` as of the moment when ten months were loaded; nothing if the program ignores `as_of`."""
+    day = "2026-10-01"
+    # Parallel posts overtake each other, so only this filter makes the counts exact.
+    earlier: dict[str, Any] = {"filters": [f"until_time:{day}"]}
+    newest = earlier | {"application": APPLICATION, "as_of": "now", "page.size": 1, "sort.order": "desc"}
+    data = client.json(api("audit_events_fmp/index", **newest))["data"]
+    if "as_of" not in data:
+        return []
+    parameters = REPORT.parameters | {"as_of": data["results"][0]["recorded_at"]}
+    return [Question("by script, as of a past day", f"{COUNT} where start_time < '{day}' {LARGEST}", parameters, earlier)]
 
 
 def compared_questions(order_number: str) -> list[Question]:

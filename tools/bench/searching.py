@@ -25,7 +25,15 @@ from measuring import DEFAULT_PROGRAM, Failure
 from search_live import DEFAULT_RATE, LiveMeasurement, show_live
 from search_peers import Peers, Year
 from search_posting import posting
-from search_questions import PAGE, SEARCHES, Incomplete, Question, comparable, compared_questions
+from search_questions import (
+    PAGE,
+    SEARCHES,
+    Incomplete,
+    Question,
+    comparable,
+    compared_questions,
+    past_questions,
+)
 from search_store import Store, allocated_bytes
 
 PEERS: tuple[str, ...] = ("ClickHouse", "DuckDB")
@@ -40,6 +48,8 @@ class Measurement:
         self.peers: Peers = peers
         self.options: argparse.Namespace = options
         self.questions: list[Question] = [*compared_questions(peers.order_number()), *SEARCHES]
+        with store.running(program), store.connect() as client:
+            self.questions[1:1] = past_questions(client)
         # By question and system.
         self.milliseconds: defaultdict[tuple[str, str], list[float]] = defaultdict(list)
         self.incomplete: set[str] = set()
@@ -75,7 +85,7 @@ class Measurement:
         for question in self.questions:
             with self.store.connect() as client, contextlib.suppress(Incomplete):
                 question.ask(client, self.options.query)
-            if not question.is_search:
+            if question.is_compared:
                 self.peers.ask_clickhouse(question.sql)
                 self.peers.ask_duckdb(question.sql)
 
@@ -93,7 +103,7 @@ class Measurement:
                 ask("Daybook", lambda: question.ask(client, self.options.query))
         except Incomplete:
             self.incomplete.add(question.name)
-        if question.is_search:
+        if not question.is_compared:
             answers["DuckDB"] = comparable(self.peers.ask_duckdb(question.sql))
         else:
             ask("ClickHouse", lambda: self.peers.ask_clickhouse(question.sql))
@@ -124,7 +134,7 @@ class Measurement:
 
         own: float | None = None if question.name in self.incomplete else median("Daybook")
         row: dict[str, Any] = {"question": question.name, "Daybook": own}
-        if not question.is_search:
+        if question.is_compared:
             row |= {peer: median(peer) for peer in PEERS}
             row["ratio"] = None if own is None else own / min(map(median, PEERS))
         return row
