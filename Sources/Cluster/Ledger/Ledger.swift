@@ -61,6 +61,7 @@ package struct Ledger {
     var inheritedKey: [UInt8]?
     package internal(set) var retention = Retention()
     var baseline: RemovalBaseline = .unknown
+    package internal(set) var readerRestart: ReaderRestart?
     /// The latest bound, the cluster's or an application's, of all expiries that were ordered.
     package internal(set) var expiryBound: Timestamp?
     /// The archive showed an expiry at the start, perhaps of an entry that is not applied again yet.

@@ -36,6 +36,7 @@ extension Ledger {
         directory.rewindReaders(to: last)
         if rules.version >= .v6 {
             directory.backups.restart(restoredAt: genesis.administrator.createdAt)
+            readerRestart = ReaderRestart(sequence: last, reason: .restored, compaction: .zero)
         }
         applied = seal.index
         nextSequence = seal.nextSequence

@@ -132,8 +132,12 @@ extension Ledger {
     mutating func applyCompaction(_ entry: Entry) throws(Defect) {
         let header = entry.header
         var start: Int = header.bodyRange.lowerBound
+        var lastRecord: RecordView?
         if header.kind == .compactDone {
-            for _ in 0..<header.recordCount { start = try view(entry, at: start).range.upperBound }
+            for _ in 0..<header.recordCount {
+                let record = try view(entry, at: start)
+                (lastRecord, start) = (record, record.range.upperBound)
+            }
         }
         switch payload(of: entry, from: start) {
         case .compact(let compaction):
@@ -146,6 +150,7 @@ extension Ledger {
             let next: RemovalBaseline = baseline(after: step, isRecorded: isRecorded)
             guard retention.done(index, outputs: outputs) else { return }
             baseline = next
+            if let lastRecord { noteRestart(in: lastRecord, of: entry, step: index) }
             // Removal records may be among the lost entries.
             if step.dropsDamaged, outputs != step.inputs { restartBaseline(.dropDamaged) }
         case .compactAbandoned(let kept, .outputsLost):
@@ -157,6 +162,15 @@ extension Ledger {
         case .collect(let index): retention.collect(index, at: header)
         default: throw .malformed(header.index, offset: header.bodyRange.lowerBound)
         }
+    }
+
+    private mutating func noteRestart(in lastRecord: RecordView, of entry: Entry, step: LogIndex) {
+        let sequence = entry.header.nextSequence.advanced(by: -1)
+        guard rules.version >= .v6,
+            let reason = RemovalRecord(lastRecord, in: entry.bytes.span, sequence: sequence)?
+                .restart
+        else { return }
+        readerRestart = ReaderRestart(sequence: sequence, reason: reason, compaction: step)
     }
 
     func payload(of entry: Entry, from offset: Int) -> ControlPayload? {

@@ -93,6 +93,7 @@ extension Ledger {
         if format >= .sixthRules { directory.findings.appendSection(to: &bytes) }
         if format >= .sixthRules { directory.backups.appendSection(to: &bytes) }
         if format >= .sixthRules { directory.invitations.appendSection(to: &bytes) }
+        if format >= .sixthRules { readerRestart?.append(to: &bytes) }
         if format >= .fifthRules, let inheritedKey {
             bytes += [Self.inheritedKeyTag] + inheritedKey
         }
@@ -150,6 +151,7 @@ extension Ledger {
         if format >= .sixthRules { try directory.findings.readSection(&cursor, bytes) }
         if format >= .sixthRules { try directory.backups.readSection(&cursor, bytes) }
         if format >= .sixthRules { try directory.invitations.readSection(&cursor, bytes) }
+        if format >= .sixthRules { readerRestart = try ReaderRestart.read(&cursor, bytes) }
         if format >= .fifthRules, cursor.remaining > 0, bytes[cursor.offset] == Self.inheritedKeyTag
         {
             inheritedKey = Array(bytes.copy(try cursor.take(33)).dropFirst())

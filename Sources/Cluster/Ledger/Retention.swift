@@ -65,6 +65,7 @@ package struct OpenCompaction: Equatable, Sendable {
     package internal(set) var outputs: [Digest] = []
 
     package var isDone: Bool { !outputs.isEmpty }
+    package var isByAge: Bool { CompactionPolicy(rawValue: compaction.policy)?.isByAge == true }
 
     /// It takes the erasures before this entry out of its inputs.
     package var erasureBound: LogIndex { compaction.erasureBound ?? index }

@@ -25,4 +25,5 @@ enum StateSection: UInt8 {
     case findings = 150
     case backups = 162
     case invitations = 163
+    case readerRestart = 170
 }

@@ -22,10 +22,14 @@ package struct CompactionReport: Equatable, Sendable {
     /// The COMPACT entry.
     package let compaction: LogIndex
     package let stage: Stage
+    /// The events that the outputs lose. Sent with `made` for a policy by age, from `LogRules.v6` on,
+    /// unless they exceed `RemovedRanges.stepLimit`.
+    package private(set) var readers: RemovedRanges?
 
-    package init(compaction: LogIndex, stage: Stage) {
+    package init(compaction: LogIndex, stage: Stage, readers: RemovedRanges? = nil) {
         self.compaction = compaction
         self.stage = stage
+        if case .made(_, _?) = stage { self.readers = readers }
     }
 
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -37,13 +41,14 @@ package struct CompactionReport: Equatable, Sendable {
         case 3: stage = .failed
         case 4: stage = .swapped
         case 5: stage = .lacking(has: LogIndex(try cursor.integer(bytes)))
-        case 6:
+        case let code where code == 6 || code == 7:
             let outputs: [Digest] = try Self.outputs(&cursor, bytes)
             let count: UInt32 = try cursor.integer(bytes)
             guard count <= outputs.count else { throw ByteDefect(offset: cursor.offset - 4) }
             var removals: [RemovalRange] = []
             for _ in 0..<count { removals.append(try RemovalRange(&cursor, bytes)) }
             stage = .made(outputs, removals: removals)
+            if code == 7 { readers = try RemovedRanges(&cursor, bytes) }
         default: throw ByteDefect(offset: cursor.offset - 1)
         }
         try cursor.finish()
@@ -65,12 +70,13 @@ package struct CompactionReport: Equatable, Sendable {
         payload.append(littleEndian: compaction.value)
         switch stage {
         case .made(let outputs, let removals):
-            payload.append(removals == nil ? 1 : 6)
+            payload.append(removals == nil ? 1 : readers == nil ? 6 : 7)
             payload.append(littleEndian: UInt32(outputs.count))
             for output in outputs { output.append(to: &payload) }
             guard let removals else { return }
             payload.append(littleEndian: UInt32(removals.count))
             for range in removals { range.append(to: &payload) }
+            readers?.append(to: &payload)
         case .withheld: payload.append(2)
         case .failed: payload.append(3)
         case .swapped: payload.append(4)

@@ -131,10 +131,14 @@ package struct PageRequest: Equatable, Sendable {
 extension EventFilter {
     /// In the byte of the state: a query follows the search term. It needs `PeerVersion.v6`.
     private static let queryBit: UInt8 = 0x80
+    /// In the byte of the resources: `wantsRemovals`.
+    private static let removalsBit: UInt8 = 0x80
 
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         self.init()
-        guard let resources = Resources(rawValue: try cursor.integer(bytes)) else {
+        let resourceCode: UInt8 = try cursor.integer(bytes)
+        wantsRemovals = resourceCode & Self.removalsBit != 0
+        guard let resources = Resources(rawValue: resourceCode & ~Self.removalsBit) else {
             throw ByteDefect(offset: cursor.offset)
         }
         self.resources = resources
@@ -160,7 +164,7 @@ extension EventFilter {
     }
 
     func append(to payload: inout [UInt8]) {
-        payload.append(resources.rawValue)
+        payload.append(resources.rawValue | (wantsRemovals ? Self.removalsBit : 0))
         for field in [uniqueID, scriptName, hostName, fileName] {
             payload.append(field == nil ? 0 : 1)
             payload.append(counted: field ?? [])

@@ -12,6 +12,7 @@ extension SliceReading {
 
     /// False if the segment has neither a wanted row nor a removed revision.
     func mayExport(_ range: Range<Sequence>, _ summary: SegmentSummary) -> Bool {
+        if filter.wantsRemovals, summary.administrationCount > 0 { return true }
         guard summary.mayBeRecorded(for: filter) else { return false }
         return summary.compactedCount > 0 || summary.erasedCount > 0
             || summary.expiredCount > 0 && filter.reach.acceptsErased

@@ -2,6 +2,7 @@ package import Consensus
 package import Ledger
 package import PeerWire
 package import Records
+import SegmentLog
 
 // Invariants:
 // - a question is answered once, after the entries that it must see are applied
@@ -87,7 +88,9 @@ package struct PendingReads {
         waiting.removeAll(keepingCapacity: true)
         var isWhole = true
         for question in questions {
-            guard question.index <= context.ledger.applied else {
+            guard question.index <= context.ledger.applied,
+                !question.query.needsNewerArchive(than: context.catalogue.archive, context.ledger)
+            else {
                 waiting.append(question)
                 continue
             }

@@ -168,7 +168,7 @@ package struct ReadContext {
             pieces = request.named.filter(stretch.contains).map(piece)
             head.next = until
         } else if let uniqueID = request.filter.uniqueID, !isWhole,
-            request.filter.resources == .auditEvents
+            request.filter.resources == .auditEvents, !request.filter.wantsRemovals
         {
             pieces = try self.pieces(of: uniqueID, in: stretch, isFalling: request.isFalling)
             head.next = request.isFalling ? whole.lowerBound : until
@@ -200,6 +200,7 @@ package struct ReadContext {
         var job: ReadJob = job(
             request, layout, client, head, hidden: ledger.retention.hidden(in: seen), pieces)
         job.erasedRevisions = request.filter.uniqueID.flatMap(ledger.erased)?.sequences ?? []
+        job.removals = RemovalReading(request, ledger)
         job.columns = columnPlan(for: request, whole: whole, stretch: stretch)
         return job
     }

@@ -333,6 +333,9 @@ struct SliceReading {
             .export:
             break
         }
+        if try job.removals?.take(stored, of: entry, sequence, recordedAt, into: &found) == true {
+            return
+        }
         let isExempt: Bool = filter.wantsAllAdministration && stored.resource == .administration
         guard isExempt || filter.accepts(recordedAt: recordedAt) else { return }
         if job.request.form == .moments {

@@ -4,6 +4,7 @@ import Ledger
 package import PeerWire
 package import Reading
 package import Records
+import SegmentLog
 
 // Which node may answer a read, and when: linearizable by ReadIndex (Raft dissertation section 6.4), or of what this
 // node has. What is read, and how, is in `Reading`.
@@ -11,6 +12,10 @@ package import Records
 extension Replica {
     /// A query from a gateway.
     package mutating func query(_ query: Query, from client: ClientID, _ turn: inout Turn) {
+        // The leader lets such a read wait instead.
+        if !log.serves, query.needsNewerArchive(than: log.catalogue.archive, log.ledger) {
+            return elsewhere(query.id, client, &turn)
+        }
         switch query.consistency {
         case .linearizable:
             guard log.serves, reads.count < log.settings.waitingQueries,

@@ -38,6 +38,8 @@ package struct EventFilter: Equatable, Sendable {
     package var query: QueryExpression?
     /// Whose events the reader sees at all.
     package var reach = EventReach.all
+    /// Whether the reader also gets `RemovalRow`s, which only `reach` narrows. Needs `PeerVersion.v8`.
+    package var wantsRemovals: Bool = false
 
     package enum State: UInt8, Sendable {
         case any = 0
@@ -52,6 +54,7 @@ package struct EventFilter: Equatable, Sendable {
 
     /// The version of the protocol that has words for it.
     package var spoken: PeerVersion {
+        if wantsRemovals { return .v8 }
         if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
         let isPlain =
             values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil
@@ -64,9 +67,9 @@ package struct EventFilter: Equatable, Sendable {
         (recordedSince.map { $0 <= time } ?? true) && (recordedUntil.map { time < $0 } ?? true)
     }
 
-    /// Whether administrative events are wanted at any time, so that no part of the log can be
-    /// skipped for its times alone.
-    package var wantsAllAdministration: Bool { resources == .allAdministration }
+    /// Whether administrative events, or their removal rows, are wanted at any time, so that no part
+    /// of the log can be skipped for its times alone.
+    package var wantsAllAdministration: Bool { resources == .allAdministration || wantsRemovals }
 
     /// Adds `expression` to the query. Its top-level times also narrow the filter's own, so that they
     /// skip entries and report expiry in the same way.

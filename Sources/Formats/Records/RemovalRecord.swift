@@ -40,6 +40,10 @@ package struct RemovalRecord: Equatable, Sendable {
     package let ranges: [RemovalRange]
     /// The events that a step of `drop-damaged` gave up. They are written for people, and not read back.
     package var dropped: DroppedEvents?
+    /// The ranges of this record's removal rows, from `LogRules.v6` on.
+    package var readers: RemovedRanges = .init()
+    /// Tells readers of removals to start again. Only the last record of an entry has it.
+    package var restart: RemovalRow.RestartReason?
 
     package init(
         cause: String, cut: Sequence, timeBound: Timestamp?, isBaselineComplete: Bool = false,
@@ -86,6 +90,11 @@ package struct RemovalRecord: Equatable, Sendable {
         }
         dropped?.append(in: &object, to: &text)
         if isBaselineComplete { object.member("baseline", "complete", to: &text) }
+        if let restart { object.member("restart", restart.rawValue, to: &text) }
+        if !readers.groups.isEmpty {
+            object.name("readers", to: &text)
+            readers.appendJSON(to: &text)
+        }
         object.name("ranges", to: &text)
         var array = JSONArrayWriter(to: &text)
         for range in ranges {
@@ -115,7 +124,7 @@ package struct RemovalRecord: Equatable, Sendable {
             let elements = details.elements("ranges")
         else { return nil }
         let ranges: [RemovalRange] = elements.compactMap(details.range)
-        guard ranges.count == elements.count,
+        guard ranges.count == elements.count, let readers = details.readers(below: sequence),
             ranges.allSatisfy({ $0.sequences.upperBound <= sequence })
         else { return nil }
         self.init(
@@ -123,6 +132,8 @@ package struct RemovalRecord: Equatable, Sendable {
             timeBound: details.text("time_bound").flatMap(RFC3339.timestamp),
             isBaselineComplete: details.text("baseline") == "complete", ranges: ranges,
             applicationBound: details.text("application_bound").flatMap(RFC3339.timestamp))
+        self.readers = readers
+        restart = details.text("restart").flatMap(RemovalRow.RestartReason.init)
     }
 
     /// The events before `sequence` that the record of an erasure names; nil for any other record.
@@ -183,8 +194,10 @@ private struct Details {
         return UInt64(value)
     }
 
-    func elements(_ name: StaticString) -> [Int]? {
-        guard let array = member(name), document.kind(array) == .array else { return nil }
+    func elements(_ name: StaticString, of object: Int = 0) -> [Int]? {
+        guard let array = member(name, of: object), document.kind(array) == .array else {
+            return nil
+        }
         var elements: [Int] = []
         var next: Int? = document.firstChild(of: array)
         while let element = next {
@@ -192,6 +205,24 @@ private struct Details {
             next = document.next(after: element, in: array)
         }
         return elements
+    }
+
+    func readers(below sequence: Sequence) -> RemovedRanges? {
+        var readers = RemovedRanges()
+        for group in elements("readers") ?? [] {
+            var audience = RemovedRanges.Audience.all
+            if let slug = text("application", of: group) {
+                audience = .application(slug: Array(slug.utf8))
+            } else if let owner = member("owner", of: group) {
+                guard let number = counter(owner).flatMap(UInt16.init(exactly:)) else { return nil }
+                audience = .owner(number: number)
+            }
+            let lengths = (elements("lengths", of: group) ?? []).map { counter($0) ?? .max }
+            guard readers.add(lengths: lengths, below: sequence.value, for: audience) else {
+                return nil
+            }
+        }
+        return readers
     }
 
     func range(_ object: Int) -> RemovalRange? {

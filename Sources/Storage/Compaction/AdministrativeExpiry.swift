@@ -25,7 +25,10 @@ enum AdministrativeExpiry {
                 let record: RemovalRecord? = RemovalRecord(
                     try RecordView(decoding: bytes, at: offset, end: stored.range.upperBound),
                     in: bytes, sequence: entry.firstSequence.advanced(by: ordinal))
-                guard record?.ranges.allSatisfy({ $0.first >= outputFirst }) == true else {
+                guard let record, record.restart == nil,
+                    record.ranges.allSatisfy({ $0.first >= outputFirst }),
+                    record.readers.groups.allSatisfy({ $0.ranges[0].lowerBound >= outputFirst })
+                else {
                     return false
                 }
             }

@@ -54,6 +54,7 @@ package struct Compactor {
     var tally: SegmentTally { rewriter.tally }
     /// The stubs of the output, old and new.
     var removals: RemovalBitmaps { rewriter.removals }
+    var readers: RemovedRanges { rewriter.listing.ranges }
     /// Empty in a plan.
     private(set) var leaves: OutputLeaves = .init()
     /// Where the entries of the output are, as far as it is made; of no use in a plan.

@@ -24,6 +24,7 @@ struct EntryRewriter {
     var tally: SegmentTally = .init()
     /// The stubs and runs of the output, old and new.
     private(set) var removals: RemovalBitmaps
+    private(set) var listing: RemovalListing
 
     /// `sequences` are those of the output. Without `isWriting` it only counts.
     init(
@@ -35,6 +36,7 @@ struct EntryRewriter {
         fates = RecordFates(rules, superseded, from: sequences.lowerBound)
         run = PrunedRunBuilder(anchors: rules.expiry.anchors, isHashing: isWriting)
         removals = RemovalBitmaps(sequences)
+        listing = RemovalListing(rules)
     }
 
     /// Decides about the entry at `start`; true if nothing of it survives an expiry. `prune` or
@@ -50,10 +52,10 @@ struct EntryRewriter {
             let stored = try StoredHead(decoding: bytes, at: offset, end: end)
             let sequence: Sequence = entry.firstSequence.advanced(by: ordinal)
             let recordedAt: Timestamp = entry.timestamp.advanced(byMicroseconds: ordinal)
+            let fate = try fates.fate(of: stored, bytes, sequence, recordedAt)
+            try listing.note(fate, of: stored, bytes, sequence, recordedAt)
             judged.append(
-                Judged(
-                    stored: stored, sequence: sequence, recordedAt: recordedAt,
-                    fate: try fates.fate(of: stored, bytes, sequence, recordedAt)))
+                Judged(stored: stored, sequence: sequence, recordedAt: recordedAt, fate: fate))
             ordinal += stored.sequenceCount
             guard ordinal <= entry.recordCount else { throw .record(offset: offset) }
             offset = stored.range.upperBound
@@ -79,6 +81,13 @@ struct EntryRewriter {
     mutating func prune(_ entry: EntryHeader, _ bytes: Span<UInt8>) throws(EntryDefect) {
         for one in judged { try prune(one, bytes) }
         if entry.kind != .pruned { tally.pruned += 1 }
+        guard entry.kind == .compactDone else { return }
+        for one in judged {
+            let view = try one.stored.view(bytes)
+            if let record = RemovalRecord(view, in: bytes, sequence: one.sequence) {
+                listing.restate(record.readers)
+            }
+        }
     }
 
     /// Adds the hashes of events that cannot be read to `run`.

@@ -26,6 +26,7 @@ package struct SegmentCompaction<D: Disk> {
         /// With the bytes on this node's disk, as `planStored` counts them.
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
+        package let readers: RemovedRanges
         /// The leaf hashes of what was written.
         package let leaves: [Subtree]
     }
@@ -103,7 +104,7 @@ package struct SegmentCompaction<D: Disk> {
             tally.outputBytes = tally.inputBytes
             return Output(
                 descriptor: input, written: nil, tally: tally,
-                removals: search.removals, leaves: [])
+                removals: search.removals, readers: search.readers, leaves: [])
         }
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
         let compressed =
@@ -121,7 +122,7 @@ package struct SegmentCompaction<D: Disk> {
         return Output(
             descriptor: compactor.descriptor(digests),
             written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals,
-            leaves: compactor.leaves.hashes)
+            readers: compactor.readers, leaves: compactor.leaves.hashes)
     }
 
     /// Makes the output of a damaged input from what is left of its `bytes`. It is written if `isWritten`.
@@ -140,7 +141,8 @@ package struct SegmentCompaction<D: Disk> {
         } catch { throw .disk(error) }
         return Output(
             descriptor: descriptor, written: (digests, compactor.catalogue), tally: compactor.tally,
-            removals: compactor.removals, leaves: compactor.leaves.hashes)
+            removals: compactor.removals, readers: compactor.readers,
+            leaves: compactor.leaves.hashes)
     }
 
     /// nil, with no file written, if compression would not make the output smaller.

@@ -31,6 +31,7 @@ package struct MadeSegment: Equatable, Sendable {
     package let tally: SegmentTally
     /// nil if it has no stubs.
     package let removals: RemovalRange?
+    package let readers: RemovedRanges
     /// More than 1 if it was merged.
     package let inputCount: Int
 }
@@ -59,7 +60,7 @@ package struct SegmentMaking: Sendable {
         let made = MadeSegment(
             descriptor: output.descriptor, tally: output.tally,
             removals: output.removals.hasStubs ? output.removals.range : nil,
-            inputCount: 1 + input.merged.count)
+            readers: output.readers, inputCount: 1 + input.merged.count)
         guard let written = output.written else { return made }
         let known = KnownLeaves(root: tree, disk: disk)
         if try known.contradicts(output.leaves, as: input.sequences) {

@@ -27,7 +27,7 @@ extension ReadContext {
     ) -> ColumnPlan? {
         let filter: EventFilter = request.filter
         guard let columnFiles, !stretch.isEmpty, request.named.isEmpty, filter.uniqueID == nil,
-            filter.resources == .auditEvents, request.matchLimit > 0,
+            filter.resources == .auditEvents, request.matchLimit > 0, !filter.wantsRemovals,
             request.form.isTable || !filter.acceptsErased(isNamed: false)
         else { return nil }
         var tail: [SegmentEntrySource]?

@@ -30,6 +30,7 @@ struct CompactionLead {
     private var burst = ErasureBurst()
     private var lostOutputs: LostOutputs = .init()
     private var lateCoverage: LateCoverage = .init()
+    private var notices: RemovalNotices = .init()
     var scheduled = ScheduledRuns()
     /// The events that this node's outputs of the open step give up. `drop-damaged` needs the same outputs of
     /// all members, so it holds for all.
@@ -109,21 +110,23 @@ struct CompactionLead {
         let needsAll = open.compaction.dropsDamaged && !open.isDone
         let voters = needsAll ? log.memberRows.map(\.id) : log.consensus.configuration.voters
         let quorum = needsAll ? voters.count : log.consensus.configuration.quorum
-        let stages = voters.compactMap { voter in
-            reports[voter].flatMap { $0.compaction == open.index ? $0.stage : nil }
-        }.filter { $0.counts(under: log.ledger.rules.version) }
+        let current = voters.compactMap { reports[$0] }.filter {
+            $0.compaction == open.index && $0.stage.counts(under: log.ledger.rules.version)
+        }
+        let stages = current.map(\.stage)
         if open.isDone {
             guard stages.count(where: { $0 == .swapped }) >= quorum else { return }
             propose(.collect(compaction: open.index), &log, &turn)
             return
         }
-        let completion: StepCompletion? = StepCompletion(open, agreedAmong: stages, quorum: quorum)
+        let completion = StepCompletion(open, agreedAmong: current, quorum: quorum)
         // Events of the open batch are in no entry yet.
         if completion != nil, !open.cases.isEmpty { log.closeBatch(&turn) }
         let coverage: LateCoverage.Result = lateCoverage.advance(open, &log, &turn)
         if let completion {
             switch coverage {
-            case .clear: proposed = completion.propose(dropping: dropped, &log, &turn) ?? proposed
+            case .clear:
+                proposed = completion.propose(dropping: dropped, &notices, &log, &turn) ?? proposed
             case .found:
                 propose(.compactAbandoned(compaction: open.index, .superseded), &log, &turn)
             case .undecided: break

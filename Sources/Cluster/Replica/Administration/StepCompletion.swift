@@ -13,14 +13,19 @@ struct StepCompletion {
     private let outputs: [Digest]
     /// nil under rules without removal records.
     private let removals: [RemovalRange]?
+    /// The ranges follow from inputs and outputs, so any member of the majority may supply them.
+    private let readers: RemovedRanges?
 
     /// nil unless `quorum` of the reported stages have the same files and the same stubs.
-    init?(_ open: OpenCompaction, agreedAmong stages: [CompactionReport.Stage], quorum: Int) {
+    init?(_ open: OpenCompaction, agreedAmong reports: [CompactionReport], quorum: Int) {
+        let stages = reports.map(\.stage)
         for case .made(let outputs, let removals) in stages
         where stages.count(where: { $0 == .made(outputs, removals: removals) }) >= quorum
             && outputs.count == open.compaction.inputs.count
         {
             (self.open, self.outputs, self.removals) = (open, outputs, removals)
+            let agreeing = reports.filter { $0.stage == .made(outputs, removals: removals) }
+            readers = agreeing.compactMap(\.readers).first
             return
         }
         return nil
@@ -28,7 +33,8 @@ struct StepCompletion {
 
     /// Proposes the entry and returns its index; nil while it has to wait for a command.
     func propose(
-        dropping dropped: DroppedEvents?, _ log: inout ReplicatedLog, _ turn: inout Turn
+        dropping dropped: DroppedEvents?, _ notices: inout RemovalNotices,
+        _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> LogIndex? {
         let canBeVoided: Bool = open.compaction.erasureBound == nil
         if removals != nil, canBeVoided,
@@ -38,12 +44,15 @@ struct StepCompletion {
         }
         reportPassedReaders(&log, &turn)
         var records = records(log.ledger)
+        notices.add(readers, of: open, log.ledger, to: &records)
         if let dropped, dropped.count > 0, log.ledger.rules.version >= .v6 {
             // The baseline that follows records the ranges.
             var loss = RemovalRecord(
                 cause: CompactionPolicy.dropDamaged.slug, cut: open.compaction.cut, timeBound: nil,
                 ranges: [])
             loss.dropped = dropped
+            // The last range of a full list also covers events that stay.
+            loss.readers.add(Array(dropped.ranges.prefix(DroppedEvents.rangeLimit - 1)), for: .all)
             records.append(loss)
         }
         var body: [UInt8] = []

@@ -39,6 +39,7 @@ struct Compacting {
         var tally = SegmentTally()
         /// The outputs that need a removal record.
         var removals: [RemovalRange] = []
+        var readers: RemovedRanges = .init()
         var isCollected = false
         /// It failed for want of room: there may be some later.
         var lackedRoom = false
@@ -54,6 +55,7 @@ struct Compacting {
         mutating func add(_ output: MadeSegment) {
             outputs += repeatElement(output.descriptor, count: output.inputCount)
             tally += output.tally
+            for group in output.readers.groups { readers.add(group.ranges, for: group.audience) }
             // An expiry can change the range, and drops the records that its own replaces.
             let needsRecord: Bool =
                 output.tally.compacted + output.tally.erased > 0 || open.compaction.isBaseline
@@ -63,7 +65,9 @@ struct Compacting {
 
         var work: RoomShortage.Work { run == nil ? .erasure : .compaction }
 
-        mutating func forgetOutputs() { (outputs, tally, removals) = ([], SegmentTally(), []) }
+        mutating func forgetOutputs() {
+            (outputs, tally, removals, readers) = ([], SegmentTally(), [], RemovedRanges())
+        }
 
         /// What to tell the leader; nil while there is nothing to tell.
         func stage(under rules: LogRules) -> CompactionReport.Stage? {
@@ -255,7 +259,7 @@ extension Archive {
             part.open.cases.isEmpty || part.open.index <= log.lastReadableIndex
         else { return }
         let difference = turn.wall.microseconds - part.open.startedAt.microseconds
-        if CompactionPolicy(rawValue: part.open.compaction.policy)?.isByAge == true,
+        if part.open.isByAge,
             !part.open.isDone, difference.magnitude > log.settings.clockDifferenceMicroseconds
         {
             compacting.parts[0].phase = .withheld
@@ -452,7 +456,11 @@ extension Archive {
         if let part = compacting.parts.last, part.open.index == log.ledger.retention.open?.index,
             let stage = part.stage(under: log.ledger.rules.version)
         {
-            return CompactionReport(compaction: part.open.index, stage: stage)
+            let isListed =
+                log.ledger.rules.version >= .v6 && part.open.isByAge
+                && part.readers.size <= RemovedRanges.stepLimit
+            return CompactionReport(
+                compaction: part.open.index, stage: stage, readers: isListed ? part.readers : nil)
         }
         let last = log.ledger.retention.compactedThrough
         guard last > .zero, log.catalogue.archive.compactedThrough >= last else { return nil }

@@ -230,7 +230,7 @@ function alterations({ node, count, differences = [] }, isRepaired) {
  * @param {Row} details
  */
 function removal({ cause, time_bound: bound, applications = {}, ranges = [] }) {
-  if (!ranges.length) return "Finished recording earlier removals.";
+  if (!ranges.length) return bound ? "Listed removed events for programs that keep a copy." : "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
     latest: "Deleted earlier versions of events, if there were any",

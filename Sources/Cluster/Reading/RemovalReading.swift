@@ -1,0 +1,85 @@
+package import Ledger
+package import PeerWire
+import Records
+package import SegmentLog
+
+/// Turns the administrative events of removals into rows, for one slice.
+struct RemovalReading: Sendable {
+    private let reach: EventReach
+    private let restart: ReaderRestart?
+    /// In log order. An erasure's own record names neither the owner nor all revisions.
+    private let erasures: [Erased]
+
+    /// nil unless the request asks for removals.
+    init?(_ request: SliceRequest, _ ledger: Ledger) {
+        guard request.filter.wantsRemovals, request.form == .rows || request.form == .export else {
+            return nil
+        }
+        reach = request.filter.reach
+        restart = ledger.readerRestart
+        erasures = ledger.retention.erased
+    }
+
+    /// Adds the reader's row for this record; false if there is none.
+    func take(
+        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence, _ recordedAt: Timestamp,
+        into found: inout FoundMatches
+    ) throws(EntryDefect) -> Bool {
+        guard stored.resource == .administration else { return false }
+        let start = found.rows.count
+        if let restart, restart.sequence == sequence {
+            RemovalRow.append(
+                restart: restart.reason, sequence: sequence, recordedAt: recordedAt, to: &found.rows
+            )
+        } else if let (reason, ranges) = try removal(stored, of: entry, sequence), !ranges.isEmpty {
+            RemovalRow.append(
+                reason, ranges, sequence: sequence, recordedAt: recordedAt, to: &found.rows)
+        } else {
+            return false
+        }
+        found.matches.append(
+            .init(
+                place: EventPlace(sequence: sequence, startedAt: .absent), key: nil,
+                row: start..<found.rows.count, kind: .event, hasEarlier: false))
+        return true
+    }
+
+    private func removal(
+        _ stored: StoredHead, of entry: Entry, _ sequence: Sequence
+    ) throws(EntryDefect) -> (RemovalRow.Reason, [ClosedRange<Sequence>])? {
+        if entry.header.kind == .erase { return (.erased, erased(by: entry.header)) }
+        guard entry.header.kind == .compactDone else { return nil }
+        let bytes = entry.bytes.span
+        let view = try RecordView(
+            decoding: bytes, at: stored.range.lowerBound, end: stored.range.upperBound)
+        guard let record = RemovalRecord(view, in: bytes, sequence: sequence) else { return nil }
+        let ranges = record.readers.ranges(within: reach)
+        if record.cause == CompactionPolicy.dropDamaged.slug { return (.damaged, ranges) }
+        // The step may have been undone, and its row would delete events that are back.
+        if let restart, sequence < restart.sequence { return nil }
+        return (record.cause == CompactionPolicy.expire.slug ? .expired : .compacted, ranges)
+    }
+
+    private func erased(by entry: EntryHeader) -> [ClosedRange<Sequence>] {
+        let offset = erasures.partitionPoint { $0.index < entry.index }
+        guard offset < erasures.count else { return [] }
+        let erasure = erasures[offset]
+        let owner = Array((erasure.owner ?? "").utf8)
+        guard erasure.index == entry.index, !RecordErasure.isMark(erasure.mark),
+            reach.acceptsAuditEvent(foreignOwner: nil, application: owner.span)
+        else { return [] }
+        return RemovedRanges.union(erasure.sequences.map { $0...$0 }).suffix(Erasure.eventLimit)
+    }
+}
+
+extension Query {
+    /// Whether it asks for removals, and `archive` still has events whose removal no row will report.
+    package func needsNewerArchive(than archive: Manifest, _ ledger: Ledger) -> Bool {
+        guard case .slice(let request) = subject, request.filter.wantsRemovals,
+            request.from < archive.nextSequence
+        else { return false }
+        let done = ledger.retention.compactedThrough
+        let needed = done < ledger.rules.since ? done : ledger.readerRestart?.compaction ?? .zero
+        return archive.compactedThrough < needed
+    }
+}
