@@ -59,8 +59,11 @@ package enum HistoryCommand {
             let row = try JSONAnswer(Array(line))
             let root: Int = row.document.root
             var remarks: [String] = removal(row).map { [$0] } ?? []
-            if remarks.isEmpty {
-                let revision: UInt64 = UInt64(row.text("revision", root)) ?? 0
+            let revision: UInt64 = UInt64(row.text("revision", root)) ?? 0
+            if row.text("current", root) == "false" {
+                remarks.append("(this start arrived after its stop, and changed nothing)")
+                if revision > 0, revision - 1 == earlier.revision { earlier.revision = revision }
+            } else if remarks.isEmpty {
                 let values = EventValues(row)
                 // After a gap, a difference may be the work of a revision that is gone.
                 let follows: Bool = revision > 0 && revision - 1 == earlier.revision

@@ -27,7 +27,7 @@ const REASON_CHARACTERS = 300;
 export async function showEvent(id, signal) {
   const path = `/v1/events/${encodeURIComponent(id)}`;
   const revisions = await readHistory(id, signal);
-  const row = revisions[revisions.length - 1];
+  const row = revisions.filter((revision) => revision.current !== false).pop() ?? revisions[revisions.length - 1];
   document.title = `${row.script_name ?? "Removed event"} – Daybook`;
   if (row.erased || row.compacted) return showRemoved(row, signal);
   const lead = make("p", { class: "lead", id: "lead" }, row.start_time_utc && `This run started on ${whole(row.start_time_utc)}.`, zoneDoubt(revisions[0]));
@@ -159,8 +159,8 @@ function proof(row) {
 /** @param {Row} row @param {HTMLElement} place @param {AbortSignal} signal */
 async function neighbours(row, place, signal) {
   const found = await list(`/v1/events?from=${Math.max(row.sequence - 10, 0)}&until=${row.sequence + 11}`, signal);
-  // An event is listed once, by its newest revision among these.
-  const newest = new Map(found.map((other) => [other.unique_id, other]));
+  // An event is listed once, by its current revision among these.
+  const newest = new Map(found.filter((other) => other.current !== false).map((other) => [other.unique_id, other]));
   place.append(make("h2", null, "Events recorded just before and after"),
     make("ol", { class: "around" }, found.filter((other) => other.unique_id && newest.get(other.unique_id) === other).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },

@@ -27,6 +27,7 @@ const PERSON = /^(user|username|account|accountname|author|editor|by|(changed|mo
 const [FIRST_LINES, MORE_LINES] = [20, 500];
 /** Characters of a long value that are kept on each side of what changed. */
 const CONTEXT = 30;
+const LATE_START = "The start of this run arrived after its end, and changed nothing.";
 
 /**
  * All revisions that the user may read, the oldest first.
@@ -108,12 +109,17 @@ function historyLines(revisions) {
   let earlier;
   let [revision, stubs] = [0, /** @type {Row[]} */ ([])];
   for (const row of revisions) {
-    if (row.compacted || row.erased) {
+    if ((row.compacted && row.current !== false) || row.erased) {
       stubs.push(row);
       continue;
     }
     const missing = Math.max(stubs.length, row.revision - revision - 1);
     if (missing) lines.push({ changes: [], remark: gapRemark(missing, stubs) });
+    if (row.current === false) {
+      lines.push(row.compacted ? { changes: [], remark: `${LATE_START} It was removed to save space.` } : { row, changes: [], remark: LATE_START });
+      [revision, stubs] = [row.revision, []];
+      continue;
+    }
     const values = valuesOf(row);
     const changes = earlier ? differences(earlier, values) : [];
     const person = [...values.values()].reverse().find((member) => member.path && PERSON.test(plainName(member.name)) && valueText(member));

@@ -107,6 +107,7 @@ export async function readOneNode(query, seen, signal, before) {
       ? await list(`/v1/events?${replayParameters(query)}&from=${read[read.length - 1].sequence}&until=${read[0].sequence + 1}`, signal) : read;
     const sequences = new Set(matching.map((row) => row.sequence));
     for (const row of read) {
+      if (row.current === false) continue;
       if (!seen.has(row.unique_id) && sequences.has(row.sequence)) results.push(row);
       seen.add(row.unique_id);
     }

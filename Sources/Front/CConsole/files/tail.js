@@ -156,6 +156,7 @@ function show(query, results, signal) {
   notice.onclick = () => { scrollTo(0, 0); release(); };
   signal.addEventListener("abort", () => { clearTimeout(timer); notice.remove(); status.classList.remove("follows"); });
   const take = (/** @type {Row} */ row) => {
+    if (row.current === false) return;
     waiting.push(row);
     if (waiting.length >= 2 * ROWS) waiting = waiting.slice(-ROWS);
     tally.add(row);
@@ -163,7 +164,7 @@ function show(query, results, signal) {
     plan();
   };
   const supersede = (/** @type {Row} */ row) => {
-    if (row.revision === 1) return;
+    if (row.revision === 1 || row.current === false) return;
     revised.set(row.unique_id, row.sequence);
     if (revised.size > REVISED) revised.delete(revised.keys().next().value ?? "");
     hasStale = true;

@@ -94,6 +94,9 @@ enum OTLPEncoder {
         if let revision = facts.integer("revision", rows) {
             record.append(attribute: "daybook.revision", revision)
         }
+        if facts.raw("current", rows) != nil {
+            record.append(attribute: "daybook.current", "false", 6)
+        }
         for (name, member) in [
             ("daybook.written_by", "written_by"), ("daybook.leaf_hash", "leaf_hash"),
         ] as [(String, StaticString)] {

@@ -24,7 +24,7 @@ package enum EventRoutes {
 
     static let read: Route = .init(
         compatible: "audit_events_fmp", "read",
-        summary: "Read the newest revision of an event, or an older one",
+        summary: "Read the current revision of an event, or another one",
         parameters: [uniqueID, .optional(.revision, .integer)], data: EventJSON.schema
     ) { request, bytes, state, _ throws(Refusal) in
         .read(try ReadPlan.compatible(&request, bytes, history: false, state))
@@ -60,7 +60,8 @@ package enum EventRoutes {
         permission: ("audit_events_fmp", "read"),
         query: [
             .uniqueID,
-            .query("revision", .number(UInt64(UInt32.max)), "this revision instead of the newest"),
+            .query(
+                "revision", .number(UInt64(UInt32.max)), "this revision instead of the current one"),
             .query("history", .flag, "all revisions, one per line"), .after, .stale,
         ], options: .staleWithoutLeader,
         response: .json(EventJSON.schema) + .media("application/x-ndjson")
