@@ -39,6 +39,11 @@ enum AccessCases {
             body: "{\"unique_id\":\"\(AccessEvents.ofToken)\"}"),
         AccessCase(route: "audit_events_fmp/index", body: "{\"count\":true}"),
         AccessCase(route: "audit_events_fmp/counts", body: "{\"by\":\"host_name\"}"),
+        AccessCase(
+            route: "audit_events_fmp/index", meaning: "any revision",
+            body: "{\"revisions\":\"any\"}"),
+        AccessCase(
+            route: "audit_events_fmp/counts", meaning: "a past moment", body: "{\"as_of\":1}"),
         erasure("audit_events_fmp/erase", "an event of planox2", AccessEvents.ofToken),
         erasure("audit_events_fmp/erase", "an event of planoorder", AccessEvents.ofOtherToken),
     ]

@@ -132,6 +132,7 @@ struct AccessGateway {
             case .readLog(let replay as ReplayPlan): return Self.reached(replay.slice.filter)
             case .readLog(let period as PeriodPlan): return Self.reached(period.replay.slice.filter)
             case .readLog(let search as SearchRun): return Self.reached(search.filter)
+            case .readLog(let past as MomentSearch<SearchRun>): admission = .readLog(past.reader)
             case .clusterStatus(let showsAddresses, let tellsAccess, _):
                 return Self.success + (showsAddresses ? ", with addresses" : "")
                     + (tellsAccess ? " and who reaches what" : "")

@@ -23,7 +23,7 @@ struct MomentSearch<Reader: RewindableReader>: BufferedReader {
     private static var clockToleranceMicroseconds: Int { 60_000_000 }
 
     private let moment: PastMoment
-    private var reader: Reader
+    private(set) var reader: Reader
     private var next: Sequence = .zero
 
     init(_ moment: PastMoment, for reader: Reader) {
