@@ -101,6 +101,23 @@ struct OwnersTests {
         #expect(try node.post("5", by: .eve).verdict == .tokenRefused)
     }
 
+    @Test(arguments: [(LogRules.v5, "planoorder"), (.v6, "planox2")])
+    func `a revision for another application is filed under the owner's`(
+        rules: LogRules, filed: String
+    ) throws {
+        var node = try node(rules: rules)
+        #expect(try node.post("1", by: .server).verdict == .appended)
+        let other = Author(credential: Author.administrator.credential, application: "planoorder")
+        let receipt = try node.post("2", by: other)
+        let found = node.replica.log.entry(holding: receipt.sequence, &node.current)
+        let writer = try node.replica.log.storedWriter(
+            of: receipt.sequence, in: try #require(found))
+        #expect(writer?.application == Array(filed.utf8))
+        #expect(try newestOwner(node) == 3)
+        #expect(try node.post("2", by: other).leafHash == receipt.leafHash)
+        #expect(try node.post("3", by: .order).verdict == .foreign)
+    }
+
     // MARK: What is told
 
     @Test(arguments: [nil, 0, 1, 2, 3])

@@ -70,6 +70,17 @@ package enum RecordEncoder {
         return record
     }
 
+    /// A copy of a stored record with another application, which the content digest does not cover.
+    package static func refiled(
+        _ record: RecordView, in bytes: Span<UInt8>, under application: [UInt8]
+    ) -> [UInt8] {
+        var copy = bytes.copy(record.range.lowerBound..<(record.application.lowerBound - 2))
+        appendShort(application.span, 0..<application.count, to: &copy)
+        copy.append(bytes.extracting(record.application.upperBound..<record.range.upperBound))
+        copy.put(littleEndian: UInt32(copy.count), at: RecordLayout.lengthOffset)
+        return copy
+    }
+
     /// Sets `RecordView.suppressesAlerts` of the stored record at `offset`.
     package static func suppressAlerts(at offset: Int, in bytes: inout [UInt8]) {
         bytes[offset + RecordLayout.flagsOffset] |= RecordLayout.suppressesAlertsFlag

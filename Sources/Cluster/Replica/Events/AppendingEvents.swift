@@ -140,6 +140,11 @@ extension ReplicatedLog {
         _ record: RecordView, _ bytes: Span<UInt8>, revision: Revision, owner: NumberedWriter,
         foreignOwner: UInt16?, isLateStart: Bool
     ) -> IndexedRevision {
+        if foreignOwner != nil, case (let view, let copy)? = refiled(record, bytes, for: owner) {
+            return take(
+                view, copy.span, revision: revision, owner: owner, foreignOwner: foreignOwner,
+                isLateStart: isLateStart)
+        }
         if batch.isEmpty {
             batch.bytes.append(
                 contentsOf: repeatElement(0, count: EntryHeader.encodedSize))

@@ -11,6 +11,7 @@ import Records
 // - an event belongs to the writer of its first revision; where a compaction of an earlier release took
 //   that away, to the writer of the oldest one that can be read, and if that was somebody else to nobody.
 //   The same holds where the first revisions have expired
+// - from rules 6 on, a new revision has its owner's application, whichever one its writer acts for
 // - what cannot be read now is never guessed: the event is not judged
 
 /// What somebody may do about an event that is there.
@@ -46,7 +47,22 @@ extension ReplicatedLog {
         {
             return .revise(owner: owner, foreignOwner: application?.number ?? 0)
         }
-        return try repetition(of: record, bytes, by: writer, on: newest, &turn)
+        let repeated = try repetition(of: record, bytes, by: writer, on: newest, &turn)
+        guard case .nothing? = repeated else { return repeated }
+        return try refiledRepetition(of: record, bytes, owner: owner, on: newest, &turn)
+    }
+
+    /// A copy of `record` in the application of `owner`; nil if the record is stored as it is.
+    ///
+    /// Access and expiry follow the owner. Searches, monitors and proofs read the record's application.
+    func refiled(_ record: RecordView, _ bytes: Span<UInt8>, for owner: NumberedWriter)
+        -> (record: RecordView, bytes: [UInt8])?
+    {
+        guard ledger.rules.version >= .v6, let slug = ledger.application(of: owner)?.slug,
+            !bytes.copy(record.application).elementsEqual(slug.utf8)
+        else { return nil }
+        let copy = RecordEncoder.refiled(record, in: bytes, under: Array(slug.utf8))
+        return (try? RecordView(decoding: copy.span, at: 0, end: copy.count)).map { ($0, copy) }
     }
 
     /// Whether the author of `record` may revise events of others in the application `slug`; nil: of one
@@ -170,6 +186,22 @@ extension ReplicatedLog {
     }
 
     // MARK: - One's own posts
+
+    /// Finds a repeated post that was filed under the owner's application. The index knows a person
+    /// there too. It does not know tokens, but they lose a permission only by ceasing to exist.
+    private mutating func refiledRepetition(
+        of record: RecordView, _ bytes: Span<UInt8>, owner: NumberedWriter,
+        on newest: IndexedRevision, _ turn: inout Turn
+    ) throws(IndexDamage) -> Claim? {
+        guard let id = Writer.credential(bytes, record.writtenBy),
+            ledger.directory.token(id) == nil,
+            case (let view, let copy)? = refiled(record, bytes, for: owner)
+        else { return .nothing }
+        let writer = ledger.number(view, in: copy.span)
+        let found = try repetition(of: record, bytes, by: writer, on: newest, &turn)
+        if case .repeats(let revision)? = found, !revision.row.isForeign { return .nothing }
+        return found
+    }
 
     /// The newest revision with the content of `record` that its writer wrote: that one was told of it
     /// already, and may be asking because the answer was lost.

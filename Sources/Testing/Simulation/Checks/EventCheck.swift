@@ -23,7 +23,7 @@ struct EventCheck {
             guard let content = history.content(withDigest: row.digest) else {
                 throw Violation("sequence \(sequence) holds an event that nobody sent")
             }
-            guard history.contents[content].draft == row.draft else {
+            guard row.holds(history.contents[content].draft) else {
                 throw Violation("sequence \(sequence) holds other bytes than were sent")
             }
             appearances[content].append(sequence)

@@ -29,6 +29,14 @@ package struct LogAudit {
         package var isAdministration: Bool
         /// Whether somebody else than the event's owner wrote it.
         package var isForeign: Bool { foreignOwner != nil }
+
+        /// Whether the row has the record that was sent. `OwnerCheck` checks a foreign one's application.
+        func holds(_ sent: [UInt8]) -> Bool {
+            guard isForeign, let view = try? RecordView(decoding: sent.span, at: 0, end: sent.count)
+            else { return draft == sent }
+            return draft == RecordEncoder.refiled(view, in: sent.span, under: application)
+        }
+
         package var foreignOwner: UInt16?
         package var application: [UInt8] = []
         /// Empty of what is not whole.

@@ -35,6 +35,11 @@ struct OwnerCheck {
             guard row.isForeign != poster.isOnSide(of: owner) else {
                 throw Violation("sequence \(sequence) does not say whose event it revises")
             }
+            // Before rules 6 a revision keeps its writer's application.
+            let filed = String(decoding: row.application, as: UTF8.self)
+            guard !row.isForeign || [owner.application, poster.application].contains(filed) else {
+                throw Violation("sequence \(sequence) is filed under a third application")
+            }
         }
         for operation in history.operations {
             guard case .append(let content, _) = operation.request,

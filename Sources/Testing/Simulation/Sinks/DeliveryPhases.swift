@@ -89,7 +89,8 @@ extension Simulation {
             let content: Int? = row.isAdministration ? nil : history.content(withDigest: row.digest)
             delivery.check.events.append(
                 DeliveryCheck.Event(
-                    application: content.map { history.contents[$0].poster.application }))
+                    application: content.map { _ in String(decoding: row.application, as: UTF8.self)
+                    }))
         }
         for command in delivery.log.commands[commandCount...] {
             if case .directory(let change) = command.change {
