@@ -37,6 +37,9 @@ package enum ExportCommand {
                     "from", "SEQ", "begin at the event with this number (its column `sequence`)"),
                 .value("until", "SEQ", "end before the event with this number"),
                 .filter, .text, .textAttribute,
+                .toggle(
+                    "no-closing-row", "leave out the last line, for tools such as DuckDB and pandas"
+                ),
                 .toggle("include-removed", "also list deleted versions, without their content"),
                 .value(
                     "resource", "NAME",
@@ -78,6 +81,7 @@ package enum ExportCommand {
         let isTar: Bool =
             arguments.value("format").map { $0 == "tar" } ?? path?.hasSuffix(".tar") ?? false
         let includesOutcome: Bool = try wantsOutcome(arguments, isTar: isTar || query.isComplete)
+        let hasClosingRow = try wantsClosingRow(arguments, isTar: isTar || query.isComplete)
         if isTar || query.isComplete {
             guard let path else { throw UsageError("tar exports require --out") }
             guard query.asOf == nil else {
@@ -113,7 +117,8 @@ package enum ExportCommand {
         }
         let files = try ExportFiles(
             path, format, ofAdministration: query.resource == "administration",
-            includesRemoved: query.includesRemoved, includesOutcome: includesOutcome)
+            includesRemoved: query.includesRemoved, includesOutcome: includesOutcome,
+            hasClosingRow: hasClosingRow)
         var run = ReplayRun(
             client: try HTTPClient(arguments), query: query, output: files,
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
@@ -141,6 +146,16 @@ package enum ExportCommand {
             try format(arguments.value("format"), arguments.value("out")) == .csv
         else { throw UsageError("--columns applies only to audit events as CSV") }
         return true
+    }
+
+    private static func wantsClosingRow(_ arguments: Arguments, isTar: Bool) throws(UsageError)
+        -> Bool
+    {
+        guard arguments.isSet("no-closing-row") else { return true }
+        guard !isTar, try format(arguments.value("format"), arguments.value("out")) != .json else {
+            throw UsageError("--no-closing-row applies only to csv and ndjson")
+        }
+        return false
     }
 
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
@@ -191,7 +206,7 @@ struct ExportFiles: ~Copyable, RowOutput {
     /// `path`: nil for standard output, which takes all.
     init(
         _ path: String?, _ format: EventExport.Format, ofAdministration: Bool,
-        includesRemoved: Bool, includesOutcome: Bool = false
+        includesRemoved: Bool, includesOutcome: Bool = false, hasClosingRow: Bool = true
     ) throws(SystemError) {
         self.path = path
         if let path {
@@ -201,7 +216,8 @@ struct ExportFiles: ~Copyable, RowOutput {
         }
         export = EventExport(
             format, ofAdministration: ofAdministration, includesRemoved: includesRemoved,
-            includesOutcome: includesOutcome, rowLimit: path == nil ? .max : nil)
+            includesOutcome: includesOutcome, rowLimit: path == nil ? .max : nil,
+            hasClosingRow: hasClosingRow)
     }
 
     mutating func expect(until: UInt64) { span = span ?? (nil, until) }
@@ -261,7 +277,9 @@ struct ExportFiles: ~Copyable, RowOutput {
         progress?.clear()
         if let path {
             StandardStream.error.write("\(Self.name(fileCount, of: path)): \(export.summary)\n")
-        } else if StandardStream.error.isTerminal, !StandardStream.output.isTerminal {
+        } else if !export.hasClosingRow
+            || StandardStream.error.isTerminal && !StandardStream.output.isTerminal
+        {
             StandardStream.error.write("\(export.summary)\n")
         } else if let warning = export.warning {
             StandardStream.error.write("warning: \(warning)\n")

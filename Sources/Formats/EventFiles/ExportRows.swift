@@ -145,7 +145,7 @@ struct ExportRows {
         if closedCount == 0 || part.rowCount > 0 {
             warnings.append(
                 "the export has no closing row: it is truncated or was edited, so events may be "
-                    + "missing")
+                    + "missing, unless it was made with --no-closing-row")
         }
         if removedCount > 0 {
             warnings.append(

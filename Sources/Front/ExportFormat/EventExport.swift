@@ -21,6 +21,8 @@ package struct EventExport: Sendable {
     /// nil unless a table has the column `reason`.
     private let reason: ReasonReader?
     private let rowLimit: UInt64
+    /// False if a table or NDJSON has only events. The transport must then show a break.
+    package let hasClosingRow: Bool
     private var sheet: EventSheet
     private var hasBegun = false
     package private(set) var rowCount: UInt64 = 0
@@ -43,14 +45,17 @@ package struct EventExport: Sendable {
 
     package init(
         _ format: Format, ofAdministration: Bool, includesRemoved: Bool = false,
-        includesOutcome: Bool = false, reason: ReasonReader? = nil, rowLimit: UInt64? = nil
+        includesOutcome: Bool = false, reason: ReasonReader? = nil, rowLimit: UInt64? = nil,
+        hasClosingRow: Bool = true
     ) {
+        self.hasClosingRow = hasClosingRow
         self.includesOutcome = includesOutcome
         self.reason = reason
         self.includesRemoved = includesRemoved
         self.format = format
         self.ofAdministration = ofAdministration
-        self.rowLimit = rowLimit ?? (format == .csv ? Self.sheetRows : .max)
+        // Only the closing row can say that a table continues.
+        self.rowLimit = rowLimit ?? (format == .csv && hasClosingRow ? Self.sheetRows : .max)
         sheet = EventSheet(
             ofAdministration: ofAdministration, includesRemoved: includesRemoved,
             includesOutcome: includesOutcome, reason: reason, guardsInnerSigns: true
@@ -152,6 +157,7 @@ package struct EventExport: Sendable {
     /// Appends the end.
     package mutating func finish(_ output: inout [UInt8]) {
         begin(&output)
+        guard hasClosingRow || format == .json else { return }
         switch format {
         case .csv: sheet.append(line: Array(summary.utf8), to: &output)
         case .ndjson:

@@ -1,4 +1,5 @@
 import ExportFormat
+import HTTPWire
 import Monitoring
 import PeerWire
 import Queries
@@ -30,6 +31,7 @@ struct ExportRequest {
         asOf = AsOfParameter.moment(query.word("as_of"), now: request.time.wall, times, &faults)
         let isComplete: Bool = query.flag("complete", &faults)
         let omitsNames: Bool = query.flag("omit_names", &faults)
+        let hasClosingRow = Self.hasClosingRow(request, file, &faults)
         if isComplete {
             faults += Self.faults(ofComplete: query, isTar: file.isTar)
             filter.resources = .all
@@ -46,7 +48,7 @@ struct ExportRequest {
         var export = EventExport(
             file.format, ofAdministration: filter.resources == .administration,
             includesRemoved: file.includesRemoved, includesOutcome: file.includesOutcome,
-            reason: file.includesReason ? Self.reason : nil)
+            reason: file.includesReason ? Self.reason : nil, hasClosingRow: hasClosingRow)
         export.countsErasures = filter.reach.acceptsErased
         export.query = requested
         var form = StreamForm(export)
@@ -66,6 +68,23 @@ struct ExportRequest {
 
     private static let reason: EventExport.ReasonReader = { notes, index in
         RunNotes(notes).failure(note: index).message
+    }
+
+    /// Without the closing row, only the missing last chunk shows that a response was cut off.
+    private static func hasClosingRow(
+        _ request: Request, _ file: FileOptions, _ faults: inout [ParameterFault]
+    ) -> Bool {
+        if request.query.word("closing_row") == "false" {
+            if file.isTar || file.format == .json {
+                faults.append(ParameterFault("closing_row", .notAllowed, "only with csv or ndjson"))
+            } else if request.head.minorVersion == 0 {
+                let detail = "needs HTTP/1.1, also from a proxy, to show a cut-off response"
+                faults.append(ParameterFault("closing_row", .notAllowed, detail))
+            }
+            return false
+        }
+        _ = request.query.flag("closing_row", &faults)
+        return true
     }
 
     private static func filter(

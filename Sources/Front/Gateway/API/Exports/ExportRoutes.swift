@@ -51,6 +51,8 @@ enum ExportRoutes {
         .query(
             "columns", .words(["outcome", "outcome,reason"]),
             "with format=csv: add these columns at the end"),
+        .query(
+            "closing_row", .flag, "false: csv or ndjson without the last row, which has the totals"),
         .query("omit_names", .flag, "leave out written_by_name, which no proof covers"),
     ]
 }
