@@ -29,6 +29,13 @@ package enum AppendCommand {
                 .value(
                     "checkpoint", "FILE",
                     "note in FILE how far the import got, and continue from there"),
+                .toggle(
+                    "copy",
+                    "give events the current revisions and times of an export, also over newer revisions"
+                ),
+                .value(
+                    "anew", "LABEL",
+                    "record erased or compacted events again, with ~LABEL added to their ids"),
                 .json,
             ] + ImportFlags.all,
             examples: [

@@ -1,3 +1,4 @@
+import Bytes
 import EventFiles
 import HTTPWire
 import Linux
@@ -11,7 +12,7 @@ struct AppendRun: ~Copyable {
     static let eventLimit: Int = 512
     static let byteLimit: Int = 1_024 * 1_024
 
-    private let poster: EventPoster
+    private var poster: RowPoster
     private let input: String
     private var reader: EventReader
     private var plan: ImportPlan
@@ -24,6 +25,10 @@ struct AppendRun: ~Copyable {
     private(set) var totals = AppendTotals()
     private(set) var rows: RowTally
     private var earlier: EarlierImport = .init()
+    private var outdated: OutdatedRows
+    /// The lines of the window that get other times than their export states, and the first that was recorded.
+    private var misreadLines: [UInt64] = []
+    private var misreadLine: UInt64?
     /// Everything in front of it is recorded or refused.
     private(set) var place = AppendCheckpoint.Place()
 
@@ -32,7 +37,8 @@ struct AppendRun: ~Copyable {
         checkpoint: AppendCheckpoint?, progress: ProgressLine, input: String
     ) {
         self.input = input
-        self.poster = poster
+        self.poster = RowPoster(poster)
+        outdated = OutdatedRows(isCopy: plan.isCopy)
         rows = RowTally(reader.options)
         self.reader = reader
         self.plan = plan
@@ -48,6 +54,13 @@ struct AppendRun: ~Copyable {
             try skip(to: start)
             if held != nil { try plan.prepare(&reader) }
             if plan.isOwnExport { try countAsRecorded() } else { try sendAll() }
+        } catch let refusal as ServiceRefusal {
+            if refusal.isOtherLog {
+                // A restored log may lack events that were acknowledged.
+                place = AppendCheckpoint.Place()
+                outdated.removeAll()
+            }
+            failure = refusal.failure
         } catch let error as CommandFailure {
             failure = error
         } catch let error as UnreadableFile {
@@ -61,7 +74,13 @@ struct AppendRun: ~Copyable {
                 "and \(totals.refused - UInt64(Self.reportLimit)) more refused events\n")
         }
         totals.skipped = reader.skippedRows
+        place = outdated.resumePlace ?? place
         rows.printWarnings()
+        if let misreadLine { Warnings.print(TimeComparison.warning(line: misreadLine)) }
+        if failure == nil {
+            totals.notCurrent += outdated.count
+            outdated.printWarnings()
+        }
         explainDuplicates(isResumed: start.nextLine > 1)
         if start.nextLine <= 1, failure == nil {
             earlier.warn(rows, plan.preview, isDryRun: false)
@@ -79,7 +98,7 @@ struct AppendRun: ~Copyable {
     var summary: String {
         // Only an order that neither a flag nor the file has given can be a surprise.
         let dates = plan.dateOrder == nil && totals.recorded > 0 ? plan.dateNote : ""
-        return dates + rows.text(skipped: totals.skipped) + totals.text
+        return dates + rows.text(skipped: totals.skipped) + totals.details + totals.text
     }
 
     private mutating func explainDuplicates(isResumed: Bool) {
@@ -92,6 +111,12 @@ struct AppendRun: ~Copyable {
                     + "the events again with dates such as 2026-11-02")
         }
         rows.explainEarlierEvents(application: plan.application)
+        // A scheduled import of a growing log meets the same rows each time, and cron would mail this.
+        if StandardStream.error.isTerminal || totals.duplicates == totals.unreadable,
+            let advice = totals.renewalAdvice(after: plan.renewalLabel)
+        {
+            tell(advice)
+        }
     }
 
     /// For an export of this cluster, which has all of its rows.
@@ -125,7 +150,7 @@ struct AppendRun: ~Copyable {
             // Sending them again unasked could add a revision to every event.
             tell(
                 "warning: the lines before line \(start.nextLine) were read with other --columns, "
-                    + "--set, --derive-id or --other-to-notes, and are not sent again. To send them "
+                    + "--set, --copy, --anew, --derive-id or --other-to-notes, and are not sent again. To send them "
                     + "with these flags, use --from-line 1")
         }
         if isEmpty, (place.file?.offset ?? 0) == 0 {
@@ -142,6 +167,7 @@ struct AppendRun: ~Copyable {
             let isOver = window.isEmpty
             try sendWindow()
             if let unreadable { throw unreadable }
+            if plan.isCopy, isOver || outdated.isFull { try makeRowsCurrent() }
             if isOver { return }
         }
     }
@@ -156,6 +182,7 @@ struct AppendRun: ~Copyable {
             var next = held.take()
             if next == nil { next = try reader.next(mayWait: mayWait) }
             guard let next else { return }
+            if plan.skips(next) { continue }
             let event = plan.apply(to: next)
             if window.isEmpty { plan.beginRequest() }
             byteCount += event.byteCount + 1
@@ -170,33 +197,49 @@ struct AppendRun: ~Copyable {
     }
 
     private mutating func sendWindow() throws {
+        var events = Array(window)
+        misreadLines = try plan.compareTimes(of: &events).map { events[$0].line }
+        window = events[...]
         let lines = window.compactMap {
             if case .event(let bytes) = $0.content { bytes } else { nil }
         }
-        let (poster, order, suppressesAlerts) = (poster, plan.requestOrder, plan.suppressesAlerts)
         settleFaults()
-        do {
+        if plan.isCopy || plan.renewalLabel != nil {
+            let posted = try poster.postWithSubstitutes(lines, &plan, &progress)
+            try settle(posted)
+        } else {
+            let poster = poster
             try poster.post(
-                PendingLines(lines, keepsOrder: true),
-                as: {
-                    .events(
-                        "/v1/events", body: $0, dateOrder: order, suppressesAlerts: suppressesAlerts
-                    )
-                },
-                notice: { progress.say("waiting: \(Printable.text($0))") },
-                settle: { try settle($0, head: $1) })
-        } catch let refusal as ServiceRefusal {
-            // A restored log may lack events that were acknowledged.
-            if refusal.isOtherLog { place = AppendCheckpoint.Place() }
-            throw refusal.failure
+                lines, order: plan.requestOrder, suppressesAlerts: plan.suppressesAlerts
+            ) {
+                progress.say($0)
+            } settle: {
+                plan.validate($1)
+                try settle($0)
+            }
         }
         window = []
     }
 
-    private mutating func settle(_ lines: [PendingLines.Settled], head: HTTPResponseHead) throws {
-        plan.validate(head)
-        for line in lines {
-            settleNext(line.answer)
+    private mutating func makeRowsCurrent() throws {
+        var sequences: [UInt64] = []
+        defer { for sequence in sequences { totals.countMadeCurrent(sequence) } }
+        let failures = try poster.makeCurrent(outdated.all, &plan, &progress) {
+            sequences.append($0)
+        }
+        if let (line, reason) = failures.first {
+            throw CommandFailure(
+                .refused,
+                Printable.text(
+                    "\(Counted.text(failures.count, "row")) did not become current, such as line \(line): \(reason)"
+                ))
+        }
+        outdated.removeAll()
+    }
+
+    private mutating func settle(_ posted: [PostedRow]) throws {
+        for row in posted {
+            settleNext(row)
             settleFaults()
         }
         try keepCheckpoint(isLast: false)
@@ -212,26 +255,31 @@ struct AppendRun: ~Copyable {
 
     /// Nobody answers what is not sent.
     private mutating func settleFaults() {
-        while case .fault(let reason)? = window.first?.content { settleNext(.unreadable(reason)) }
+        while case .fault(let reason)? = window.first?.content {
+            settleNext(PostedRow(.unreadable(reason)))
+        }
     }
 
-    private mutating func settleNext(_ answer: LineAnswer) {
+    private mutating func settleNext(_ posted: PostedRow) {
         let event = window.removeFirst()
-        totals.count(answer)
-        switch answer {
+        totals.count(posted)
+        switch posted.answer {
         case .refused(let refusal):
             report(event.line, refusal.description)
             rows.add(refused: event)
         case .unreadable(let reason): report(event.line, reason)
         case .recorded(_, let isRevision):
             rows.add(event, isRevision: isRevision)
-            if isRevision {
+            outdated.add(event, posted, plan, at: place)
+            if misreadLine == nil, misreadLines.contains(event.line) { misreadLine = event.line }
+            if isRevision || posted.substitute != nil {
                 earlier.addKnownRow()
             } else {
                 earlier.add(event, order: plan.requestOrder)
             }
         case .duplicate:
             rows.add(event, isDuplicate: true)
+            outdated.add(event, posted, plan, at: place)
             earlier.addKnownRow()
         default: break
         }
@@ -250,7 +298,9 @@ struct AppendRun: ~Copyable {
     }
 
     private mutating func keepCheckpoint(isLast: Bool) throws(SystemError) {
-        place.log = poster.client.log
+        guard checkpoint != nil else { return }
+        var place = outdated.resumePlace ?? place
+        place.log = poster.poster.client.log
         place.flags = checkpoint?.flags
         try checkpoint?.write(place, now: Clock.monotonicNanoseconds(), isLast: isLast)
     }

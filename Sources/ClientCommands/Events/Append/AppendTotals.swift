@@ -7,6 +7,14 @@ struct AppendTotals: Equatable {
     var duplicates: UInt64 = 0
     /// Of unique_ids that were erased.
     var erased: UInt64 = 0
+    /// Duplicates that a compaction has removed.
+    var unreadable: UInt64 = 0
+    /// Rows that `--anew` would record.
+    var gone: UInt64 = 0
+    /// Events whose last row is not their current revision.
+    var notCurrent: UInt64 = 0
+    /// Revisions that `--copy` has added for such events.
+    var madeCurrent: UInt64 = 0
     var refused: UInt64 = 0
     var notRecorded: UInt64 = 0
     /// Rows above the header, which are no events.
@@ -14,6 +22,17 @@ struct AppendTotals: Equatable {
     var lastSequence: UInt64?
 
     var events: UInt64 { recorded + duplicates + erased + refused + notRecorded }
+
+    mutating func count(_ row: PostedRow) {
+        count(row.answer)
+        if !row.isReadable { unreadable += 1 }
+        if row.isGone { gone += 1 }
+    }
+
+    mutating func countMadeCurrent(_ sequence: UInt64) {
+        madeCurrent += 1
+        lastSequence = max(lastSequence ?? 0, sequence)
+    }
 
     mutating func count(_ answer: LineAnswer) {
         switch answer {
@@ -27,6 +46,28 @@ struct AppendTotals: Equatable {
         case .refused, .unreadable: refused += 1
         case .transient, .fatal: preconditionFailure("\(answer) settles nothing")
         }
+    }
+
+    /// Lines about rows that were already there, but not as searches show their events.
+    var details: String {
+        [
+            (unreadable, "recorded before, but removed by a compaction"),
+            (notCurrent, "already there, but another revision is current"),
+            (madeCurrent, "made current with a new revision"),
+        ].filter { $0.0 > 0 }.map { "\(Counted.text($0, "row was", "rows were")) \($1).\n" }
+            .joined()
+    }
+
+    /// nil unless rows belong to events that are gone. `label` is the value of `--anew`.
+    func renewalAdvice(after label: String?) -> String? {
+        guard gone > 0 else { return nil }
+        let cause =
+            erased == 0 ? "compacted away" : erased == gone ? "erased" : "erased or compacted away"
+        let next = UInt64(label.flatMap { UInt32($0) } ?? 1) + 1
+        return
+            "warning: \(Counted.text(gone, "row belongs", "rows belong")) to events that were \(cause), "
+            + "and an import does not bring those back. Unless they must stay deleted, record them under "
+            + "new ids with --anew \(next)"
     }
 
     var text: String {
@@ -43,6 +84,9 @@ struct AppendTotals: Equatable {
         object.member("recorded", recorded, to: &line)
         object.member("duplicates", duplicates, to: &line)
         object.member("erased", erased, to: &line)
+        if unreadable > 0 { object.member("unreadable", unreadable, to: &line) }
+        if notCurrent > 0 { object.member("not_current", notCurrent, to: &line) }
+        if madeCurrent > 0 { object.member("made_current", madeCurrent, to: &line) }
         object.member("refused", refused, to: &line)
         object.member("not_recorded", notRecorded, to: &line)
         object.name("seconds", to: &line)

@@ -17,6 +17,8 @@ struct DryRun: ~Copyable {
     private var earlier: EarlierImport = .init()
     private var batch: [FileEvent] = []
     private var batchBytes = 0
+    /// The first row of an export that would get other times.
+    private var misreadLine: UInt64?
     private var eventCount: UInt64 = 0
     private var refusedCount: UInt64 = 0
 
@@ -43,6 +45,7 @@ struct DryRun: ~Copyable {
             throw refused.failure
         }
         rows.printWarnings()
+        if let misreadLine { Warnings.print(TimeComparison.warning(line: misreadLine)) }
         if fromLine <= 1 { earlier.warn(rows, preview, isDryRun: true) }
         if !isJSON, !plan.isOwnExport { StandardStream.output.write(conclusion) }
         return refusedCount > 0 ? .refused : .done
@@ -60,7 +63,7 @@ struct DryRun: ~Copyable {
             StandardStream.output.write(Printable.text("\(reader.name): \(reader.summary)") + "\n")
         }
         while let event = next {
-            if event.line >= fromLine { try add(event) }
+            if event.line >= fromLine, !plan.skips(event) { try add(event) }
             next = try reader.next(mayWait: reader.isFile)
             guard next == nil else { continue }
             // A pipe may stay open: show what has come before waiting for more.
@@ -83,6 +86,7 @@ struct DryRun: ~Copyable {
 
     private mutating func checkBatch() throws {
         for name in reader.takeUnknownNames() { Warnings.print(name.warning) }
+        let misread = try plan.compareTimes(of: &batch)
         var contents: [[UInt8]] = []
         for case .event(let content) in batch.map(\.content) { contents.append(content) }
         var results: ArraySlice<EventPreview.Result> = []
@@ -91,11 +95,12 @@ struct DryRun: ~Copyable {
             plan.validate(response.head)
             results = response.results[...]
         }
-        for event in batch {
+        for (position, event) in batch.enumerated() {
             switch event.content {
             case .fault(let reason): show(event.line, .refused(reason, coded: reason))
             case .event:
                 if case .event? = results.first {
+                    if misreadLine == nil, misread.contains(position) { misreadLine = event.line }
                     rows.add(event)
                     earlier.add(event, order: plan.requestOrder)
                 } else {

@@ -7,13 +7,41 @@ import Times
 /// The members of an event that decide how it is read: its application and its times.
 struct EventMembers {
     private var document = JSONDocument()
-    private var bytes: [UInt8] = []
+    private(set) var bytes: [UInt8] = []
 
     /// False if `event` could not be read from its file.
     mutating func read(_ event: FileEvent) -> Bool {
         guard case .event(let content) = event.content else { return false }
+        return read(content)
+    }
+
+    mutating func read(_ content: [UInt8]) -> Bool {
         bytes = content
         return (try? document.parse(content.span)) != nil
+    }
+
+    var uniqueID: [UInt8] {
+        text("unique_id").map(unescaped) ?? member("unique_id").map {
+            Array(bytes[document[$0].range])
+        } ?? []
+    }
+
+    /// The start time and, if there is one, the stop time.
+    var times: [[UInt8]] {
+        [text("start_time"), text("stop_time")].compactMap(\.self).map(unescaped)
+    }
+
+    var isExported: Bool { member("start_time_utc") != nil }
+
+    /// Whether it is a row of an export in JSON, where a late start has `"current":false`.
+    var marksLateStarts: Bool { member("leaf_hash") != nil }
+
+    var isMarkedLate: Bool { member("current").flatMap { document.boolean($0) } == false }
+
+    /// Whether it is an export's row for removed revisions, which has no content.
+    var isRemoved: Bool {
+        member("script_name") == nil && member("sequence") != nil
+            && (["compacted", "erased", "expired"] as [StaticString]).contains { member($0) != nil }
     }
 
     /// Empty if it names none.
@@ -91,12 +119,28 @@ struct EventMembers {
     private func content(application slug: String) -> [UInt8] {
         var value: [UInt8] = []
         JSONWriter.append(slug, to: &value)
+        return content(with: "application", value)
+    }
+
+    mutating func set(_ name: StaticString, toText text: String) {
+        var value: [UInt8] = []
+        JSONWriter.append(text, to: &value)
+        set(name, to: value)
+    }
+
+    /// `value` is JSON.
+    mutating func set(_ name: StaticString, to value: [UInt8]) {
+        let before = bytes
+        if !read(content(with: name, value)) { _ = read(before) }
+    }
+
+    private func content(with name: StaticString, _ value: [UInt8]) -> [UInt8] {
         var content = bytes
-        if let node = member("application") {
+        if let node = member(name) {
             content.replaceSubrange(document[node].range, with: value)
         } else {
             let comma = document.firstChild(of: document.root) == nil ? "" : ","
-            content.insert(contentsOf: Array("\"application\":".utf8) + value + comma.utf8, at: 1)
+            content.insert(contentsOf: Array("\"\(name)\":".utf8) + value + comma.utf8, at: 1)
         }
         return content
     }

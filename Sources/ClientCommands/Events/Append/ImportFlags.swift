@@ -92,7 +92,8 @@ package enum ImportFlags {
     static func checksum(_ arguments: Arguments) -> UInt32 {
         let columns: String? = try? columnsText(arguments)
         var words: [String] = [columns ?? ""] + arguments.all("set").sorted()
-        words += ["derive-id", "other-to-notes"].filter { arguments.isSet($0) }
+        words += ["derive-id", "other-to-notes", "copy"].filter { arguments.isSet($0) }
+        if let label = arguments.value("anew") { words.append("anew=\(label)") }
         let bytes: [UInt8] = Array(words.joined(separator: "\0").utf8)
         return CRC32C.checksum(bytes.span, continuing: 0)
     }

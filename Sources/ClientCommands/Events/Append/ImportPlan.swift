@@ -27,6 +27,13 @@ struct ImportPlan {
     private(set) var isSuppressionIgnored: Bool = false
     /// Whether the file is an export of this cluster that must not be sent to it.
     private(set) var isOwnExport: Bool = false
+    let isCopy: Bool
+    /// The value of `--anew`.
+    let renewalLabel: String?
+    /// Whether any row so far came from an export of Daybook.
+    private(set) var hasExportedRows: Bool = false
+    /// Empty without `--copy`.
+    private(set) var lateStarts: LateStarts = .init()
     let application: String?
     private let statedOrder: DateOrder?
     /// Of the file; nil leaves the order to each event's application.
@@ -57,6 +64,9 @@ struct ImportPlan {
             client: client, waitSeconds: waitSeconds,
             suppressesAlerts: arguments.isSet("no-alerts"))
         application = try ImportFlags.application(arguments)
+        isCopy = arguments.isSet("copy")
+        renewalLabel = arguments.value("anew")
+        guard renewalLabel != "" else { throw UsageError("--anew needs a label, such as 2") }
         notesUTC = arguments.isSet("dry-run") || StandardStream.error.isTerminal
         statedOrder = try ImportFlags.dateOrder(arguments)
         sharesDate = try ImportFlags.columns(arguments)?.sharesDate ?? false
@@ -72,7 +82,9 @@ struct ImportPlan {
         if let statedOrder { try requireSupport(of: statedOrder) }
         guard reader.isFile else { return }
         try reader.scan { event in
-            if members.read(event), recordedOrders.isEmpty, let name = nameForEvent {
+            guard members.read(event) else { return }
+            if isCopy { lateStarts.add(members, line: event.line) }
+            if recordedOrders.isEmpty, let name = nameForEvent {
                 noteDates(of: name, line: event.line)
             }
         }
@@ -178,11 +190,38 @@ struct ImportPlan {
 
     // MARK: Each event
 
+    /// Whether a copy leaves out the row, because the export has no content for it.
+    mutating func skips(_ event: FileEvent) -> Bool {
+        guard isCopy, members.read(event), members.isRemoved else { return false }
+        warnings.printOnce(
+            "rows of erased, compacted or expired revisions are left out: the export has no content for them"
+        )
+        return true
+    }
+
+    /// Gives a copy's rows the times of their source. Without `--copy`, returns the positions of those that differ.
+    func compareTimes(of events: inout [FileEvent]) throws -> [Int] {
+        guard hasExportedRows else { return [] }
+        let comparison = TimeComparison(preview: preview)
+        do {
+            let misread = try comparison.misread(events, order: requestOrder)
+            guard isCopy else { return misread.keys.sorted() }
+            for (position, content) in misread {
+                events[position] = events[position].with(.event(content))
+            }
+        } catch let refused as EventPreview.Refused {
+            if isCopy { throw refused.failure }
+        }
+        return []
+    }
+
     /// The event as it is to be sent. Warns of what no scan has seen: a pipe, or lines added since.
     mutating func apply(to original: FileEvent) -> FileEvent {
         var event: FileEvent = original
         eventOrder = requestOrder
         guard members.read(event) else { return event }
+        hasExportedRows = hasExportedRows || members.isExported
+        if isCopy { lateStarts.add(members, line: event.line) }
         guard let name = nameForEvent else {
             return members.event(event, application: application ?? "")
         }
@@ -201,7 +240,9 @@ struct ImportPlan {
         }
         let order = eventOrder ?? settings[name]??.dateOrder ?? .monthFirst
         let slug: String = settings[name]??.application ?? name
-        if notesUTC, !slug.isEmpty, members.lacksOffset, zoneName(of: slug) == "UTC" {
+        if notesUTC, !(isCopy && members.isExported), !slug.isEmpty, members.lacksOffset,
+            zoneName(of: slug) == "UTC"
+        {
             notesUTC = false
             Warnings.print(
                 "note: times without an offset are read as UTC. If they are local, set the zone "

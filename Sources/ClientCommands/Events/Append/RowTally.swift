@@ -343,6 +343,10 @@ struct RowTally {
         hasOwnUpdatedIn ? nil : "--set updated_in=import-\(Clock.wallMicroseconds() / 1_000)"
     }
 
+    private static func moveAdvice(to application: String) -> String {
+        " To move events to \(application), remove them with `daybook erase`, and import again with --anew 2."
+    }
+
     /// Says what became of events that an earlier import has recorded. `application`: that of the flag.
     func explainEarlierEvents(application: String?) {
         // Scheduled imports of a growing log repeat and revise rows, and cron would mail each note.
@@ -350,11 +354,12 @@ struct RowTally {
         if hasKnownRows, hasColumns && isWatched && !hasOtherFlags || application != nil {
             let other: String = application.map { " (also if that is not \($0))" } ?? ""
             let advice: String? = renewal.map {
-                " To overwrite them with this file's rows, even where those are older, add \($0)"
+                " To overwrite their content with this file's rows, even where those are older, add \($0)"
             }
             Warnings.print(
                 "note: events that were already there keep their application\(other), their times "
-                    + "and any later revision, so they may differ from the file.\(hasColumns ? advice ?? "" : "")"
+                    + "and any later revision, so they may differ from the file."
+                    + (application.map(Self.moveAdvice) ?? "") + (hasColumns ? advice ?? "" : "")
             )
         }
         if hasReplacedSerial {
@@ -370,7 +375,8 @@ struct RowTally {
             "\(hasOtherFlags ? "warning" : "note"): \(Counted.text(replacedCount, "row was", "rows were")) "
                 + "imported before with other \(hasOtherFlags ? "flags" : "content"), and got a new revision."
                 + (application.map {
-                    " That moves an event to \($0) if it had another application."
+                    " An event stays in the application that first recorded it."
+                        + Self.moveAdvice(to: $0)
                 } ?? "")
                 + (hasOtherFlags ? advice ?? "" : ""))
     }
