@@ -4,6 +4,14 @@ import Linux
 package enum InputLine {
     private static let limit: Int = 16 * 1_024
 
+    package static func ask(_ question: String) throws(UsageError) -> Bool {
+        let answer = try read(prompt: question + " [y/n] ", isHidden: false).lowercased()
+        guard ["y", "yes", "n", "no"].contains(answer) else {
+            throw UsageError("answer yes or no. Nothing was changed")
+        }
+        return answer.hasPrefix("y")
+    }
+
     /// Without white space or a byte order mark around it; empty if there is none.
     package static func read(prompt: String, isHidden: Bool) throws(UsageError) -> String {
         var line: String

@@ -17,8 +17,8 @@ package enum ExportCommand {
                 each export.
 
                 A .tar file proves to `daybook verify` that its events are unchanged. With --complete
-                it also proves that none is missing; --wait then defaults to 300. With --complete,
-                imported events count under the day on which you imported them.
+                it also proves that none is missing; --wait then defaults to 300. Such a file has all
+                that was recorded between the period's events, which after an import can be much more.
                 """,
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
@@ -51,7 +51,7 @@ package enum ExportCommand {
                 "daybook export --since 2026-03-01 --before 2026-04-01 --revisions newest \\\n"
                     + "    --columns outcome -o march.csv",
                 "daybook export --query outcome:failed --since 30d --revisions newest -o failed.csv",
-                "daybook export --complete --recorded-since 2026-03-01 --recorded-until 2026-04-01 -o march.tar",
+                "daybook export --complete --since 2026-03-01 --before 2026-04-01 -o march.tar",
                 "daybook export --resource administration -o changes.json",
             ], run: run)
     ]
@@ -65,7 +65,7 @@ package enum ExportCommand {
     private static let emptyPeriodHint: String =
         "note: the file has no events of this period. --complete goes by when events were "
         + "recorded, so imported history counts on the day of its import. For the runs that "
-        + "started in a period, use --since and --before without --complete\n"
+        + "started in a period, use --since and --before\n"
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         try refuseTimesAsSequences(arguments)
@@ -89,6 +89,7 @@ package enum ExportCommand {
                     "a tar proves a period: use --recorded-until or --until, not --as-of")
             }
             query.format = "tar"
+            if query.isComplete { try ArchivePeriod.resolve(&query, try HTTPClient(arguments)) }
             var download = ProofDownload(
                 client: try HTTPClient(arguments), request: query.request, path: path,
                 patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
@@ -99,7 +100,9 @@ package enum ExportCommand {
             }
             try download.carryOut()
             if download.eventCount == 0 {
-                StandardStream.error.write(query.isComplete ? emptyPeriodHint : emptyHint)
+                StandardStream.error.write(
+                    query.isComplete && arguments.givenFilters.isEmpty ? emptyPeriodHint : emptyHint
+                )
             }
             return .done
         }
@@ -159,8 +162,6 @@ package enum ExportCommand {
     }
 
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
-        try arguments.refuseStartTimes(
-            in: "--complete", use: "--recorded-since and --recorded-until")
         for flag in ["query", "filter", "search", "attribute", "resource", "revisions"] {
             guard let value = arguments.value(flag) else { continue }
             if value == "all", flag == "resource" || flag == "revisions" { continue }

@@ -23,6 +23,16 @@ enum CaseHoldCommand {
         ),
         (
             .value(
+                "since", "TIME", "only events that started at or after this time",
+                variable: "DAYBOOK_HOLD_SINCE"), "since"
+        ),
+        (
+            .value(
+                "before", "TIME", "only events that started before this time",
+                variable: "DAYBOOK_HOLD_BEFORE"), "before"
+        ),
+        (
+            .value(
                 "recorded-since", "TIME", "only events recorded at or after this time",
                 variable: "DAYBOOK_HOLD_RECORDED_SINCE"), "recorded_since"
         ),
@@ -64,11 +74,14 @@ enum CaseHoldCommand {
             guard arguments.overridden[flag.name] == nil else {
                 throw UsageError("--\(flag.name) takes one value: add a hold for each")
             }
-            members.append((member, value))
+            members.append((member, isTime ? Arguments.firstDay(ifMonth: value) : value))
         }
         let client = try HTTPClient(arguments)
         _ = try client.answer(to: IdempotentRequest.post("/v1/case-holds", members))
         StandardStream.output.write(Printable.text("held for case \(name)") + "\n")
+        if arguments.value("since") != nil || arguments.value("before") != nil {
+            try reportStartTimes(name, client)
+        }
         // The hold is in force, whatever becomes of the count.
         do {
             report(try coveredCount(name, client))
@@ -78,6 +91,25 @@ enum CaseHoldCommand {
             StandardStream.error.write(Printable.text(warning) + "\n")
         }
         return .done
+    }
+
+    /// Shows the period as the gateway has read it, so that a wrong time zone is seen.
+    private static func reportStartTimes(_ name: String, _ client: HTTPClient) throws {
+        guard let (list, rows) = try? holds(client),
+            let row = rows.first(where: { list.text("name", $0).utf8.elementsEqual(name.utf8) })
+        else { return }
+        let bounds = [
+            list.optionalText("started_since", row).map { "at or after \($0)" },
+            list.optionalText("started_before", row).map { "before \($0)" },
+        ].compactMap(\.self)
+        guard !bounds.isEmpty else {
+            throw CommandFailure(
+                .refused,
+                "the gateway is too old for --since and --before, so this hold covers events of all "
+                    + "dates. Upgrade, add the hold under another name, and then release this one")
+        }
+        let period = bounds.joined(separator: " and ")
+        StandardStream.output.write(Printable.text("events that started \(period) (UTC)") + "\n")
     }
 
     static func count(_ arguments: Arguments) throws -> ExitCode {
@@ -100,6 +132,7 @@ enum CaseHoldCommand {
             ("CASE", "name"), ("APPLICATION", "application"), ("SCRIPT", "script_name"),
             ("RECORDED_SINCE", "recorded_since"), ("RECORDED_UNTIL", "recorded_until"),
             ("SINCE", "since"), ("AUTHOR", "author"), ("REASON", "reason"),
+            ("STARTED_SINCE", "started_since"), ("STARTED_BEFORE", "started_before"),
         ]
         var table = Table(columns.map { ($0.title, .left) })
         for row in rows { table.append(columns.map { response.text($0.member, row) }) }
@@ -122,7 +155,7 @@ enum CaseHoldCommand {
         return .done
     }
 
-    static func holds(_ client: HTTPClient) throws -> (response: JSONAnswer, rows: [Int]) {
+    private static func holds(_ client: HTTPClient) throws -> (response: JSONAnswer, rows: [Int]) {
         let response = try JSONAnswer(
             try client.answer(to: HTTPRequest(target: "/v1/case-holds")))
         return (response, response.elements("case_holds", response.document.root))
@@ -147,7 +180,8 @@ enum CaseHoldCommand {
         guard count == 0 else { return }
         StandardStream.error.write(
             "warning: no stored event matches. Check the conditions with `daybook hold list "
-                + "--cases`: a script's name must match exactly\n")
+                + "--cases`: a script's name must match exactly, and imported history needs "
+                + "--since and --before, because it was recorded on the day of its import\n")
     }
 
     private static func path(_ name: String) -> String {

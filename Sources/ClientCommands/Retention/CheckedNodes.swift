@@ -2,15 +2,14 @@ import Bytes
 import Diagnosis
 import JSON
 
-/// Which members have replaced their files after the last compaction, by `GET /v1/cluster`.
-/// Learners count like voters.
+/// Puts into words which members have replaced their files, by `old_files` of `GET /v1/cluster`.
 struct CheckedNodes {
     /// Nodes that reported that they have the new files, and no old one.
-    private(set) var checked: [UInt64] = []
+    let checked: [UInt64]
     /// Nodes that the gateway does not reach.
-    private(set) var unchecked: [UInt64] = []
+    let unchecked: [UInt64]
     /// Nodes that respond and are not done, each with the reason.
-    private var pending: [(id: UInt64, reason: String)] = []
+    private let pending: [OldFilesView.Pending]
     /// Nodes that left the cluster while the command waited. They count as unchecked.
     private let removed: [UInt64]
     /// Stores that no compaction changes. Their nodes count as unchecked, and are not waited for.
@@ -19,36 +18,19 @@ struct CheckedNodes {
     init(_ cluster: ClusterState) {
         removed = cluster.removedNodes
         setAside = ReportedStore.all(in: cluster.view)
-        for node in cluster.view.nodes {
-            if !node.isReachable {
-                unchecked.append(node.id)
-            } else if node.compactedThrough >= cluster.view.compactedThrough,
-                node.storage.compaction.isSettled
-            {
-                checked.append(node.id)
-            } else {
-                pending.append((node.id, Self.reason(node)))
-            }
-        }
+        pending = cluster.oldFiles.pending
+        let late = pending.map(\.node)
+        checked = cluster.view.nodes.filter { $0.isReachable && !late.contains($0.id) }.map(\.id)
+        unchecked = cluster.view.nodes.filter { !$0.isReachable }.map(\.id)
     }
 
-    private static func reason(_ node: NodeView) -> String {
-        if node.answersLeader == false { return " (it does not answer the leader)" }
-        if node.storage.shortage != nil, let need = RoomAdvice.need(of: node) {
-            return " (it \(need))"
-        }
-        if node.isTransferring { return " (it is catching up)" }
-        return node.storage.isLow ? " (its disk is full)" : ""
-    }
-
-    var responding: [UInt64] { checked + pending.map(\.id) }
-
-    /// Whether every node that responds is done.
-    var isSettled: Bool { pending.isEmpty }
+    var responding: [UInt64] { checked + pending.map(\.node) }
 
     /// The nodes that are not known to be done, as clauses that continue a sentence.
     var obstacles: String {
-        pending.map { "; node \($0.id) still has its old files\($0.reason)" }.joined()
+        pending.map { row in
+            "; node \(row.node) still has its old files\(row.reason.map { " (\($0))" } ?? "")"
+        }.joined()
             + unchecked.map { "; node \($0) does not answer" }.joined()
     }
 

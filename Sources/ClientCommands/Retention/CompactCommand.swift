@@ -15,6 +15,7 @@ package enum CompactCommand {
                 stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
                 the stubs too and frees their space; a repeated post is then recorded as new.
                 drop-damaged gives up the damaged entries of which no node has a good copy.
+                At a terminal, a policy with DAYS first shows what it would remove, and asks.
                 Requires an administrator token.
                 """,
             flags: Flag.connection + [
@@ -22,7 +23,7 @@ package enum CompactCommand {
                     "policy", "POLICY",
                     "latest (default), newer-than:DAYS, expire:DAYS or drop-damaged"),
                 .toggle("dry-run", "show what would be removed, and change nothing"), .waitForNodes,
-                .json,
+                Flag.toggle("confirm", "do not ask at a terminal").withoutVariable, .json,
             ],
             examples: [
                 "daybook compact --dry-run --token-file admin-token",
@@ -43,7 +44,11 @@ package enum CompactCommand {
             return .done
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
-        CompactionPreview.warn(policy: policy, isDryRun: false, client)
+        if kind == .expire || kind == .newerThan, isInteractive(arguments) {
+            try confirm(policy, client)
+        } else {
+            CompactionPreview.warn(policy: policy, isDryRun: false, client)
+        }
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
         let run = answer.text("run", answer.document.root)
@@ -65,6 +70,26 @@ package enum CompactCommand {
         let summary = RunSummary(run: run, result, earlierDamage: damage)
         StandardStream.output.write(arguments.isSet("json") ? summary.json : summary.text)
         return summary.state == "completed" && summary.damage == nil ? .done : .refused
+    }
+
+    private static func isInteractive(_ arguments: Arguments) -> Bool {
+        StandardStream.input.isTerminal && StandardStream.output.isTerminal
+            && StandardStream.error.isTerminal && !arguments.isSet("json")
+            && !arguments.isSet("confirm")
+    }
+
+    private static func confirm(_ policy: String, _ client: HTTPClient) throws {
+        do {
+            StandardStream.output.write(try CompactionPreview.fetch(policy: policy, client).summary)
+        } catch let failure as CommandFailure {
+            throw CommandFailure(
+                failure.code,
+                "the preview failed, and nothing was removed (--confirm skips it): \(failure)")
+        }
+        CompactionPreview.warn(policy: policy, isDryRun: true, client)
+        guard try InputLine.ask("Compact with \(policy)? This cannot be undone.") else {
+            throw CommandFailure(.refused, "nothing was removed")
+        }
     }
 
     /// A run that began without a member would wait 5 minutes for it, and then fail.

@@ -45,6 +45,9 @@ enum CompactionPreview {
         do throws(CommandFailure) {
             let response = try JSONAnswer(try client.answer(to: HTTPRequest(target: target)))
             let root = response.document.root
+            for note in response.texts("notes", root) where isDryRun {
+                Warnings.print("note: \(note)")
+            }
             warnings =
                 (isDryRun ? response.texts("warnings", root) : [])
                 + response.texts("lagging_readers", root)

@@ -122,6 +122,7 @@ package enum EraseCommand {
         if let file, arguments.isSet("dry-run") {
             let listed = try ListedIDs(file: file)
             StandardStream.output.write(arguments.isSet("json") ? listed.json : listed.text)
+            if !arguments.isSet("json") { StandardStream.error.write(HeldMatches.closingNote) }
             return .done
         }
         let reason: String = try reason(arguments)
@@ -295,15 +296,21 @@ package enum EraseCommand {
         }
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
+            let holds = HeldMatches(among: matched.ids, client)
+            // It comes last, so that a long list does not hide it.
+            defer { if let caution = matched.caution { Warnings.print("warning: \(caution)") } }
             if StandardStream.output.isTerminal, !arguments.isSet("json") {
-                let preview = ErasurePreviewText(matched, client)
+                let preview = ErasurePreviewText(matched, holds, client)
                 StandardStream.output.write(preview.text(quotes, texts: search.allTexts))
                 return .done
             }
             StandardStream.output.write(
                 arguments.isSet("json")
-                    ? matched.json(quotes, understood: search.understood)
+                    ? matched.json(quotes, holds, understood: search.understood)
                     : Array(matched.text(quotes).utf8))
+            if !arguments.isSet("json") {
+                StandardStream.error.write(holds.marks + holds.caveats(of: matched.ids.count))
+            }
             return .done
         }
         guard matched.ids.count <= most ?? 0 else {
@@ -390,6 +397,8 @@ final class MatchedEvents {
     /// Most that one command erases.
     static let limit = 1_000_000
 
+    /// The gateway's warning that these are nearly all events.
+    var caution: String?
     private(set) var ids: [String] = []
     private var sequences: [[UInt8]: [UInt64]] = [:]
     private var revisions: Int = 0
@@ -426,12 +435,14 @@ final class MatchedEvents {
             + (ids.isEmpty && quotes.isEmpty ? "\n" : advice)
     }
 
-    func json(_ quotes: ErasedQuotes, understood: String) -> [UInt8] {
+    func json(_ quotes: ErasedQuotes, _ holds: HeldMatches, understood: String) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.member("dry_run", true, to: &output)
         object.member("understood", understood, to: &output)
         object.member("unique_ids", ids, to: &output)
+        holds.append(&object, to: &output)
+        if let caution { object.member("caution", caution, to: &output) }
         object.member("revisions", UInt64(revisions), to: &output)
         quotes.append(&object, to: &output)
         object.close(to: &output)

@@ -1,6 +1,5 @@
 import Bytes
 import JSON
-import Linux
 import Records
 
 /// The dry run of `daybook erase` for a terminal: what each event is, why it matches, and whether it is held.
@@ -12,46 +11,12 @@ struct ErasurePreviewText {
 
     private let matched: MatchedEvents
     private let client: HTTPClient
-    private var held: Set<[UInt8]> = []
-    private var knowsAllHolds: Bool = true
+    private let holds: HeldMatches
+    private let held: Set<[UInt8]>
 
-    init(_ matched: MatchedEvents, _ client: HTTPClient) {
-        (self.matched, self.client) = (matched, client)
-        guard !matched.ids.isEmpty else { return }
-        do { try findHolds() } catch { knowsAllHolds = false }
-    }
-
-    private mutating func findHolds() throws {
-        var ids: [String] = []
-        try HoldCommand.pages(client) { page, rows in
-            ids += rows.map { page.text("unique_id", $0) }
-        }
-        keep(ids)
-        let (response, cases): (JSONAnswer, [Int]) = try CaseHoldCommand.holds(client)
-        let scope: [StaticString] = [
-            "application", "script_name", "recorded_since", "recorded_until",
-        ]
-        for hold in cases {
-            var query = ReplayQuery()
-            query.conditions = [("purpose", "erasure")]
-            for name in scope {
-                guard let value = response.optionalText(name, hold) else { continue }
-                query.conditions.append(("\(name)", value))
-            }
-            let covered = MatchedEvents()
-            var replay: ReplayRun<MatchedRows> = ReplayRun(
-                client: client, query: query, output: MatchedRows(covered),
-                patience: Patience(seconds: 0, now: Clock.monotonicNanoseconds()))
-            try replay.carryOut()
-            keep(covered.ids)
-        }
-        // An application's administrator is not shown the holds that span all applications.
-        let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
-        knowsAllHolds = (caller.optionalText("application", caller.document.root) ?? "").isEmpty
-    }
-
-    private mutating func keep(_ ids: [String]) {
-        for id in ids where matched.sequences(of: id) != nil { held.insert(Array(id.utf8)) }
+    init(_ matched: MatchedEvents, _ holds: HeldMatches, _ client: HTTPClient) {
+        (self.matched, self.holds, self.client) = (matched, holds, client)
+        held = Set(holds.ids.map { Array($0.utf8) })
     }
 
     /// `texts`: what was searched for.
@@ -60,16 +25,14 @@ struct ErasurePreviewText {
         if !held.isEmpty { quotes.keep(because: "they are kept while a matching event is") }
         let count: Int = matched.ids.count
         var summary: String =
-            (knowsAllHolds ? "" : "up to ") + Counted.text(count - held.count, "event")
+            (holds.areAllChecked ? "" : "up to ") + Counted.text(count - held.count, "event")
             + " would be erased, with all revisions"
         if !held.isEmpty {
             summary +=
                 "; \(Counted.text(held.count, "event stays", "events stay")) under a legal hold"
         }
         summary += "; nothing was changed.\n"
-        if !knowsAllHolds {
-            summary += "Not all legal holds could be checked. Held events are never erased.\n"
-        }
+        summary += holds.caveats(of: count)
         if count > held.count || !quotes.isEmpty {
             summary +=
                 "To erase them: --at-most \(max(count, 1)) --reason TEXT"

@@ -13,13 +13,17 @@ package enum HoldCommand {
                 those that arrive later. Without conditions it covers all events. The command
                 prints how many stored events it covers now.
 
-                A TIME begins with the year, and is UTC unless it names an offset.
+                --since and --before go by start_time, so they also find imported history. An event
+                is held with its whole history if any revision meets the conditions.
+
+                A TIME begins with the year. Without an offset, --since and --before are in the time
+                zone of --application or of your token's application; all else is UTC.
                 """,
             flags: Flag.connection + [.reason, CaseHoldCommand.name] + CaseHoldCommand.scopeFlags,
             examples: [
                 "daybook hold add nightly-import-17 --reason 'case 4711'",
                 "daybook hold add --reason audit -- --an-id-with-dashes",
-                "daybook hold add --case 4711 --script Payroll --recorded-since 2026-03-01 --reason audit",
+                "daybook hold add --case 4711 --script Payroll --since 2026-03-01 --reason audit",
             ], run: add),
         Command(
             words: ["hold", "list"], summary: "list legal holds",

@@ -15,6 +15,8 @@ struct QueryMatches {
     /// With absolute times.
     let understood: String
     let warnings: [String]
+    /// Set if the query selects nearly all events.
+    private let caution: String?
     /// In the order of the log, each with the sequences of the revisions that matched.
     private var events: [(id: String, sequences: [UInt64])] = []
 
@@ -23,6 +25,7 @@ struct QueryMatches {
         let lines = try Self.fetch(query, client).split(separator: 0x0A)
         let head = try JSONAnswer(Array(lines.first ?? []))
         texts = head.texts("texts", head.document.root)
+        caution = head.optionalText("caution", head.document.root)
         understood = head.optionalText("understood", head.document.root) ?? query
         warnings = head.texts("warnings", head.document.root)
         for line in lines.dropFirst() {
@@ -59,6 +62,7 @@ struct QueryMatches {
             guard let more = others.map({ $0.sequences(of: id) }) ?? [] else { continue }
             for sequence in Set(sequences + more) { matched.add(id, sequence) }
         }
+        if matched.ids.count == events.count { matched.caution = caution }
         return matched
     }
 }

@@ -9,6 +9,9 @@ struct ClusterState {
     /// Members that an earlier response listed, and this one does not.
     var removedNodes: [UInt64] = []
 
+    /// An older gateway does not say, so its status is judged here by the same rule.
+    var oldFiles: OldFilesView { view.oldFiles ?? OldFilesView(of: view) }
+
     func run(_ run: String) -> (state: String, policy: String, segments: String) {
         guard let found = view.compaction?.run, found.id == UInt64(run)
         else { return ("followed by another", "-", "-") }
@@ -20,22 +23,18 @@ struct ClusterState {
         guard let newest = view.compaction?.run, let wanted = UInt64(run), newest.id >= wanted
         else { return false }
         let isUnderWay = newest.state == "under-way" && newest.id == wanted
-        return !isUnderWay && isSettled
+        return !isUnderWay && oldFiles.areGone
     }
 
     /// Whether deleted users leave the files: older rules keep what commands say of them.
     var forgetsUsers: Bool { view.hasRules(.v3) }
 
     /// Whether no erased unique_id, and no deleted user, is in a file of a node that answers.
-    var hasErased: Bool {
-        // A leader that does not serve yet may not have applied the erasure.
-        view.serves && view.compaction?.pendingErasures == 0 && isSettled
-    }
+    var hasErased: Bool { hasErased(through: leader.applied) }
 
     /// The same for the erasures up to this entry, while later ones may wait for their round.
     func hasErased(through index: UInt64) -> Bool {
-        let oldest = view.retention?.oldestPendingErasure ?? 0
-        return hasErased || oldest > index && view.serves && isSettled
+        oldFiles.erasedThrough.map { $0 >= index } ?? false
     }
 
     /// The newest entry that the leader has applied; nil unless it serves.
@@ -50,10 +49,6 @@ struct ClusterState {
     }
 
     private var leader: NodeView { view.node(view.leader) ?? NodeView() }
-
-    private var isSettled: Bool {
-        view.compaction != nil && view.leader != nil && CheckedNodes(self).isSettled
-    }
 
     /// Changes whenever something moves.
     var progress: [UInt8] {

@@ -58,7 +58,7 @@ extension Arguments {
     }
 
     /// `2026-03-01` for `2026-03`; any other text as it is.
-    private static func firstDay(ifMonth text: String) -> String {
+    static func firstDay(ifMonth text: String) -> String {
         let parts: [Substring] = text.split(separator: "-", omittingEmptySubsequences: false)
         let isMonth: Bool = parts.map(\.count) == [4, 2] && parts.joined().allSatisfy(\.isNumber)
         return isMonth ? text + "-01" : text

@@ -27,6 +27,8 @@ package struct ClusterCommand: Equatable, Sendable {
         case caseHolds
         /// One page of counting the events that a case hold covers. Changes nothing.
         case coverage(ofCase: [UInt8], from: Sequence)
+        /// Looks up which of these unique_ids are held. Changes nothing.
+        case heldEvents([[UInt8]])
 
         /// Who speaks less does not know it.
         package var spoken: PeerVersion {
@@ -36,6 +38,7 @@ package struct ClusterCommand: Equatable, Sendable {
             case .raiseRules: LogRules.newest.spoken
             case .retention: .v6
             case .caseHolds, .coverage: .v6
+            case .heldEvents: .v8
             case .estimate(let order, _) where order.policy == .dropDamaged: .v7
             case .estimate(let order, _): order.policy == .expire ? .v6 : .v3
             case .transfer, .seal, .holds, .members: .v3
@@ -74,6 +77,7 @@ package struct ClusterCommand: Equatable, Sendable {
         case 21:
             let name: [UInt8] = try CaseHold.readName(&cursor, bytes)
             action = .coverage(ofCase: name, from: Sequence(try cursor.integer(bytes)))
+        case 22: action = .heldEvents(try HeldEvents.readIDs(&cursor, bytes))
         case 6: action = .change(try MemberChange(&cursor, bytes))
         case 7:
             let record = bytes.copy(try cursor.counted(bytes))
@@ -109,6 +113,9 @@ package struct ClusterCommand: Equatable, Sendable {
             payload.append(21)
             payload.append(counted: name)
             payload.append(littleEndian: from.value)
+        case .heldEvents(let ids):
+            payload.append(22)
+            HeldEvents.append(ids, to: &payload)
         case .change(let change):
             payload.append(6)
             change.append(to: &payload)
@@ -160,6 +167,7 @@ package struct ClusterReply: Equatable, Sendable {
         case caseHolds([CaseHoldRow])
         /// nil if no case hold has the name.
         case coverage(CoveragePage?)
+        case heldEvents(HeldEvents)
         /// nil without a schedule.
         case retention(RetentionStatus.Schedule?)
         /// The members, as they are now.
@@ -205,6 +213,7 @@ package struct ClusterReply: Equatable, Sendable {
         case 20: outcome = .caseHolds(try CaseHoldRow.list(&cursor, bytes))
         case 21:
             outcome = .coverage(try cursor.flag(bytes) ? try CoveragePage(&cursor, bytes) : nil)
+        case 22: outcome = .heldEvents(try HeldEvents(&cursor, bytes))
         case 7: outcome = .members(try MemberReport(&cursor, bytes))
         case 8:
             let rules = try RulesInForce(&cursor, bytes)
@@ -242,6 +251,9 @@ package struct ClusterReply: Equatable, Sendable {
         case .coverage(let page):
             payload += [21, page == nil ? 0 : 1]
             page?.append(to: &payload)
+        case .heldEvents(let events):
+            payload.append(22)
+            events.append(to: &payload)
         case .retention(let schedule):
             payload.append(9)
             RetentionStatus.Schedule.append(schedule, to: &payload)

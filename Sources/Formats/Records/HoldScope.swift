@@ -15,32 +15,52 @@ package struct HoldScope: Equatable, Sendable {
         }
     }
 
+    /// Precedes the start times, where a scope without them has `recordedSince`. No time has this value.
+    private static let startTimesMarker: Int64 = .max
+
     package let application: Application?
     package let scriptName: [UInt8]?
     /// Recorded at or after this time.
     package let recordedSince: Timestamp?
     /// Recorded before this time.
     package let recordedUntil: Timestamp?
+    /// Started at or after this time. A record keeps the UTC time that its start_time meant when it
+    /// was posted, so a later change of zone moves nothing out of a hold.
+    package let startedSince: Timestamp?
+    /// Started before this time.
+    package let startedBefore: Timestamp?
 
     package init(
         application: Application? = nil, scriptName: [UInt8]? = nil,
-        recordedSince: Timestamp? = nil, recordedUntil: Timestamp? = nil
+        recordedSince: Timestamp? = nil, recordedUntil: Timestamp? = nil,
+        startedSince: Timestamp? = nil, startedBefore: Timestamp? = nil
     ) {
         self.application = application
         self.scriptName = scriptName
         self.recordedSince = recordedSince
         self.recordedUntil = recordedUntil
+        self.startedSince = startedSince
+        self.startedBefore = startedBefore
     }
 
     /// The only application whose events it covers; nil if it covers those of all.
     package var owner: String? { application.map { String(decoding: $0.slug, as: UTF8.self) } }
 
     /// The oldest rules that can store it.
-    package var rules: LogRules { scriptName?.count ?? 0 > Limits.shortStringBytes ? .v5 : .v4 }
+    package var rules: LogRules {
+        if hasStartTimes { return .v6 }
+        return scriptName?.count ?? 0 > Limits.shortStringBytes ? .v5 : .v4
+    }
+
+    package var hasStartTimes: Bool { startedSince != nil || startedBefore != nil }
+
+    /// A compacted stub has neither script nor start time, so only scopes without them cover it.
+    package var mayCoverStubs: Bool { scriptName == nil && !hasStartTimes }
 
     package func covers(_ record: RecordView, in bytes: Span<UInt8>, recordedAt: Timestamp) -> Bool
     {
         guard record.resource == .auditEvent, includes(recordedAt) else { return false }
+        if hasStartTimes, !includes(start: record.startedAt) { return false }
         if let scriptName, !bytes.equals(scriptName.span, in: record.scriptName) { return false }
         guard let application else { return true }
         let slug: [UInt8] = application.slug
@@ -48,9 +68,8 @@ package struct HoldScope: Equatable, Sendable {
             || record.foreignOwner.map { UInt32($0) } == application.number
     }
 
-    /// A compacted stub has no script, so only scopes without one cover it.
     package func covers(_ stub: RecordStub) -> Bool {
-        guard stub.resource == .stub, scriptName == nil, includes(stub.recordedAt) else {
+        guard stub.resource == .stub, mayCoverStubs, includes(stub.recordedAt) else {
             return false
         }
         guard let application else { return true }
@@ -73,20 +92,36 @@ package struct HoldScope: Equatable, Sendable {
         recordedSince ?? time <= time && recordedUntil.map { time < $0 } ?? true
     }
 
+    private func includes(start: Timestamp) -> Bool {
+        guard start != .absent, startedSince ?? start <= start else { return false }
+        return startedBefore.map { start < $0 } ?? true
+    }
+
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         let slug: [UInt8] = try Self.shortText(&cursor, bytes)
         application =
             slug.isEmpty ? nil : Application(slug: slug, number: try cursor.integer(bytes))
         let script: [UInt8] = try Self.text(upTo: Limits.longStringBytes, &cursor, bytes)
         scriptName = script.isEmpty ? nil : script
+        var ahead = cursor
+        let isMarked = try ahead.integer(bytes, as: Int64.self) == Self.startTimesMarker
+        if isMarked { cursor = ahead }
+        startedSince = isMarked ? try Self.time(&cursor, bytes) : nil
+        startedBefore = isMarked ? try Self.time(&cursor, bytes) : nil
         recordedSince = try Self.time(&cursor, bytes)
         recordedUntil = try Self.time(&cursor, bytes)
+        guard isMarked == hasStartTimes else { throw ByteDefect(offset: ahead.offset) }
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.append(counted: application?.slug ?? [])
         if let application { bytes.append(littleEndian: application.number) }
         bytes.append(counted: scriptName ?? [])
+        if hasStartTimes {
+            bytes.append(littleEndian: Self.startTimesMarker)
+            bytes.append(littleEndian: (startedSince ?? .absent).microseconds)
+            bytes.append(littleEndian: (startedBefore ?? .absent).microseconds)
+        }
         bytes.append(littleEndian: (recordedSince ?? .absent).microseconds)
         bytes.append(littleEndian: (recordedUntil ?? .absent).microseconds)
     }

@@ -126,9 +126,6 @@ static const unsigned char highlight_js[] = {
 static const unsigned char history_js[] = {
 #embed "files/history.js"
 };
-static const unsigned char hold_coverage_js[] = {
-#embed "files/hold-coverage.js"
-};
 static const unsigned char holds_js[] = {
 #embed "files/holds.js"
 };
@@ -230,9 +227,6 @@ static const unsigned char query_js[] = {
 };
 static const unsigned char recent_failures_js[] = {
 #embed "files/recent-failures.js"
-};
-static const unsigned char recording_period_js[] = {
-#embed "files/recording-period.js"
 };
 static const unsigned char refresh_js[] = {
 #embed "files/refresh.js"
@@ -363,7 +357,6 @@ static const struct daybook_console_file files[] = {
     FILE_OF(gateway_address_js, "gateway-address.js"),
     FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(history_js, "history.js"),
-    FILE_OF(hold_coverage_js, "hold-coverage.js"),
     FILE_OF(holds_js, "holds.js"),
     FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),
@@ -398,7 +391,6 @@ static const struct daybook_console_file files[] = {
     FILE_OF(provider_js, "provider.js"),
     FILE_OF(query_js, "query.js"),
     FILE_OF(recent_failures_js, "recent-failures.js"),
-    FILE_OF(recording_period_js, "recording-period.js"),
     FILE_OF(refresh_js, "refresh.js"),
     FILE_OF(removal_js, "removal.js"),
     FILE_OF(results_js, "results.js"),

@@ -42,7 +42,7 @@ extension ClusterClient {
             // Whom it was sent to since may do it.
             return
         case .leads, .estimate, .holds, .retention, .sealed, .members, .rules, .refused,
-            .caseHolds, .coverage:
+            .caseHolds, .coverage, .heldEvents:
             let request = requests.remove(at: place)
             deliveries.append(
                 .cluster(request.exchange, reply.outcome, wasSo: !request.mayBeBegun))

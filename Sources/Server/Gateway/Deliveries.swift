@@ -74,7 +74,7 @@ extension GatewayServer {
                 return
             }
             switch outcome {
-            case .holds, .caseHolds, .coverage, .estimate, .retention:
+            case .holds, .caseHolds, .coverage, .heldEvents, .estimate, .retention:
                 if !revalidateCredential(connection, now: now) { return }
             // The outcome of a change is told in any case.
             default: break

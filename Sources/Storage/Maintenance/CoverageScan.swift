@@ -135,7 +135,8 @@ extension Maintainer {
             filter.scriptName = scope.scriptName
             filter.recordedSince = scope.recordedSince
             filter.recordedUntil = scope.recordedUntil
-            let mayCoverStubs: Bool = scope.scriptName == nil && summary.compactedCount > 0
+            (filter.since, filter.untilTime) = (scope.startedSince, scope.startedBefore)
+            let mayCoverStubs = scope.mayCoverStubs && summary.compactedCount > 0
             return summary.mayBeRecorded(for: filter) && (mayCoverStubs || summary.mayMatch(filter))
         }
     }

@@ -38,7 +38,7 @@ struct ErasureOffer {
             "The backup was followed by \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
         let isAccepted =
             try arguments.value(Self.flag.name) == nil && StandardStream.input.isTerminal
-            ? RestoreSource.ask("\(found). Erase those events from the restored store too?")
+            ? InputLine.ask("\(found). Erase those events from the restored store too?")
             : arguments.isSet(Self.flag.name)
         if isAccepted { accepted = erasures }
         checklist.append(

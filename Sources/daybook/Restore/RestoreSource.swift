@@ -59,16 +59,8 @@ final class RestoreSource {
     /// Asks at a terminal, unless the command line says whether tokens stay valid.
     func askAboutTokens(_ arguments: Arguments) throws(UsageError) {
         guard arguments.value("keep-tokens") == nil, StandardStream.input.isTerminal else { return }
-        keepsTokens = try Self.ask(
+        keepsTokens = try InputLine.ask(
             "Keep the tokens and ping keys of your clients valid? After a break-in, say no.")
-    }
-
-    static func ask(_ question: String) throws(UsageError) -> Bool {
-        let answer = try InputLine.read(prompt: question + " [y/n] ", isHidden: false).lowercased()
-        guard ["y", "yes", "n", "no"].contains(answer) else {
-            throw UsageError("answer yes or no. Nothing was changed")
-        }
-        return answer.hasPrefix("y")
     }
 
     var directory: StoreDirectory { backup.directory }

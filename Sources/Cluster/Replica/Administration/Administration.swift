@@ -35,6 +35,7 @@ struct Administration {
             case estimates
             /// The maintainer counts what a case hold covers.
             case counts
+            case checksHolds(HoldLookup)
             case erasing(ErasureProgress)
             case refused(CommandReply.Outcome)
         }
@@ -162,6 +163,11 @@ struct Administration {
             guard index <= log.ledger.applied else { return nil }
             return known.map { .cluster($0) } ?? result(of: request.wish, at: index, log, turn.now)
         case .handsOver, .estimates, .counts: return nil
+        case .checksHolds(var lookup):
+            guard log.serves else { return .cluster(.none) }
+            let events = lookup.advance(&log, &turn)
+            request.stage = .checksHolds(lookup)
+            return events.map { .cluster(.heldEvents($0)) }
         case .erasing(let progress): return advance(progress, of: &request, &log, &turn)
         case .refused(let result): return request.ticket == nil ? .command(result) : nil
         }
@@ -240,6 +246,10 @@ struct Administration {
                 log.ledger.retention.cases.rows.filter { reader.covers($0.hold.scope.owner) })
         case .coverage(let name, let from):
             return beginCount(ofCase: name, from: from, for: reader, &stage, log, &turn)
+        case .heldEvents(let ids):
+            stage = .checksHolds(HoldLookup(ids, for: reader))
+            turn.wantsTurn = true
+            return nil
         case .retention: return .retention(compactions.scheduled.status(log))
         case .raiseRules(let record):
             return raiseRules(record, &stage, olderClients: olderClients, &log, &turn)
@@ -305,7 +315,7 @@ extension Administration.Request {
     fileprivate var isBegun: Bool {
         switch stage {
         case .proposed, .handsOver, .erasing: true
-        case .arrived, .waits, .estimates, .counts, .refused: false
+        case .arrived, .waits, .estimates, .counts, .checksHolds, .refused: false
         }
     }
 }

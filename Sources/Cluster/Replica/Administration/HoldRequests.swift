@@ -63,7 +63,7 @@ extension ReplicatedLog {
         return .holds(HoldsPage(rows: rows, hasMore: false))
     }
 
-    private mutating func covers(
+    mutating func covers(
         _ id: [UInt8], _ reach: HoldReach, _ turn: inout Turn
     ) throws(UnreadOwner) -> Bool {
         if reach.coversAll { return true }

@@ -1,7 +1,7 @@
 // The retention setting, and a single compaction.
 
 import { ask } from "./api.js";
-import { estimate, keptOldText, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
@@ -63,7 +63,7 @@ async function dryRun(path, body, report, signal) {
   return { removed, parts: [
     make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "version")}` : "Nothing"} would be removed now`),
       removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
-    notes([await keptOldText(body.policy, signal), ...await previewWarnings(body.policy, signal)], "warn"),
+    notes(await previewWarnings(body.policy, signal), "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }

@@ -7,11 +7,10 @@ import { matchedWords } from "./erasure-matches.js";
 import { recordsText, remainingTexts, searchRecords } from "./erasure-records.js";
 import { LIMITS, findByIDs, findByQuery, parseIDs } from "./erasure-search.js";
 import { errorText, field, isUncertain, notes, radios, reasonField, showFields } from "./forms.js";
-import { readCaseHeld } from "./hold-coverage.js";
-import { listHolds } from "./holds.js";
+import { findHeld } from "./holds.js";
 import { previewDialog } from "./preview.js";
 import { may, who } from "./session.js";
-import { followCluster, hasErased, leaderOf, uncheckedNodes } from "./settling.js";
+import { followCluster, leaderOf, uncheckedNodes } from "./settling.js";
 import { whole } from "./time.js";
 
 /**
@@ -64,13 +63,12 @@ async function preview(given, report, signal) {
   const query = String(given.get("query") ?? "");
   const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
   report("Searching…");
-  const { events, texts, understood, warnings } = given.has("query") ? await findByQuery(query, signal)
-    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), texts: [], understood: "", warnings: [] };
+  const { events, caution, texts, understood, warnings } = given.has("query") ? await findByQuery(query, signal)
+    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), caution: "", texts: [], understood: "", warnings: [] };
   if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
-    may("holds/index") ? listHolds(signal) : [], ask("/v1/cluster", { signal }), readAuthority(signal)]);
-  const cases = events.size && cluster.compaction?.case_holds > 0 ? await readCaseHeld(signal) : { ids: [], isComplete: true };
-  const heldIDs = new Set([...holds.map((hold) => hold.unique_id), ...cases.ids]);
+    findHeld([...events.keys()], signal), ask("/v1/cluster", { signal }), readAuthority(signal)]);
+  const heldIDs = new Set(holds.held.map((row) => row.unique_id));
   /** @type {Plan} */
   const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4),
     copies: `${OTHER_COPIES} ${cluster.backups?.erasure_note ?? UNKNOWN_BACKUPS}` };
@@ -80,15 +78,16 @@ async function preview(given, report, signal) {
     query && make("p", null, "Daybook searched for ", make("code", null, understood)),
     make("p", { id: "preview" }, make("b", null, plan.ids.length ? `${plural(plan.ids.length, "event")} would be erased` : "No event would be erased"),
       ".", plan.ids.length > 0 && " An event is erased with its whole history, including other people's changes.", records && ` This would also erase ${records}.`),
+    caution && make("p", { id: "caution", class: "bad" }, `Careful: ${caution}.`),
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
-    notes([...previewWarnings(plan, cluster, authority, cases.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
+    notes([...previewWarnings(plan, cluster, authority, holds.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
   ];
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["Daybook also keeps old copies of your alert settings. To erase the text there, use the command `daybook erase --query`."], "soft")] };
   return { action: confirmation(plan, texts), parts: [...parts, notes([
-    "Erasing cannot be undone. Later changes to an erased event are not recorded either.",
+    "Erasing cannot be undone. The IDs stay closed for good: later changes to these events are not recorded, and neither is another import of them.",
     quotes?.canErase && !quotes.unchecked && !plan.held.length && "Your current alert settings stay as they are, but earlier ones that mention this text are erased.",
     query ? "Events that arrive after this preview are not erased." : "Daybook's records of searches may still have a person's name. Erasing “By search” removes those too, and every event with that name that is not on hold.",
     plan.copies], "soft")] };
@@ -105,15 +104,15 @@ const keptRecords = ({ quotes }, hasKeptEvents) => (hasKeptEvents && erasableTex
 
 /**
  * What the preview cannot know.
- * @param {Plan} plan @param {Row} cluster @param {import("./directory.js").Authority} authority @param {boolean} knowsCases whether all events under holds for cases were read
+ * @param {Plan} plan @param {Row} cluster @param {import("./directory.js").Authority} authority @param {boolean} knowsHolds whether all events were checked for holds
  */
-function previewWarnings(plan, { compaction }, authority, knowsCases) {
+function previewWarnings(plan, { compaction }, authority, knowsHolds) {
   const mayBeHeld = plan.ids.length > 0;
   const refusal = "Those will not be erased, and the result lists them.";
   return [!authority.reachesAll("events/replay") && `Only the events of ${who().application} were searched.`,
     mayBeHeld && authority.reachesAll("events/replay") && !authority.reachesAll("audit_events_fmp/erase") && `This list may have events of other applications than ${who().application}. ${refusal}`,
-    mayBeHeld && !may("holds/index") && compaction?.holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
-    mayBeHeld && !knowsCases && "Some of these events may be on hold for a case. Daybook does not erase an event that is on hold, and tells you afterwards."];
+    mayBeHeld && !may("holds/index") && compaction?.holds + compaction?.case_holds !== 0 && `You may not list legal holds, so this preview cannot tell which events are held. ${refusal}`,
+    mayBeHeld && may("holds/index") && !knowsHolds && "Some of these events may be on hold. Daybook does not erase an event that is on hold, and tells you afterwards."];
 }
 
 /** @param {string} title @param {string[]} all @param {(line: string) => import("./dom.js").Child} [render] */
@@ -236,7 +235,7 @@ async function follow(plan, result, report, signal) {
   let index = result.logIndex || undefined;
   await followCluster((cluster, state) => {
     if (cluster.serves) index ??= leaderOf(cluster)?.applied;
-    const isDone = index !== undefined && hasErased(cluster, state, index);
+    const isDone = index !== undefined && cluster.old_files.erased_through >= index;
     const unchecked = uncheckedNodes(state, "the data");
     const gone = `What was erased is deleted from ${state.setAside.length ? "the files in use" : "disk"}${unchecked.length ? " on the nodes that answer" : ""}${result.warnings.length ? ", but the text may remain elsewhere" : ""}.`;
     update(isDone && !unchecked.length && !result.warnings.length ? "good" : "", isDone ? gone : pending, [...isDone ? [] : state.waiting, ...unchecked]);

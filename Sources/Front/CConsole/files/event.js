@@ -53,7 +53,7 @@ export async function showEvent(id, signal) {
     buttons.before(make("p", { id: "held" }, text, " ", make("a", { href: "#/retention" }, "Show the holds")));
   };
   // If the holds cannot be read, the buttons stay: the server refuses to erase a held event.
-  await Promise.all([may("holds/index") && heldText(revisions, signal).then(showHold, () => {}), canSearch && row.start_time_utc && readEarlierRuns(row, signal).then(drawRuns).catch(warnIn(runs, "Earlier runs", signal)),
+  await Promise.all([may("holds/index") && heldText(id, signal).then(showHold, () => {}), canSearch && row.start_time_utc && readEarlierRuns(row, signal).then(drawRuns).catch(warnIn(runs, "Earlier runs", signal)),
     may("events/replay") && neighbours(row, around, signal).catch(warnIn(around, "Other events", signal))]);
 }
 

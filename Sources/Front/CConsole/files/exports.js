@@ -1,11 +1,10 @@
 // Exports: exactly what a search shows, as a file.
 
-import { Refusal, call, list, send } from "./api.js";
+import { Refusal, ask, call, list, send } from "./api.js";
 import { find, make, offer, plural } from "./dom.js";
 import { commandBlock, errorText } from "./forms.js";
 import { isEdge, periodChoice, periodSlug } from "./period.js";
 import { address, asOf, bodyParameters, readQuery, replayParameters, validate, words } from "./query.js";
-import { foundText, readOthers, recordingPeriod } from "./recording-period.js";
 import { may, who } from "./session.js";
 import { explainIfSlow } from "./slow-reports.js";
 import { zoneName } from "./time.js";
@@ -42,19 +41,18 @@ async function plan(query, choice, signal) {
   if (!isTar(choice)) return { selection: query, others: "" };
   const { since, until_time: until, recorded_since, recorded_until } = Object.fromEntries(replayParameters(query));
   const rest = query.filters.filter((filter) => !isEdge(filter));
-  const mayLook = may("events/replay");
-  const recorded = recorded_since || recorded_until || (!mayLook && !isComplete) ? { recorded_since, recorded_until }
-    : mayLook ? await recordingPeriod({}, { since, until }, signal) : { recorded_since: since, recorded_until: until };
+  const isByRecording = Boolean(recorded_since || recorded_until);
+  const asked = new URLSearchParams({ since: since ?? "", before: until ?? "", complete: String(isComplete) });
+  const found = (since || until) && !isByRecording && may("events/replay") ? await ask(`/v1/recording-period?${asked}`, { signal }) : null;
+  const { notes, ...recorded } = found ?? (isByRecording || !isComplete ? { recorded_since, recorded_until } : { recorded_since: since, recorded_until: until });
   // Nothing proves a time to come, so this month's tar ends with what is signed.
-  if (Date.parse(recorded.recorded_until ?? "") > Date.now()) recorded.recorded_until = undefined;
+  if (!found && Date.parse(recorded.recorded_until ?? "") > Date.now()) recorded.recorded_until = undefined;
   const edges = Object.entries(recorded).flatMap(([name, time]) => (time ? [`${name}:${time}`] : []));
   if (!isComplete) return { selection: { ...query, filters: [...query.filters.filter((filter) => !filter.startsWith("recorded_")), ...edges] }, others: "" };
   const selection = { ...query, filters: [...rest, ...edges] };
-  if (!mayLook) return { selection, others: since || until ? "With your access, the file cannot include events that were imported after this period." : "" };
-  const others = await readOthers(recorded, { since, until }, signal);
-  const start = recorded.recorded_since ?? "";
-  return { selection, others: [Date.parse(start) > Date.parse(since) && "These events were imported into Daybook after they happened. The archive proves that they were not changed or removed since the import.",
-    others.ids.size > 0 && `The file will also have ${foundText(others)} from outside this period.`].filter(Boolean).join(" ") };
+  if (found || !(since || until)) return { selection, others: notes?.join(" ") ?? "" };
+  return { selection, others: isByRecording ? "The file will have all events that were recorded in this period, whenever they started."
+    : "With your access, the file cannot include events that were imported after this period." };
 }
 
 /** @param {Query} query @param {Choice} choice */

@@ -1,38 +1,32 @@
 // Legal holds on single events and for cases.
 
-import { ask } from "./api.js";
+import { ask, call } from "./api.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { findByIDs } from "./erasure-search.js";
 import { checkbox, errorText, field, formDialog, pause, reasonField, sectionHead, select } from "./forms.js";
-import { conditionsOf, covers } from "./hold-coverage.js";
 import { agreed, table } from "./lists.js";
-import { foundText, readIDs, readOthers, recordingPeriod } from "./recording-period.js";
 import { may } from "./session.js";
-import { fromField, moment, periodText, whole, zoneName } from "./time.js";
+import { fromField, moment, periodText, zoneName } from "./time.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
  * @typedef {(permission: string, text: string, act: () => Promise<unknown>) => import("./dom.js").Child} Button a button that shows the page again after `act`
- * @typedef {import("./hold-coverage.js").Scope} Scope
- * @typedef {{ scope: Scope, count: string, isEmpty: boolean, others: string }} CasePlan the counts are in words, and empty if there is none
+ * @typedef {{ application?: string, script_name?: string, since?: string, before?: string }} Scope
+ * @typedef {{ scope: Scope, count: string, isEmpty: boolean }} CasePlan the count is in words, and empty if there is none
  */
 
 /** Holds that are listed until the user asks for all. */
 const SHOWN_HOLDS = 50;
 const TYPING_MILLISECONDS = 300;
-const REASON_BYTES = 1000;
-/** What `withAskedPeriod` adds to a reason. */
-const ASKED_PERIOD = / \(for the events (that happened [^()]+)\)$/;
-
-/** @param {Scope} scope */
-const periodOf = (scope) => periodText(scope.recorded_since, scope.recorded_until);
+/** Even if JSON escapes every byte, the body of a look-up stays under 1 MiB. */
+const LOOKUP_IDS = 500;
 
 /** The case hold that was added last in this tab. */
 let newCase = "";
 
 /** @param {AbortSignal} signal @returns {Promise<Row[]>} */
-export async function listHolds(signal) {
+async function listHolds(signal) {
   /** @type {Row[]} */
   const holds = [];
   for (let hasMore = true; hasMore;) {
@@ -44,14 +38,28 @@ export async function listHolds(signal) {
 }
 
 /**
- * Says that an event is held; "" if it is not.
- * @param {Row[]} revisions @param {AbortSignal} signal
+ * Asks the server which of these events are held.
+ * @param {string[]} ids @param {AbortSignal} signal @returns {Promise<{ held: Row[], isComplete: boolean }>}
  */
-export async function heldText(revisions, signal) {
-  const [holds, { case_holds: cases }] = await Promise.all([listHolds(signal), ask("/v1/case-holds", { signal })]);
-  const names = cases.filter((/** @type {Scope} */ hold) => covers(hold, revisions)).map((/** @type {Row} */ hold) => `“${hold.name}”`);
-  const isHeld = names.length > 0 || holds.some((hold) => hold.unique_id === revisions[revisions.length - 1].unique_id);
-  return isHeld ? `This event is on legal hold${names.length ? ` for ${names.join(", ")}` : ""}, so it cannot be deleted.` : "";
+export async function findHeld(ids, signal) {
+  const found = { held: /** @type {Row[]} */ ([]), isComplete: true };
+  for (let start = 0; start < ids.length; start += LOOKUP_IDS) {
+    const body = { unique_ids: ids.slice(start, start + LOOKUP_IDS) };
+    const page = may("holds/index") && await ask("/v1/held-events", { body, signal }).catch((error) => { if (signal.aborted) throw error; });
+    if (!page) return { ...found, isComplete: false };
+    found.held.push(...page.held);
+    found.isComplete &&= !page.unchecked.length;
+  }
+  return found;
+}
+
+/**
+ * Says that an event is held; "" if it is not known to be.
+ * @param {string} id @param {AbortSignal} signal
+ */
+export async function heldText(id, signal) {
+  const [hold] = (await findHeld([id], signal)).held;
+  return hold ? `This event is on legal hold${hold.case ? ` for “${hold.case}”` : ""}, so it cannot be deleted.` : "";
 }
 
 /** @param {Button} button @param {AbortSignal} signal */
@@ -67,24 +75,15 @@ export async function holdsSection(button, signal) {
     make("p", { class: "admin prose" }, "A legal hold protects events from deletion, for example during an audit."),
     holds.length + cases.length === 0 && make("p", { id: "no-holds", class: "soft" }, "No event is on hold."), holds.length > 0 && list,
     cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Versions of events", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
-      hold.name, scopeText(hold), countCell(hold, signal), hold.reason.replace(ASKED_PERIOD, ""), moment(hold.since),
+      hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
       button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold “${hold.name}”?`, "Its events"))]), ""))];
-}
-
-/**
- * A widened hold names other times than those that were asked for, so its reason keeps them if there is room.
- * @param {string} reason @param {Scope} typed @param {Scope} saved
- */
-function withAskedPeriod(reason, typed, saved) {
-  const longer = `${reason} (for the events that happened ${periodOf(typed)}, ${zoneName()})`;
-  return (typed.recorded_since !== saved.recorded_since || typed.recorded_until !== saved.recorded_until) && new Blob([longer]).size <= REASON_BYTES ? longer : reason;
 }
 
 /** @param {Row} hold */
 function scopeText(hold) {
-  const { application, script_name: script, reason } = hold;
-  const asked = ASKED_PERIOD.exec(reason)?.[1];
-  const period = asked ? `${asked}${hold.recorded_until ? `, unless imported after ${whole(hold.recorded_until)}` : ""}` : periodOf(hold) && `recorded ${periodOf(hold)}`;
+  const { application, script_name: script } = hold;
+  const [started, recorded] = [periodText(hold.started_since, hold.started_before), periodText(hold.recorded_since, hold.recorded_until)];
+  const period = [started && `that started ${started}`, recorded && `recorded ${recorded}`].filter(Boolean).join(", ");
   return [period ? "Events" : "All events", script && `of the script “${script}”`, application && `in ${application}`, period].filter(Boolean).join(" ");
 }
 
@@ -168,22 +167,21 @@ export function holdEvent(id) {
 }
 
 /**
- * What a hold would do.
- * @param {Scope} typed whose times are those at which events started @param {AbortSignal} signal @returns {Promise<CasePlan>}
+ * Counts the events that a search with the hold's conditions finds.
+ * @param {Scope} scope @param {AbortSignal} signal @returns {Promise<CasePlan>}
  */
-async function planCase(typed, signal) {
-  const { recorded_since: since, recorded_until: until, ...timeless } = typed;
-  const scope = { ...timeless, ...await recordingPeriod(conditionsOf(timeless), { since, until }, signal) };
-  const [all, others] = await Promise.all([readIDs(conditionsOf(scope), signal), readOthers(conditionsOf(scope), { since, until }, signal)]);
-  return { scope, count: foundText(all), isEmpty: !all.ids.size, others: others.ids.size ? foundText(others) : "" };
+async function planCase(scope, signal) {
+  const { before, ...others } = scope;
+  const filters = Object.entries({ ...others, until: before }).flatMap(([name, value]) => (value ? [`${name}:${value}`] : []));
+  const { count, complete } = await call("audit_events_fmp/counts", { filters, "page.seconds": 20 }, signal);
+  return { scope, count: `${complete ? "" : "at least "}${plural(count, "event")}`, isEmpty: complete && !count };
 }
 
-/** @param {CasePlan} plan @param {Scope} typed */
-function planParts({ count, isEmpty, others }, typed) {
+/** @param {CasePlan} plan */
+function planParts({ count, isEmpty }) {
   return [make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
-    !count ? `The events could not be counted.${periodOf(typed) && " The hold may miss imported events of these dates."}` : isEmpty ? "This would protect no event now. Check the script's name and the dates." : `This protects ${count} from deletion.`),
-  others && ` That includes ${others} from outside these dates.`),
-  make("p", null, Date.parse(typed.recorded_until ?? "") <= Date.now() ? "Events that you import later are not protected." : "Matching events that arrive later are protected too.")];
+    !count ? "The events could not be counted." : isEmpty ? "The search finds no event to protect. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
+  make("p", null, "The hold also protects matching events that arrive or are imported later, and events of which an earlier version matches.")];
 }
 
 /** @param {AbortSignal} signal */
@@ -191,7 +189,7 @@ async function holdCase(signal) {
   const applications = await readApplications(signal);
   const time = (/** @type {unknown} */ value) => (/^[12]\d{3}-/.test(String(value)) ? fromField(String(value)) : undefined);
   const read = (/** @type {FormData} */ given) => ({ application: String(given.get("application")) || undefined, script_name: String(given.get("script_name")) || undefined,
-    recorded_since: time(given.get("since")), recorded_until: time(given.get("until")) });
+    since: time(given.get("since")), before: time(given.get("until")) });
   const range = { type: "datetime-local", min: "1970-01-02T00:00", max: "2999-12-31T00:00" };
   const consent = checkbox("anyway", "Save the hold anyway");
   const preview = make("div", { id: "coverage", role: "status" });
@@ -210,12 +208,12 @@ async function holdCase(signal) {
     submit?.toggleAttribute("disabled", true);
     preview.replaceChildren(make("p", { class: "soft" }, "Counting the events…"));
     await pause(TYPING_MILLISECONDS, own);
-    const next = await planCase(typed, own).catch(() => ({ scope: typed, count: "", isEmpty: false, others: "" }));
+    const next = await planCase(typed, own).catch(() => ({ scope: typed, count: "", isEmpty: false }));
     if (own.aborted) return;
     plan = next;
     consent.hidden = !plan.isEmpty;
     /** @type {HTMLInputElement} */ (consent.firstElementChild).checked = false;
-    preview.replaceChildren(...planParts(plan, typed));
+    preview.replaceChildren(...planParts(plan));
     submit?.toggleAttribute("disabled", false);
   };
   consent.hidden = true;
@@ -227,9 +225,9 @@ async function holdCase(signal) {
     const shown = plan;
     if (!shown) throw new Error("Nothing was held yet. Wait for the count, then choose Hold.");
     if (shown.isEmpty && !given.has("anyway")) throw new Error("Nothing was held: correct the fields, or tick the box.");
-    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: withAskedPeriod(String(given.get("reason")), read(given), shown.scope), ...shown.scope } });
+    await ask("/v1/case-holds", { body: { name: given.get("name"), reason: given.get("reason"), ...shown.scope } });
     newCase = String(given.get("name"));
-    say(`Case ${newCase} ${!shown.count ? "is saved. Check its count in the list" : shown.isEmpty ? "is saved, but holds no event" : `holds ${shown.count}`}`);
+    say(`Case ${newCase} ${!shown.count || shown.isEmpty ? "is saved. Check its count in the list" : `holds ${shown.count}`}`);
   });
   counting.abort();
 }

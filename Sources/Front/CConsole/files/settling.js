@@ -24,12 +24,10 @@ export const leaderOf = (cluster) => cluster.nodes.find((/** @type {Row} */ node
 function readFiles(cluster, seen) {
   /** @type {Row[]} */
   const nodes = cluster.nodes;
-  const done = cluster.compaction?.done_through;
-  const cause = (/** @type {Row} */ node) => (node.answers_leader === false ? ": it is cut off from the others" : node.takeover ? ": it is catching up" : node.disk_low ? ": its disk is full" : "");
-  const waiting = nodes.filter((node) => node.reachable && !(node.compaction?.swapped_through >= done && node.compaction.settled))
-    .map((node) => `${nodes.length > 1 ? `Node ${node.id}` : "The server"} still has its old files${cause(node)}.`);
+  const waiting = cluster.old_files.pending.map((/** @type {Row} */ { node, reason }) => (
+    `${nodes.length > 1 ? `Node ${node}` : "The server"} still has its old files${reason ? `: ${reason}` : ""}.`));
   for (const node of nodes) seen.add(node.id);
-  return { isSettled: Boolean(leaderOf(cluster)) && done !== undefined && !waiting.length, waiting,
+  return { isSettled: cluster.old_files.gone, waiting,
     setAside: nodes.flatMap((node) => (node.set_aside ?? []).map((/** @type {Row} */ store) => ({ node: node.id, path: store.path }))),
     silent: nodes.filter((node) => !node.reachable).map((node) => node.id), removed: [...seen].filter((id) => !nodes.some((node) => node.id === id)) };
 }
@@ -53,21 +51,12 @@ export async function followCluster(take, fail, signal) {
   while (!signal.aborted) {
     let isDone = false;
     const cluster = await ask("/v1/cluster", { signal }).catch((error) => { if (!signal.aborted) fail(`${errorText(error)} Trying again.`); });
-    if (cluster) {
+    // Behind a load balancer, an older gateway may answer, which does not say.
+    if (cluster?.old_files) {
       const files = readFiles(cluster, seen);
       isDone = take(cluster, files);
       if (isDone && !files.silent.length) return;
     }
     await pause(isDone || !cluster ? SLOW_POLL_MILLISECONDS : POLL_MILLISECONDS, signal);
   }
-}
-
-/**
- * Whether the erasures up to this entry are out of the files of all nodes that answer. Later ones may still wait.
- * @param {Row} cluster @param {Files} files @param {number} index
- */
-export function hasErased(cluster, files, index) {
-  // A status from before the erasure has no pending one either.
-  if (!cluster.serves || !files.isSettled || !(leaderOf(cluster)?.applied >= index)) return false;
-  return cluster.compaction.pending_erasures === 0 || cluster.retention?.oldest_pending_erasure > index;
 }

@@ -19,6 +19,7 @@ package struct ClusterView: StatusObject {
     package var commit: UInt64 = 0
     package var nextSequence: UInt64 = 0
     package var compaction: CompactionView?
+    package var oldFiles: OldFilesView?
     package var retention: RetentionView?
     package var erasuresWaitSince: Timestamp?
     package var upgrade: UpgradeView?
@@ -73,6 +74,7 @@ package struct ClusterView: StatusObject {
         coder.member("commit", &commit)
         coder.member("next_sequence", &nextSequence)
         coder.optional("compaction", &compaction)
+        coder.optional("old_files", &oldFiles)
         coder.optional("retention", &retention)
         coder.optional("erasures_wait_since", &erasuresWaitSince)
         coder.optional("upgrade", &upgrade)

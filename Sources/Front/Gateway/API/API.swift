@@ -9,6 +9,6 @@ extension Router {
         MemberRoutes.all, RetentionRoutes.all, RetentionSettingRoutes.all, CaseHoldRoutes.all,
         ProofRoutes.all, HealthRoutes.all, ScriptRoutes.all, DismissalRoutes.all, MonitorRoutes.all,
         IncidentRoutes.all, TargetRoutes.all, PingRoutes.all, ProviderRoutes.all,
-        MailServerRoutes.all,
+        MailServerRoutes.all, HeldEventRoutes.all,
     ])
 }

@@ -52,6 +52,7 @@ package enum ClusterResponse {
         case .holds(let page): return RetentionJSON.response(page)
         case .caseHolds(let rows): return CaseHoldJSON.response(rows)
         case .coverage(let page): return CaseHoldJSON.response(page, requestID: requestID)
+        case .heldEvents(let events): return HeldEventRoutes.response(events)
         case .retention(let schedule): return RetentionStatusEncoder.response(schedule)
         case .members(let report): return json(MemberJSON.report(report))
         case .refused(.notAllowed, let detail):

@@ -32,6 +32,7 @@ package enum ClusterStatus {
         .optional("critical_nodes", .array(.integer())),
         .optional("witnesses", .array(WitnessEncoder.schema)),
         .optional("erasures_wait_since", .time),
+        .optional("old_files", CompactionJSON.oldFilesSchema),
         .optional("missing_heartbeat_target", .text()),
         .optional("stored_targets", .integer()), .optional("unreadable_targets", .array(.text())),
         .optional("forbidden_targets", .array(.text())),
@@ -98,6 +99,7 @@ package enum ClusterStatus {
         view.nodes = nodes.map { node in
             NodeStatusJSON.view(node, topology, addresses.map { $0[node.id] ?? "" })
         }
+        view.oldFiles = OldFilesView(of: view)
         return view
     }
 

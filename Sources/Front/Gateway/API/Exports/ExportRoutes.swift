@@ -5,7 +5,18 @@ import Records
 
 /// Files of events for spreadsheets, other programs and auditors.
 enum ExportRoutes {
-    static let all: [Route] = [export]
+    static let all: [Route] = [export, recordingPeriod]
+
+    static let recordingPeriod: Route = .init(
+        [.get, .head], "/v1/recording-period",
+        summary: "Find the period of recording that has all events which started in a period",
+        permission: ("events", "replay"), query: RecordingPeriod.parameters,
+        response: .json(RecordingPeriod.schema)
+    ) { request, _, state, _ throws(Refusal) in
+        let access = try EventAccess(request.credential, to: .replay(.auditEvents), state)
+        return .readLog(
+            SearchRun(try RecordingPeriod(request, state), access, now: request.time.now))
+    }
 
     /// Without HEAD, because each export is recorded. NDJSON is listed first, so that generated clients
     /// take every format as it comes.

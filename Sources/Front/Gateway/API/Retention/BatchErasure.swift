@@ -42,7 +42,7 @@ enum BatchErasure {
     }
 
     /// Each unique_id once, in the order of the request; they are compared as bytes.
-    private static func readIDs(
+    static func readIDs(
         _ parameters: inout ParameterReader, _ bytes: Span<UInt8>
     ) -> [[UInt8]] {
         let faultCount: Int = parameters.faults.count

@@ -14,6 +14,7 @@ enum CaseHoldJSON {
                     .optional("script_name", .text()), .optional("recorded_since", .time),
                     .optional("recorded_until", .time), .required("reason", .text()),
                     .required("author", .id), .required("since", .time),
+                    .optional("started_since", .time), .optional("started_before", .time),
                 ])))
     ])
 
@@ -100,6 +101,8 @@ enum CaseHoldJSON {
             ("script_name", scope.scriptName.map { text($0) }),
             ("recorded_since", scope.recordedSince.map { RFC3339.text($0) }),
             ("recorded_until", scope.recordedUntil.map { RFC3339.text($0) }),
+            ("started_since", scope.startedSince.map { RFC3339.text($0) }),
+            ("started_before", scope.startedBefore.map { RFC3339.text($0) }),
             ("reason", hold.reason),
         ]
         for case (let name, let value?) in members { object.member(name, value, to: &output) }

@@ -28,10 +28,12 @@ enum CaseHoldRoutes {
             .optional(.application, .slug),
             .optional(.scriptName, .text(Limits.longStringBytes)),
             .optional(.recordedSince, .text(64)), .optional(.recordedUntil, .text(64)),
+            .optional(.since, .text(64)), .optional(.before, .text(64)),
         ], response: .json(RetentionJSON.heldSchema(true))
     ) { request, bytes, state, _ throws(Refusal) in
         try request.readBody(bytes)
-        let hold: CaseHold = try readHold(&request.parameters, state)
+        let caller = request.credential.application
+        let hold = try readHold(&request.parameters, in: caller, state)
         return .command(
             request.command(
                 .addCaseHold(hold), auditedAs: "case_holds/create",
@@ -68,7 +70,7 @@ enum CaseHoldRoutes {
     }
 
     private static func readHold(
-        _ parameters: inout ParameterReader, _ state: GatewayState
+        _ parameters: inout ParameterReader, in callerApplication: String, _ state: GatewayState
     ) throws(Refusal) -> CaseHold {
         let name: String = parameters.text(.name) ?? ""
         let reason: String = parameters.text(.reason) ?? ""
@@ -82,16 +84,22 @@ enum CaseHoldRoutes {
             }
         }
         let script: [UInt8]? = parameters.text(.scriptName).map { Array($0.utf8) }
-        let since: Timestamp? = readTime(.recordedSince, &parameters)
-        let until: Timestamp? = readTime(.recordedUntil, &parameters)
-        if let since, let until, until <= since {
-            parameters.fault(.recordedUntil, .notAllowed, "a time after recorded_since")
-        }
+        let recorded = readPeriod(.recordedSince, .recordedUntil, TimeReading(), &parameters)
+        // A local time means the same here as in the start_time of the application's events.
+        let owner = application.map { String(decoding: $0.slug, as: UTF8.self) }
+        let times = state.times(of: owner ?? callerApplication)
+        let started = readPeriod(.since, .before, times, &parameters)
         try parameters.validate()
         try requireRules(state)
         let scope = HoldScope(
-            application: application, scriptName: script, recordedSince: since, recordedUntil: until
-        )
+            application: application, scriptName: script, recordedSince: recorded.start,
+            recordedUntil: recorded.end, startedSince: started.start, startedBefore: started.end)
+        if scope.hasStartTimes, state.logRules < .v6 {
+            let detail = "holds by start time only after `daybook upgrade finish`"
+            throw Refusal.judging([
+                ParameterFault(started.start == nil ? "before" : "since", .notAllowed, detail)
+            ])
+        }
         guard state.logRules >= scope.rules else {
             let detail = "\(Limits.shortStringBytes) bytes at most before `daybook upgrade finish`"
             throw Refusal.judging([ParameterFault("script_name", .tooLong, detail)])
@@ -99,14 +107,26 @@ enum CaseHoldRoutes {
         return CaseHold(name: Array(name.utf8), scope: scope, reason: reason)
     }
 
-    /// UTC unless it names a zone. The year comes first, so that day and month cannot be confused.
+    private static func readPeriod(
+        _ startName: ParameterName, _ endName: ParameterName, _ times: TimeReading,
+        _ parameters: inout ParameterReader
+    ) -> (start: Timestamp?, end: Timestamp?) {
+        let start = readTime(startName, times, &parameters)
+        let end = readTime(endName, times, &parameters)
+        if let start, let end, end <= start {
+            parameters.fault(endName, .notAllowed, "a time after \(startName.text)")
+        }
+        return (start, end)
+    }
+
+    /// The year comes first, so that day and month cannot be confused.
     private static func readTime(
-        _ name: ParameterName, _ parameters: inout ParameterReader
+        _ name: ParameterName, _ times: TimeReading, _ parameters: inout ParameterReader
     ) -> Timestamp? {
         guard let text = parameters.text(name).map({ Array($0.utf8) }) else { return nil }
         if text.firstIndex(of: UInt8(ascii: "-")) == 4,
             let written = try? WrittenTime(text.span, 0..<text.count),
-            let time = try? TimeReading().moment(written)
+            let time = try? times.moment(written)
         {
             return time
         }

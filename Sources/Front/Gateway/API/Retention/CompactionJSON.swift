@@ -12,6 +12,13 @@ enum CompactionJSON {
         .required("events_expired", .integer()),
     ]
 
+    static let oldFilesSchema: Schema = .object([
+        .required("gone", .flag), .optional("erased_through", .integer()),
+        .required(
+            "pending",
+            .array(.object([.required("node", .integer()), .optional("reason", .text())]))),
+    ])
+
     /// The state of the log as the leader tells it.
     static func view(_ status: CompactionStatus) -> CompactionView {
         var view = CompactionView()

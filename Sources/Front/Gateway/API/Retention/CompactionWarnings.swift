@@ -8,12 +8,16 @@ import Records
 struct CompactionWarnings: BufferedReader {
     static let schema: Schema = .object([
         .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),
+        .required("notes", .array(.text())),
     ])
 
     /// Subscriptions that are named. The others are counted.
     private static let namedLimit: Int = 20
     private static let consequence: String =
         "will miss the unread events that this compaction removes"
+    private static let ageNote: String =
+        "an event's age counts from when Daybook recorded it, not from when it started. So imported "
+        + "history stays for the whole period after its import. To delete it sooner, erase it by date"
 
     private let policy: CompactionPolicy
     /// nil if the caller may not list them.
@@ -72,6 +76,8 @@ struct CompactionWarnings: BufferedReader {
                 "warnings", CompactionObstacles(status: status).dryRunWarnings(for: policy),
                 to: &body)
             object.member("lagging_readers", readers, to: &body)
+            let isByAge = policy == .expire || policy == .newerThan
+            object.member("notes", isByAge ? [Self.ageNote] : [], to: &body)
             object.close(to: &body)
             return .json(body)
         }

@@ -30,6 +30,8 @@ struct ErasurePreview: SliceReport {
     private var end: Sequence?
     /// Only events that the parts after `part` can still make match.
     private var events: [[UInt8]: [Match]] = [:]
+    /// Counted after the last part.
+    private var share: SelectionShare?
     private var isMalformed: Bool = false
     private(set) var heldBytes: Int = 0
 
@@ -57,10 +59,12 @@ struct ErasurePreview: SliceReport {
         }
     }
 
-    var isOver: Bool { isMalformed || part == plan.parts.count }
+    var isOver: Bool { isMalformed || part == plan.parts.count && share?.isOver != false }
+    var skipsDamage: Bool { share != nil }
     var auditDetails: [UInt8]? { ErasureListing.details }
 
     func question(_ filter: EventFilter) -> SliceRequest {
+        if let share { return share.question(reach: filter.reach) }
         let probe = exclusions.first.map {
             ErasurePlan.Part(expression: .term($0), scope: .anyRevision)
         }
@@ -69,6 +73,8 @@ struct ErasurePreview: SliceReport {
 
     mutating func take(_ slice: Slice, end: Sequence) {
         self.end = end
+        share?.take(slice)
+        guard share == nil else { return }
         if let exclusion = exclusions.first {
             from = max(from, slice.head.next)
             guard !slice.rows.isEmpty || from >= end else { return }
@@ -95,6 +101,7 @@ struct ErasurePreview: SliceReport {
         }
         // Later parts need not be read if no event can match any more.
         if events.isEmpty, sequences(of: [], in: plan.root) == nil { part = plan.parts.count }
+        if part == plan.parts.count { share = SelectionShare(selected: events.count, end: end) }
     }
 
     private mutating func add(_ line: [UInt8]) -> Bool {
@@ -136,6 +143,7 @@ struct ErasurePreview: SliceReport {
         var body: [UInt8] = []
         var head = JSONObjectWriter(to: &body)
         head.member("texts", texts, to: &body)
+        if let caution = share?.caution { head.member("caution", caution, to: &body) }
         head.member("understood", understood, to: &body)
         head.member("warnings", warnings, to: &body)
         head.close(to: &body)

@@ -77,7 +77,7 @@ extension EventCondition {
         filter.values.append(value)
     }
 
-    private static func time(_ text: [UInt8], _ times: TimeReading) throws(Fault) -> Timestamp {
+    static func time(_ text: [UInt8], _ times: TimeReading) throws(Fault) -> Timestamp {
         do throws(TimeDefect) {
             return try times.moment(try WrittenTime(text.span, 0..<text.count))
         } catch {

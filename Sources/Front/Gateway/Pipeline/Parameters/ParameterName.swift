@@ -16,7 +16,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
     case valueBuckets, emptyBuckets, filtersInTimeZone
     case everySeconds, periods, confirm, notify
-    case uniqueIDs, recordedSince, recordedUntil
+    case uniqueIDs, recordedSince, recordedUntil, since, before
     case expiresAt, problem, pastOnly, until, durationSeconds
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
     case maxDurationSeconds, failures, misses, hung, slower, targets, reminderSeconds, includeNotes
@@ -45,7 +45,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "every",
         "value_buckets", "empty_buckets", "filters_in_time_zone",
         "every_seconds", "periods", "confirm", "notify",
-        "unique_ids", "recorded_since", "recorded_until",
+        "unique_ids", "recorded_since", "recorded_until", "since", "before",
         "expires_at", "problem", "past_only", "until", "duration_seconds",
         "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",
         "grace_seconds",
