@@ -65,11 +65,11 @@ def test_the_advice_after_an_import_with_wrong_flags_restores_the_events_each_ti
 
     append(log, *right)
     done = append(log, *wrong)
-    assert "imported before with other flags" in done.stderr and "moves an event to planoorder" in done.stderr
-    assert stored() == ("planoorder", "ok")
+    assert "imported before with other flags" in done.stderr and "stays in the application" in done.stderr
+    assert stored() == ("planox2", "ok")
     append(log, *right, *advice(done))
     assert stored() == ("planox2", "failed")
-    for flags, meant in ((wrong, ("planoorder", "ok")), ([*right, "--application", "planox2"], ("planox2", "failed"))):
+    for flags, meant in ((wrong, ("planox2", "ok")), ([*right, "--application", "planox2"], ("planox2", "failed"))):
         done = append(log, *flags)
         assert "running in the file" in done.stdout and "may differ from the file" in done.stderr
         assert stored() != meant
