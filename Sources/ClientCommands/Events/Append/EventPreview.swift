@@ -79,6 +79,9 @@ extension HTTPResponseHead {
     /// Whether the gateway used the request's `date_order`. Up to release 0.2 it is ignored.
     var confirmsDateOrder: Bool { value("daybook-date-order") != nil }
 
+    /// Whether receipts say if their revision is not current, or compacted. Up to release 0.4 they do not.
+    var marksReceipts: Bool { value("daybook-receipts") != nil }
+
     /// Whether the gateway used the request's `alerts=false`. Up to release 0.2 it is ignored.
     var confirmsSuppressedAlerts: Bool { value("daybook-alerts") == "false" }
 }

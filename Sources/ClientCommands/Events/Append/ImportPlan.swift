@@ -345,6 +345,12 @@ struct ImportPlan {
     /// Warns if the gateway ignored the date order, and that changes a date.
     mutating func validate(_ head: HTTPResponseHead) {
         if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
+        if isCopy || renewalLabel != nil, !head.marksReceipts {
+            warnings.printOnce(
+                "warning: this cluster does not say which revisions are current or compacted, so its events "
+                    + "may differ from the file. Upgrade it, run `daybook upgrade finish`, and import again"
+            )
+        }
         if requestOrder != dateOrder, !head.confirmsDateOrder {
             warnings.printOnce(
                 "the gateway is too old to be told the order of the export's dates, and reads "

@@ -6,6 +6,8 @@ package struct BulkOptions: Equatable, Sendable {
     package var dateOrder: TimeConventions.DateOrder?
     /// Whether the events raise no alert and open no incident.
     package var suppressesAlerts: Bool = false
+    /// Whether receipts say if their revision is not current, or compacted.
+    private var marksReceipts: Bool = false
 
     static let parameters: [NativeParameter] = [
         .query(
@@ -21,6 +23,7 @@ package struct BulkOptions: Equatable, Sendable {
 
     init(_ request: borrowing Request, _ state: GatewayState) throws(Refusal) {
         var faults: [ParameterFault] = []
+        marksReceipts = state.logRules >= .v6
         if let slug = request.query.word("date_order") {
             dateOrder = TimeConventions.DateOrder.allCases.first { $0.slug == slug }
             if dateOrder == nil {
@@ -43,6 +46,7 @@ package struct BulkOptions: Equatable, Sendable {
         var headers: [(StaticString, String)] = []
         if let dateOrder { headers.append(("Daybook-Date-Order", dateOrder.slug)) }
         if suppressesAlerts { headers.append(("Daybook-Alerts", "false")) }
+        if marksReceipts { headers.append(("Daybook-Receipts", "current")) }
         return headers
     }
 }
