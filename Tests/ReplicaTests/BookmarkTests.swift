@@ -37,6 +37,8 @@ private final class CountingSource: EntrySource {
         try source.summary(of: place, in: manifest)
     }
 
+    var stubs: StubCache { source.stubs }
+
     func horizon(of manifest: Manifest) -> ExpiryHorizon? { source.horizon(of: manifest) }
 
     func digests(of place: Int, in manifest: Manifest) throws(ReadFailure) -> ChunkDigests {

@@ -27,6 +27,8 @@ private struct WithoutSummaries: EntrySource {
         of place: Int, in manifest: Manifest
     ) throws(ReadFailure) -> SegmentSummary? { nil }
 
+    var stubs: StubCache { source.stubs }
+
     func horizon(of manifest: Manifest) -> ExpiryHorizon? { source.horizon(of: manifest) }
 
     func digests(

@@ -241,9 +241,13 @@ package struct RowsHead: Equatable, Sendable {
     package var horizon: ExpiryHorizon?
     /// In the form `export`: expired events that have no row. Sent only with `horizon`.
     package var expiredCount: UInt64 = 0
+    /// The answer to a `MissingCheck`. Only `compacted` and `erased` are sent.
+    package var missing: MissingEvents = []
 
     /// In the byte of the outcome: `horizon` and `expiredCount` end the head.
     private static let horizonBit: UInt8 = 0x80
+    private static let compactedBit: UInt8 = 0x40
+    private static let erasedBit: UInt8 = 0x20
 
     package init(id: UInt64, outcome: Outcome) {
         self.id = id
@@ -261,7 +265,8 @@ package struct RowsHead: Equatable, Sendable {
         var cursor = ByteCursor(payload)
         id = try cursor.integer(bytes)
         let code: UInt8 = try cursor.integer(bytes)
-        guard let outcome = Outcome(rawValue: code & ~Self.horizonBit) else {
+        let flags = Self.horizonBit | Self.compactedBit | Self.erasedBit
+        guard let outcome = Outcome(rawValue: code & ~flags) else {
             throw ByteDefect(offset: cursor.offset)
         }
         self.outcome = outcome
@@ -270,6 +275,8 @@ package struct RowsHead: Equatable, Sendable {
         next = Sequence(try cursor.integer(bytes))
         end = Sequence(try cursor.integer(bytes))
         staleMilliseconds = try cursor.integer(bytes)
+        if code & Self.compactedBit != 0 { missing.insert(.compacted) }
+        if code & Self.erasedBit != 0 { missing.insert(.erased) }
         if code & Self.horizonBit != 0 {
             horizon = ExpiryHorizon(
                 before: Sequence(try cursor.counter(bytes)),
@@ -281,7 +288,10 @@ package struct RowsHead: Equatable, Sendable {
 
     package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: id)
-        payload.append(outcome.rawValue | (horizon == nil ? 0 : Self.horizonBit))
+        var code = outcome.rawValue | (horizon == nil ? 0 : Self.horizonBit)
+        if missing.contains(.compacted) { code |= Self.compactedBit }
+        if missing.contains(.erased) { code |= Self.erasedBit }
+        payload.append(code)
         payload.append(littleEndian: leader?.value ?? 0)
         payload.append(littleEndian: next.value)
         payload.append(littleEndian: end.value)

@@ -76,6 +76,10 @@ package struct SliceRequest: Equatable, Sendable {
     /// When there is nothing from `from` on yet, wait for it (within the node's own bound).
     package var waits = false
     package var filter: EventFilter
+    package var check: MissingCheck?
+
+    /// In the byte of the form: `check` follows.
+    private static let checkBit: UInt8 = 0x80
 
     package init(
         from: Sequence, until: Sequence?, form: Form, byteLimit: UInt32, filter: EventFilter
@@ -92,10 +96,12 @@ package struct SliceRequest: Equatable, Sendable {
         let end = try cursor.integer(bytes, as: UInt64.self)
         until = end == .max ? nil : Sequence(end)
         isFalling = try cursor.integer(bytes, as: UInt8.self) != 0
-        guard let form = Form(rawValue: try cursor.integer(bytes)) else {
+        let code = try cursor.integer(bytes, as: UInt8.self)
+        guard let form = Form(rawValue: code & ~Self.checkBit) else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         self.form = form
+        if code & Self.checkBit != 0 { check = try MissingCheck(&cursor, bytes) }
         if form == .export { export = try ExportOptions(&cursor, bytes) }
         if form == .aggregate { grouping = try Grouping(&cursor, bytes) }
         if form == .runs { runs = try RunSelection(&cursor, bytes) }
@@ -118,7 +124,8 @@ package struct SliceRequest: Equatable, Sendable {
         payload.append(littleEndian: from.value)
         payload.append(littleEndian: until?.value ?? .max)
         payload.append(isFalling ? 1 : 0)
-        payload.append(form.rawValue)
+        payload.append(form.rawValue | (check == nil ? 0 : Self.checkBit))
+        check?.append(to: &payload)
         if form == .export { export.append(to: &payload) }
         if form == .aggregate { grouping.append(to: &payload) }
         if form == .runs { runs.append(to: &payload) }

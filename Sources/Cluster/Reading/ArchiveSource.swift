@@ -13,6 +13,7 @@ package struct ArchiveSource<D: Disk>: EntrySource {
     private let revisions: LaterRevisions<D>
     private let horizons: HorizonCache = .init()
     package let columns: ColumnStore?
+    package let stubs: StubCache = .init()
 
     package init(disk: D, columns settings: ColumnSettings? = nil) {
         self.disk = disk

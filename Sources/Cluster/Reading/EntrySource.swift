@@ -8,6 +8,7 @@ package import SegmentLog
 package protocol EntrySource {
     /// nil if reads scan.
     var columns: ColumnStore? { get }
+    var stubs: StubCache { get }
 
     func entry(at place: Place) throws(ReadFailure) -> Entry
 

@@ -202,6 +202,7 @@ package struct ReadContext {
         job.erasedRevisions = request.filter.uniqueID.flatMap(ledger.erased)?.sequences ?? []
         job.removals = RemovalReading(request, ledger)
         job.columns = columnPlan(for: request, whole: whole, stretch: stretch)
+        job.missingPlan = MissingPlan(request, in: stretch, self)
         return job
     }
 

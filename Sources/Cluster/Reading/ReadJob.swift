@@ -89,6 +89,7 @@ package struct ReadJob: Sendable {
     private(set) var archive: Manifest
     /// nil if it only scans.
     var columns: ColumnPlan?
+    var missingPlan: MissingPlan?
     /// The archived revisions, by which a thread finds out that a match is not the newest.
     let tables: IndexTables
     /// They tell of all events before this one.
@@ -138,7 +139,7 @@ package struct ReadJob: Sendable {
         into output: inout [UInt8]
     ) -> Ending {
         if var count = ColumnCount(self, source), var slice = count.run(head) {
-            slice.head.horizon = horizon(source)
+            noteRemovals(in: &slice.head, source)
             Frame.append(.rows, to: &output) { slice.append(to: &$0) }
             return .answered
         }
@@ -163,7 +164,7 @@ package struct ReadJob: Sendable {
         bookmarks?.save(reading)
         var head = head
         head.next = reading.next
-        head.horizon = horizon(source)
+        noteRemovals(in: &head, source)
         let slice = UnsettledSlice(
             client: client, request: request, layout: layout, head: head, indexed: indexed,
             found: reading.found, fingerprint: fingerprint)
@@ -171,6 +172,11 @@ package struct ReadJob: Sendable {
         if request.export.listsRevisions { return .unsettled(slice) }
         slice.append(to: &output)
         return .answered
+    }
+
+    private func noteRemovals(in head: inout RowsHead, _ source: any EntrySource) {
+        head.horizon = horizon(source)
+        head.missing = missingPlan?.missing(from: self, next: head.next, source) ?? []
     }
 
     /// nil if nothing that the request asks for can have expired.

@@ -83,7 +83,9 @@ extension ClusterClient {
             // By who answers: somebody else may have been asked meanwhile.
             let query = pending.query
             let sender = nodes.first { $0.id == node }
-            let isPage = sender.map { query.spoken(to: $0) != query }
+            let isPage = sender.map { node in
+                if case .slice = query.spoken(to: node)?.subject { false } else { true }
+            }
             if let sender { head.endIfStalled(query, on: sender) }
             var slice =
                 try isPage ?? false

@@ -7,9 +7,11 @@ extension Query {
     /// The same for `node`; nil when that does not know what is asked.
     func spoken(to node: ClusterClient.Node) -> Query? {
         let version = node.versions.flatMap { PeerVersion(common: $0) } ?? .newest
-        guard case .slice(let slice) = subject,
-            version < max(slice.form.spoken, slice.filter.spoken)
-        else { return self }
+        guard case .slice(var slice) = subject else { return self }
+        if version < .v8 { slice.check = nil }
+        guard version < max(slice.form.spoken, slice.filter.spoken) else {
+            return Query(id: id, consistency: consistency, subject: .slice(slice))
+        }
         return slice.page.map { Query(id: id, consistency: consistency, subject: .page($0)) }
     }
 }

@@ -46,7 +46,7 @@ extension ReadContext {
     }
 
     /// nil if an entry is neither in its file nor in memory.
-    private func appliedTail() -> [SegmentEntrySource]? {
+    func appliedTail() -> [SegmentEntrySource]? {
         var sources: [SegmentEntrySource] = []
         for segment in catalogue.tail where segment.firstIndex <= ledger.applied {
             var index: LogIndex = min(segment.lastIndex, ledger.applied)
