@@ -72,7 +72,9 @@ struct StoreAudit {
         let retention = StoredRetention(state, clusterID: manifest?.clusterID)
         hasBaseline = retention.hasBaseline
         stateIndex = manifest?.lastIndex ?? .zero
-        stubs = StubAccount(signedSize: signedSize, hidden: retention.hidden)
+        stubs = StubAccount(
+            signedSize: signedSize, hidden: retention.hidden,
+            pendingErasures: retention.pendingErasures)
         builder = RootBuilder(expecting: roots)
     }
 
@@ -100,10 +102,15 @@ struct StoreAudit {
         lost.last?.upperBound ?? .zero > segment.file.descriptor?.firstSequence ?? .zero
     }
 
+    /// Whether the segment names a compaction that has not ended in this copy of the log.
+    func isNewerThanLog(_ segment: StubAccount.Segment) -> Bool {
+        segment.file.descriptor?.compaction?.compaction ?? .zero > lastCompaction
+    }
+
     /// Whether this copy of the log must have a record for the segment's stubs. A backup can hold a
     /// segment that was compacted after the backup's last entry.
     func mustBeRecorded(_ segment: StubAccount.Segment) -> Bool {
-        hasBaseline && segment.file.descriptor?.compaction?.compaction ?? .zero <= lastCompaction
+        hasBaseline && !isNewerThanLog(segment)
     }
 
     private func tampering(_ segment: StubAccount.Segment) -> Finding? {

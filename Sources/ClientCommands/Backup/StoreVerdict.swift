@@ -87,8 +87,15 @@ struct StoreVerdict {
     }
 
     private mutating func addStubs(_ audit: StoreAudit) {
+        let unproven = audit.stubs.segments.filter {
+            $0.compacted.count > 0 && $0.compacted.evidence == .missing
+        }
+        let missing =
+            !unproven.isEmpty && unproven.allSatisfy(audit.isNewerThanLog)
+            ? "this copy ends before the rewrite that its files name (verify a later backup)"
+            : "this copy has no record of it"
         let reasons: [(StubAccount.Evidence, String)] = [
-            (.missing, "this copy has no record of it"),
+            (.missing, missing),
             (.unsigned, "no checked checkpoint covers its record"),
         ]
         for (evidence, reason) in reasons {

@@ -39,6 +39,8 @@ struct StubAccount {
     struct Segment {
         let file: SegmentFile
         var digests: RemovalRange?
+        /// Digests that its compacted stubs may have had before pending erasures took some of them.
+        var earlierCompacted: [Digest] = []
         /// From its first stub to its last.
         var span: Range<UInt64>
         var compacted: Group = .init()
@@ -57,6 +59,8 @@ struct StubAccount {
     private var erasures: [UInt64: Evidence] = [:]
     /// Events that the state table hides, and that are no erased stubs.
     private var hidden: Set<UInt64>
+    /// For each revision of a pending erasure, whether it is the last of its event.
+    private var pending: [UInt64: Bool] = [:]
     private var bitmaps: RemovalBitmaps?
     private let signedSize: UInt64
     /// The latest bounds of all expiries so far: of the cluster, and of it or any application.
@@ -64,10 +68,13 @@ struct StubAccount {
     private var applicationBound: Timestamp = .init(microseconds: .min)
 
     /// The checkpoint covers the first `signedSize` events.
-    init(signedSize: UInt64, hidden: [Sequence]) {
+    init(signedSize: UInt64, hidden: [Sequence], pendingErasures: [[Sequence]]) {
         self.signedSize = signedSize
         self.hidden = Set(hidden.map(\.value))
         for sequence in hidden { erasures[sequence.value] = Evidence.missing }
+        for revisions in pendingErasures {
+            for sequence in revisions { pending[sequence.value] = sequence == revisions.last }
+        }
     }
 
     // MARK: Reading the log
@@ -110,9 +117,19 @@ struct StubAccount {
         return last
     }
 
+    /// An erasure during a backup turns compacted stubs into erased ones, and the backup ends before
+    /// the new digest is recorded. The earlier record proves the rest, because it covers more. It had
+    /// the event's earlier revisions after `latest`, and all of them after `newer-than`.
     mutating func endSegment() {
-        if let bitmaps { segments[segments.count - 1].digests = bitmaps.range }
-        bitmaps = nil
+        guard var bitmaps = bitmaps.take() else { return }
+        let last = segments.count - 1
+        segments[last].digests = bitmaps.range
+        for isLast in [false, true] {
+            let revisions = segments[last].erasedSequences.filter { pending[$0] == isLast }
+            guard !revisions.isEmpty else { continue }
+            for sequence in revisions { bitmaps.insert(Resource.stub, at: Sequence(sequence)) }
+            segments[last].earlierCompacted.append(bitmaps.range.compacted)
+        }
     }
 
     /// Takes an administrative event, which may be the record of a removal or an erasure.
@@ -145,7 +162,9 @@ struct StubAccount {
             else { continue }
             let empty: Digest? =
                 removal.isBaseline ? RemovalBitmaps(own.sequences).range.erased : nil
-            take(range.compacted, own: own.compacted, empty: empty, &segments[index].compacted)
+            let compacted =
+                segments[index].earlierCompacted.first { $0 == range.compacted } ?? own.compacted
+            take(range.compacted, own: compacted, empty: empty, &segments[index].compacted)
             take(range.erased, own: own.erased, empty: empty, &segments[index].erased)
             guard let expired = range.expired, let ownExpired = own.expired else { continue }
             take(expired, own: ownExpired, empty: nil, &segments[index].expired)

@@ -10,6 +10,8 @@ package struct StoredRetention {
     package private(set) var hasBaseline: Bool = false
     /// The events that readers see as erased.
     package private(set) var hidden: [Sequence] = []
+    /// The revisions of each erased event whose bytes were still stored.
+    package private(set) var pendingErasures: [[Sequence]] = []
     /// The newest compaction whose end, with its removal records, precedes the table.
     package private(set) var compactedThrough: LogIndex = .zero
 
@@ -20,6 +22,7 @@ package struct StoredRetention {
         else { return }
         hasBaseline = ledger.hasRemovalBaseline
         compactedThrough = ledger.retention.compactedThrough
+        pendingErasures = ledger.retention.pending.map(\.sequences)
         hidden = ledger.retention.hidden(in: Sequence.zero..<Sequence.greatest)
     }
 }
