@@ -129,6 +129,7 @@ import Testing
             from: Sequence(2), until: nil, form: .export, byteLimit: 8, filter: EventFilter())
         (request.export.includesRemoved, request.export.listsRevisions) = (true, false)
         (request.export.rowsFrom, request.export.revisionsFrom) = (Sequence(3), Sequence(4))
+        request.check = MissingCheck(asOf: Sequence(9), seeksCompacted: false)
         let query = Query(id: 1, consistency: .stale, subject: .slice(request))
         let payload: [UInt8] = Sample.written { query.append(to: &$0) }
         #expect(try Query(0..<payload.count, payload.span) == query)
@@ -140,6 +141,7 @@ import Testing
     @Test func `a slice reads back as it was written`() throws {
         var slice = Slice(head: RowsHead(id: 4, outcome: .found))
         slice.matchCount = 3
+        slice.head.missing = [.compacted, .erased]
         slice.places = [
             EventPlace(sequence: Sequence(8), startedAt: Timestamp(microseconds: -2)),
             EventPlace(sequence: Sequence(5), startedAt: .absent),

@@ -3,6 +3,7 @@ import ExportFormat
 import HTTPWire
 import JSON
 import Linux
+import PeerWire
 import Records
 
 /// `daybook replay`: the log's events as rows, each printed once and whole.
@@ -76,6 +77,8 @@ protocol RowOutput: ~Copyable {
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
     /// What the last line of an export says is missing; nil if it does not say.
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
+    /// Takes the reasons for which a replay may lack rows, and returns those to warn of.
+    mutating func report(_ missing: MissingEvents) -> MissingEvents
     /// All rows came.
     mutating func finish() throws(SystemError)
 }
@@ -83,6 +86,7 @@ protocol RowOutput: ~Copyable {
 extension RowOutput where Self: ~Copyable {
     mutating func expect(_ query: RequestedQuery) {}
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool) {}
+    mutating func report(_ missing: MissingEvents) -> MissingEvents { missing }
 }
 
 extension OutputFile: RowOutput {
@@ -262,7 +266,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 output.expect(until: until)
             }
             warnIfBeyondEnd(head)
-            if !query.isExport { warnIfExpired(head) }
+            if !query.isExport { warnOfMissing(head) }
             if let log = client.log, LogName(head) == nil {
                 warnings.printOnce(
                     "the gateway names no log (release 0.2 or older), so these events may not be "
@@ -351,6 +355,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         let countsErasures: Bool = end.member("erasures_counted", totals) == nil
         var leftOut = LeftOut(
             compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)
+        leftOut.missing = MissingEvents(names: end.texts("may_lack", totals))
         if let expired = end.member("expired", totals) {
             leftOut.noteExpiry(
                 before: end.text("before_sequence", expired),
@@ -359,12 +364,14 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         return (leftOut, countsErasures)
     }
 
-    private mutating func warnIfExpired(_ head: HTTPResponseHead) {
+    private mutating func warnOfMissing(_ head: HTTPResponseHead) {
         var leftOut = LeftOut()
         leftOut.noteExpiry(
             before: head.value("daybook-expired-before") ?? "",
             recordedThrough: head.value("daybook-expired-through") ?? "")
         if let warning = leftOut.expiryWarning { warnings.printOnce(warning) }
+        let missing = output.report(MissingEvents(header: head.value("daybook-may-lack") ?? ""))
+        for warning in missing.subtracting(.expired).warnings { warnings.printOnce(warning) }
     }
 
     private mutating func warnIfBeyondEnd(_ head: HTTPResponseHead) {

@@ -24,7 +24,8 @@ package enum ReportCommand {
                 .value(
                     "time-zone", "ZONE",
                     "time zone of the times you give and see (default: the application's)"),
-                .toggle("empty-buckets", "also list minutes to months without events"), .json,
+                .toggle("empty-buckets", "also list minutes to months without events"),
+                .skipDamaged, .json,
                 .filter, .text,
             ] + Flag.connection,
             examples: [
@@ -85,7 +86,7 @@ package enum ReportCommand {
         }
         HistoryHints(arguments).print(isResultEmpty: answer.text("count", data) == "0")
         if answer.text("count", data) == "0" { arguments.warnOfUnknownApplications() }
-        ExpiryWarning(answer, data)?.print()
+        MissingWarning(answer, data).print()
         if answer.member("too_many_values", data) != nil {
             StandardStream.error.write(
                 "this list may lack frequent values: there are too many distinct ones to count. "
@@ -159,6 +160,7 @@ package enum ReportCommand {
             object.member("time_zone", zone, to: &body)
             object.member("filters_in_time_zone", true, to: &body)
         }
+        if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
         let asOf = try arguments.asOf()
         if let asOf { object.member("as_of", asOf, to: &body) }
@@ -248,7 +250,7 @@ package enum ReportCommand {
         return try HTTPClient.show(HTTPRequest(target: target), arguments) {
             body throws(CommandFailure) in
             let answer = try JSONAnswer(body)
-            ExpiryWarning(answer, answer.document.root)?.print()
+            MissingWarning(answer, answer.document.root).print()
             let rows = answer.elements("buckets", answer.document.root)
             let ends = rows.map { answer.amount("sequence", $0) }
             let last = answer.amount("until", answer.document.root)

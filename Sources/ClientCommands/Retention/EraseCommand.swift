@@ -1,8 +1,10 @@
 import Bytes
 import Diagnosis
+import ExportFormat
 import HTTPWire
 import JSON
 import Linux
+import PeerWire
 import Records
 
 /// `daybook erase`: takes unique_ids with all their revisions out of the store, for good.
@@ -291,6 +293,7 @@ package enum EraseCommand {
             throw CommandFailure(.refused, "correct or remove that exclusion: nothing was erased")
         }
         let matched: MatchedEvents = try search.events()
+        matched.warnOfCompacted()
         if matched.ids.isEmpty, !arguments.isSet("json") {
             SearchCommand.hint(at: arguments.value("search"))
         }
@@ -319,12 +322,14 @@ package enum EraseCommand {
                 "\(Counted.text(matched.ids.count, "unique_id matches", "unique_ids match")), more than "
                     + "--at-most \(most ?? 0): nothing was erased")
         }
-        return try erase(matched.ids, foundBy: search, reason, client, arguments)
+        return try erase(
+            matched.ids, foundBy: search, missing: matched.missing, reason, client, arguments)
     }
 
     /// If a search found the unique_ids, none of them was erased before.
     private static func erase(
-        _ ids: [String], foundBy search: ErasureSelection?, _ reason: String, _ client: HTTPClient,
+        _ ids: [String], foundBy search: ErasureSelection?, missing: MissingEvents = [],
+        _ reason: String, _ client: HTTPClient,
         _ arguments: Arguments
     ) throws -> ExitCode {
         let areMatches: Bool = search != nil
@@ -342,7 +347,7 @@ package enum EraseCommand {
             through: run.erasedCount > 0 || index > 0 ? index : nil, client, arguments)
         report(
             (run.erasedCount, run.eventCount, run.refused), areMatches ? quotes : nil, files,
-            understood: search?.understood, isJSON: arguments.isSet("json"))
+            understood: search?.understood, missing: missing, isJSON: arguments.isSet("json"))
         if run.erasedCount > 0 || index > 0 { BackupLines.printErasureNote(client) }
         // The records of matches lie between those of the first and the last request.
         let unlocated: [String] = run.unlocatedIDs
@@ -356,7 +361,7 @@ package enum EraseCommand {
 
     private static func report(
         _ result: (ids: Int, events: UInt64, refused: [String]), _ searched: ErasedQuotes?,
-        _ files: CheckedNodes?, understood: String?, isJSON: Bool
+        _ files: CheckedNodes?, understood: String?, missing: MissingEvents, isJSON: Bool
     ) {
         if isJSON {
             var output: [UInt8] = []
@@ -365,6 +370,7 @@ package enum EraseCommand {
             object.member("events", result.events, to: &output)
             object.member("refused", result.refused, to: &output)
             if let understood { object.member("understood", understood, to: &output) }
+            missing.append(in: &object, to: &output)
             files?.append(&object, to: &output)
             searched?.append(&object, to: &output)
             object.close(to: &output)
@@ -402,6 +408,16 @@ final class MatchedEvents {
     private(set) var ids: [String] = []
     private var sequences: [[UInt8]: [UInt64]] = [:]
     private var revisions: Int = 0
+    /// The reasons for which further events may have matched.
+    var missing: MissingEvents = []
+
+    func warnOfCompacted() {
+        guard missing.contains(.compacted) else { return }
+        Warnings.print(
+            "warning: compacted revisions could not be searched. An event that matched only in such "
+                + "a revision is not found, and stays: erase it by its unique_id, or by a text that it still has"
+        )
+    }
 
     /// Of its revisions that match; nil if it has none.
     func sequences(of id: String) -> [UInt64]? { sequences[Array(id.utf8)] }
@@ -444,6 +460,7 @@ final class MatchedEvents {
         holds.append(&object, to: &output)
         if let caution { object.member("caution", caution, to: &output) }
         object.member("revisions", UInt64(revisions), to: &output)
+        missing.append(in: &object, to: &output)
         quotes.append(&object, to: &output)
         object.close(to: &output)
         return output + [0x0A]
@@ -457,6 +474,11 @@ struct MatchedRows: RowOutput {
     init(_ matched: MatchedEvents) { self.matched = matched }
 
     func expect(until: UInt64) {}
+
+    func report(_ missing: MissingEvents) -> MissingEvents {
+        matched.missing.formUnion(missing.subtracting(.expired))
+        return []
+    }
 
     func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError) {
         for row in rows[range].split(separator: 0x0A) { matched.take(Array(row)) }

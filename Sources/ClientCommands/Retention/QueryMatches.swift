@@ -1,6 +1,8 @@
+import ExportFormat
 import HTTPWire
 import JSON
 import Linux
+import PeerWire
 
 /// The events of `erase --query`, as the gateway has found them. A response that is incomplete or
 /// malformed fails the search, so nothing is erased.
@@ -17,6 +19,7 @@ struct QueryMatches {
     let warnings: [String]
     /// Set if the query selects nearly all events.
     private let caution: String?
+    private let missing: MissingEvents
     /// In the order of the log, each with the sequences of the revisions that matched.
     private var events: [(id: String, sequences: [UInt64])] = []
 
@@ -28,6 +31,7 @@ struct QueryMatches {
         caution = head.optionalText("caution", head.document.root)
         understood = head.optionalText("understood", head.document.root) ?? query
         warnings = head.texts("warnings", head.document.root)
+        missing = MissingEvents(names: head.texts("may_lack", head.document.root))
         for line in lines.dropFirst() {
             let row = try JSONAnswer(Array(line))
             let sequences = row.elements("sequences", row.document.root).compactMap {
@@ -58,6 +62,7 @@ struct QueryMatches {
     /// `others`: what --search and --filter have found, if they are given too.
     func matched(within others: MatchedEvents?) -> MatchedEvents {
         let matched = MatchedEvents()
+        matched.missing = missing.union(others?.missing ?? [])
         for (id, sequences) in events {
             guard let more = others.map({ $0.sequences(of: id) }) ?? [] else { continue }
             for sequence in Set(sequences + more) { matched.add(id, sequence) }

@@ -82,6 +82,7 @@ struct ScriptRequests {
         var object = JSONObjectWriter(to: &body)
         for name in [
             "as_of", "counts", "time_zone", "days", "other_incidents", "expired", "damaged",
+            "may_lack",
         ]
             as [StaticString]
         {

@@ -1,5 +1,6 @@
 import JSON
 import Linux
+import PeerWire
 import Records
 
 /// `daybook scripts`: what failed, did not run, hangs or got slower.
@@ -98,7 +99,7 @@ package enum ScriptsCommand {
         } else {
             StandardStream.output.write(text(ScriptTables(response)))
         }
-        ExpiryWarning(response, root)?.print()
+        MissingWarning(response, root).print(except: .damaged)
         if response.isTrue("damaged", root) {
             Warnings.print(
                 "warning: damaged events were skipped, so figures and problems may be wrong: "

@@ -6,6 +6,9 @@ extension Flag {
         "filter", "FILTER",
         "a simpler form of --query, such as running or host_name:fms01; repeatable")
 
+    static let skipDamaged: Flag = .toggle(
+        "skip-damaged", "leave out damaged events with a warning, instead of failing")
+
     /// `--query`, the same wherever events are selected.
     static let query: Flag = Flag.value(
         "query", "QUERY", "only events that match, such as 'outcome:failed script:Backup'")

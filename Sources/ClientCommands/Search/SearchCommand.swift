@@ -2,6 +2,7 @@ import Bytes
 import JSON
 import Linux
 import Monitoring
+import PeerWire
 import Queries
 import Records
 import Times
@@ -35,7 +36,7 @@ package enum SearchCommand {
                     "attribute", "NAME",
                     "look for TERM only in unique_id, script_name, host_name, file_name, notes or "
                         + "updated_in"),
-                .filter,
+                .skipDamaged, .filter,
             ] + Flag.connection,
             examples: [
                 "daybook search --query outcome:failed --since yesterday",
@@ -116,7 +117,7 @@ package enum SearchCommand {
         var table: Table = isTerminal ? terminalTable(for: query) : Self.table
         var query = query
         var shown: UInt64 = 0
-        var expiry: ExpiryWarning?
+        var missing = MissingWarning()
         var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
@@ -135,7 +136,7 @@ package enum SearchCommand {
                 }
             }
             shown += UInt64(page.rows.count)
-            expiry = page.expiry ?? expiry
+            missing.add(page.missing)
             try pages.advance(to: page.next)
             query.after = page.next
             if query.isWaiting(for: shown), !page.isComplete {
@@ -149,7 +150,7 @@ package enum SearchCommand {
         }
         if arguments.value("after") == nil { explain(arguments, isResultEmpty: shown == 0) }
         // Newest first, the expired events would come last.
-        if query.after == nil || query.order == "asc" { expiry?.print() }
+        missing.print(except: query.after == nil || query.order == "asc" ? [] : .expired)
         if let after = query.after {
             StandardStream.error.write(
                 "there may be more: show all with --limit 0, or go on with --after \(after)\n")
@@ -169,7 +170,7 @@ package enum SearchCommand {
     ) throws -> ExitCode {
         var query = query
         (query.counts, query.size) = (true, 1)
-        var expiry: ExpiryWarning?
+        var missing = MissingWarning()
         var pages = PageWatch()
         var progress = SearchProgress(query)
         defer { progress.clear() }
@@ -178,11 +179,11 @@ package enum SearchCommand {
             let page = try SearchPage(
                 try client.answer(to: query.request, idleNanoseconds: HTTPClient.reportNanoseconds))
             progress.clear()
-            expiry = page.expiry ?? expiry
+            missing.add(page.missing)
             if page.isComplete || page.next == nil {
                 StandardStream.output.write("\(page.count)\n")
                 explain(arguments, isResultEmpty: page.count == "0")
-                expiry?.print()
+                missing.print()
                 return .done
             }
             progress.show("\(page.count) so far", page)
@@ -276,6 +277,7 @@ struct SearchQuery: Equatable, Sendable {
     var size: UInt64 = SearchCommand.pageSize
     var after: String?
     var counts = false
+    var skipsDamage: Bool = false
     /// Seconds after which an answer comes, whole or not; nil: when it is whole.
     var seconds: UInt64?
 
@@ -297,6 +299,7 @@ struct SearchQuery: Equatable, Sendable {
         order = arguments.value("order") ?? order
         limit = try arguments.number("limit", in: 0...1_000_000_000) ?? limit
         after = arguments.value("after")
+        skipsDamage = arguments.isSet("skip-damaged")
         guard order == "asc" || order == "desc" else {
             throw UsageError("--order must be asc or desc, not \"\(order)\"")
         }
@@ -324,6 +327,7 @@ struct SearchQuery: Equatable, Sendable {
         Self.append(filters, as: "filters", &object, to: &body)
         if let asOf { object.member("as_of", asOf, to: &body) }
         if includesEarlier { object.member("revisions", "any", to: &body) }
+        if skipsDamage { object.member("skip_damaged", true, to: &body) }
         if counts { object.member("count", true, to: &body) }
         object.member("page.size", size, to: &body)
         if let after { object.member("page.after", after, to: &body) }
@@ -353,7 +357,7 @@ struct SearchPage {
     let isComplete: Bool
     /// How much of the log was read, where a service says it.
     let percent: Int64?
-    let expiry: ExpiryWarning?
+    let missing: MissingWarning
 
     init(_ bytes: [UInt8]) throws(CommandFailure) {
         answer = try JSONAnswer(bytes)
@@ -361,7 +365,7 @@ struct SearchPage {
         rows = answer.elements("results", data)
         count = answer.text("count", data)
         isComplete = answer.isTrue("complete", data)
-        expiry = ExpiryWarning(answer, data)
+        missing = MissingWarning(answer, data)
         percent = answer.member("searched", data).flatMap { [answer] searched in
             guard let events = Int64(answer.text("events", searched)),
                 let all = Int64(answer.text("of", searched)), all > 0

@@ -148,6 +148,7 @@ package struct EventExport: Sendable {
         case .counted(let leftOut):
             let parts: [String] = [
                 leftOut.isEmpty ? nil : leftOut.warning, leftOut.expiryWarning,
+                leftOut.missing.intersection(.erased).warnings.first,
             ]
             .compactMap { $0 }
             return parts.isEmpty ? nil : parts.joined(separator: "; ")
@@ -183,6 +184,7 @@ package struct EventExport: Sendable {
             leftOut.append(to: &output)
             if !countsErasures { object.member("erasures_counted", false, to: &output) }
             leftOut.horizon?.append(in: &object, to: &output)
+            leftOut.missing.append(in: &object, to: &output)
         }
         if let query, !query.text.isEmpty {
             object.member("query", query.text, to: &output)

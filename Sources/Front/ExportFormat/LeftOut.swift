@@ -9,15 +9,17 @@ package struct LeftOut: Equatable, Sendable {
     package var expired: UInt64
     /// nil unless events of the export may have expired. It is there even if they cannot be counted.
     package var horizon: ExpiryHorizon?
+    package var missing: MissingEvents
 
     package init(
         compacted: UInt64 = 0, erased: UInt64 = 0, expired: UInt64 = 0,
-        horizon: ExpiryHorizon? = nil
+        horizon: ExpiryHorizon? = nil, missing: MissingEvents = []
     ) {
         self.compacted = compacted
         self.erased = erased
         self.expired = expired
         self.horizon = horizon
+        self.missing = missing
     }
 
     package var isEmpty: Bool { compacted == 0 && erased == 0 && expired == 0 }

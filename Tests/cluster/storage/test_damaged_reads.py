@@ -116,6 +116,7 @@ def listed_scripts(server):
     done = server.run("scripts", "--json")
     assert done.json["damaged"] and not done.json["complete"]
     assert "damaged events were skipped" in done.output
+    assert done.json["may_lack"] == ["damaged"]
     return {row["script_name"] for row in done.json["scripts"]}
 
 
@@ -132,6 +133,13 @@ class TestBesideDamage:
 
     def test_scripts_lacks_only_the_damaged_run_and_says_so(self, monitored):
         assert listed_scripts(monitored) == {"Before", "After", "Later"}
+
+    @pytest.mark.parametrize("words", [("search",), ("search", "--sort", "start_time"), ("report", "scripts")])
+    def test_searches_and_counts_skip_it_only_on_request(self, monitored, words):
+        assert ADVICE in monitored.run(*words, code=1).output
+        done = monitored.run(*words, "--skip-damaged")
+        assert "Before" in done.stdout and "After" in done.stdout
+        assert "damaged events were skipped" in done.stderr
 
     def test_a_monitor_goes_on_and_says_what_it_skipped(self, monitored):
         assert_failure_is_noticed(monitored, "Payroll")

@@ -157,6 +157,7 @@ struct StubSearch {
             filter.uniqueID ?? uniqueID == uniqueID,
             !plan.hidden.contains(stub.sequence)
         else { return false }
+        if stub.isLateStart, moment > .zero { return false }
         guard stub.sequence < moment else { return true }
         let key = RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: job.tables.seed)
         return try !source.isFollowed(key, stub.sequence, before: moment, job.tables)

@@ -53,7 +53,7 @@ export async function findByIDs(ids, progress, signal) {
 
 /**
  * The events of `daybook erase --query`.
- * @param {string} query @param {AbortSignal} signal @returns {Promise<{ events: Events, caution: string, texts: string[], understood: string, warnings: string[] }>}
+ * @param {string} query @param {AbortSignal} signal @returns {Promise<{ events: Events, caution: string, texts: string[], understood: string, warnings: string[], hasCompacted: boolean }>}
  */
 export async function findByQuery(query, signal) {
   if (!query.trim()) throw new Error("An empty search would match every event.");
@@ -61,5 +61,6 @@ export async function findByQuery(query, signal) {
   const [head, ...rows] = (await response.text()).split("\n").filter(Boolean).map((line) => JSON.parse(line));
   if (rows.length > LIMITS.matched) throw new Error(`The search matches more than ${LIMITS.matched.toLocaleString("en")} events. Use daybook erase --query.`);
   for (const row of rows) requireEvent(row, row.sequences?.[0]);
-  return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), caution: head.caution ?? "", texts: head.texts, understood: head.understood ?? query, warnings: head.warnings ?? [] };
+  return { events: new Map(rows.map((row) => [row.unique_id, new Set(row.sequences)])), caution: head.caution ?? "", texts: head.texts, understood: head.understood ?? query, warnings: head.warnings ?? [],
+    hasCompacted: head.may_lack?.includes("compacted") ?? false };
 }

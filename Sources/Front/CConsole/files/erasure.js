@@ -24,6 +24,7 @@ import { whole } from "./time.js";
  * @property {string} query empty for a list of ids
  * @property {Quotes | null} quotes null if the records were not to be searched
  * @property {boolean} usesBatches
+ * @property {boolean} hasCompacted whether the query could not be tested on some revisions
  * @typedef {object} Result
  * @property {number} erased
  * @property {string} records those that were erased, in words
@@ -36,6 +37,7 @@ import { whole } from "./time.js";
 /** Even if JSON escapes every byte, the body of a batch stays under 1 MiB. */
 const BATCH_IDS = 500;
 /** Lines of one list in the dialog. The rest is in the download. */
+const NOT_SEARCHED = "Versions that a clean-up has removed could not be searched. An event that matched only in such a version stays: erase it by its ID, or by a text that it still has.";
 const SHOWN_LINES = 100;
 
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
@@ -63,14 +65,14 @@ async function preview(given, report, signal) {
   const query = String(given.get("query") ?? "");
   const listed = given.has("ids") ? parseIDs(String(given.get("ids"))) : [];
   report("Searching…");
-  const { events, caution, texts, understood, warnings } = given.has("query") ? await findByQuery(query, signal)
-    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), caution: "", texts: [], understood: "", warnings: [] };
+  const { events, caution, texts, understood, warnings, hasCompacted } = given.has("query") ? await findByQuery(query, signal)
+    : { events: await findByIDs(listed, (done) => report(`Looking up ${done + 1} of ${plural(listed.length, "ID")}…`), signal), caution: "", texts: [], understood: "", warnings: [], hasCompacted: false };
   if (warnings.length) throw new Error(`${warnings[0]}.`);
   const [quotes, holds, cluster, authority] = await Promise.all([texts.length ? searchRecords(query, undefined, signal) : null,
     findHeld([...events.keys()], signal), ask("/v1/cluster", { signal }), readAuthority(signal)]);
   const heldIDs = new Set(holds.held.map((row) => row.unique_id));
   /** @type {Plan} */
-  const plan = { query, quotes, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4),
+  const plan = { query, quotes, hasCompacted, ids: [...events.keys()].filter((id) => !heldIDs.has(id)), held: [...events.keys()].filter((id) => heldIDs.has(id)), usesBatches: !(cluster.upgrade?.rules < 4),
     copies: `${OTHER_COPIES} ${cluster.backups?.erasure_note ?? UNKNOWN_BACKUPS}` };
   const records = plan.held.length ? "" : erasableText(quotes);
   const missing = listed.filter((id) => !events.has(id));
@@ -82,7 +84,7 @@ async function preview(given, report, signal) {
     query && plan.ids.length > 0 && [make("p", { class: "warn" }, INSIDE_WORDS), await matchedWords(understood, plan.ids, events, signal)],
     idList("Events that would be erased", plan.ids, true), idList("Under a legal hold, and not erased", plan.held, true), idList("Not found, or erased already", missing, false),
     records && lineList("Records of searches and exports that quote the text, and would be erased", quotes?.records.map((row) => `${whole(row.recorded_at)}: ${row.action} by ${row.written_by}`) ?? []),
-    notes([...previewWarnings(plan, cluster, authority, holds.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
+    notes([hasCompacted && NOT_SEARCHED, ...previewWarnings(plan, cluster, authority, holds.isComplete), ...keptRecords(plan, plan.held.length > 0), ...quotes ? remainingTexts(quotes) : []], "warn"),
   ];
   // Earlier alert rules are erased too, and no dry run lists them.
   if (!plan.ids.length && !records) return { parts: [...parts, query && notes(["Daybook also keeps old copies of your alert settings. To erase the text there, use the command `daybook erase --query`."], "soft")] };
@@ -221,7 +223,7 @@ async function follow(plan, result, report, signal) {
   report(make("p", { id: "result" }, make("b", null, `${result.erased.toLocaleString("en")} of ${plural(plan.ids.length, "event")} erased`),
     ".", result.records && ` Also erased: ${result.records}.`),
   result.failure && make("p", { class: "bad" }, result.failure), files,
-  lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes(result.warnings, "warn"),
+  lineList("Refused, and not erased", result.refused), idList("Under a legal hold, and not erased", plan.held, true), notes([plan.hasCompacted && NOT_SEARCHED, ...result.warnings], "warn"),
   hasRemoved && notes([plan.copies, "If you need a signed proof of the erasure, this command saves one: `daybook erase EVENT_ID --reason TEXT --receipt proof.txt`"], "soft"));
   if (!hasRemoved) return;
   /** @param {string} style @param {string} text @param {string[]} details */

@@ -201,7 +201,7 @@ export async function showExport(parameters, signal) {
   await update();
 }
 
-/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, isCut?: boolean }} Totals */
+/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, may_lack?: string[], isCut?: boolean }} Totals */
 
 /**
  * What the last line of a file says. Throws if that line is missing.
@@ -216,14 +216,16 @@ function readTotals(end, format) {
   if (!table) throw new Error("The download was interrupted, so no file was saved. Try again.");
   const [, compacted = 0, erased = 0, expired = 0] = /(\d+) compacted, (\d+) erased(?:, (\d+) expired)?/.exec(line) ?? [];
   const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
-  return { rows: Number(table[2]), left_out: counts, expired: line.includes("may have expired"), isCut: table[1] === "To be continued" };
+  return { rows: Number(table[2]), left_out: counts, expired: line.includes("may have expired"),
+    may_lack: line.includes("erased after that moment") ? ["erased"] : [], isCut: table[1] === "To be continued" };
 }
 
 /** @param {Totals} totals */
-function describeMissing({ left_out: counts, expired, isCut }) {
+function describeMissing({ left_out: counts, expired, may_lack: reasons, isCut }) {
   if (isCut) return "The file is incomplete: it has reached the row limit of a spreadsheet. Export shorter periods, or as JSON.";
   if (!counts) return "A server runs an older version of Daybook, which cannot tell whether removed events are missing from the file.";
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => `${count.toLocaleString("en")} ${REMOVALS[kind]}`);
+  if (reasons?.includes("erased") && !kinds.length) return "The file may be incomplete: events were erased after that moment.";
   if (expired && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";
   return kinds.length ? `The file may be incomplete. Some events or earlier versions are no longer stored (${kinds.join(", ")}), so Daybook cannot tell whether they belong in it.` : "";
 }

@@ -1,6 +1,6 @@
 // The rows of a search, page by page, with the line above them that counts them.
 
-import { baseURL, search, session } from "./api.js";
+import { Refusal, baseURL, search, session } from "./api.js";
 import { askForColumns } from "./columns.js";
 import { copy, make, plural } from "./dom.js";
 import { earlierMatches, searchesEarlierVersions } from "./earlier-matches.js";
@@ -25,6 +25,13 @@ const [CONTINUATIONS, FEW_ROWS] = [5, 20];
 /** Rows are not sorted by the start times that they show. */
 const ORDER = ", last recorded first";
 
+/** A sentence for each reason in `may_lack`. Expiry has its own, with a date, below the last row. */
+const MAY_LACK = {
+  compacted: "Events may be missing here, because a clean-up has removed old events or versions.",
+  erased: "Events may be missing here, because some were erased after that moment.",
+  damaged: "Damaged events were skipped, so some may be missing here.",
+};
+
 export class Results {
   /** The rows of the previous search stay, dimmed, until the first page arrives. */
   body = make("tbody", { class: "old", "aria-busy": "true", inert: true }, [...document.querySelectorAll(".rows tr[data-id]")]);
@@ -33,6 +40,12 @@ export class Results {
   remark = make("div", { id: "query-remark", role: "status" });
   #more = make("div", { class: "actions" });
   #earlier = make("div");
+  #missing = make("div", { id: "may-lack" });
+  /**
+   * The reasons in `may_lack` of all pages so far.
+   * @type {Set<string>}
+   */
+  #reasons = new Set();
   #total = make("span", { id: "total" });
   #visit = currentVisit();
   /** @type {{ count: number, isExact: boolean } | null} */
@@ -54,7 +67,7 @@ export class Results {
   constructor(query, signal) {
     this.#query = query;
     this.#signal = signal;
-    this.element = make("section", null, this.status, this.#earlier, make("div", { class: "scroller" }, eventTable(this.body, query)), this.#more);
+    this.element = make("section", null, this.status, this.#missing, this.#earlier, make("div", { class: "scroller" }, eventTable(this.body, query)), this.#more);
   }
 
   /** Loads the first rows; after Back, as many as were shown before. */
@@ -103,7 +116,8 @@ export class Results {
     try {
       for (let timeouts = 0, next = cursor; timeouts < CONTINUATIONS;) {
         const size = Math.min(wanted - rows.length, LARGEST_PAGE);
-        this.#page = await search({ ...bodyParameters(query), "page.size": size, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, "page.after": next }, this.#signal);
+        this.#page = await searchPastDamage({ ...bodyParameters(query), "page.size": size, "sort.by": "recorded_at", "sort.order": "desc", "page.seconds": 5, "page.after": next }, this.#signal);
+        for (const reason of this.#page.may_lack ?? []) this.#reasons.add(reason);
         query.time ??= this.#page.queryTime;
         if (!next && query === this.#query) this.remark.replaceChildren(...queryRemark(this.#page, query));
         this.#append(this.#page.results);
@@ -156,6 +170,7 @@ export class Results {
     this.status.replaceChildren(make("span", null, make("b", null, plural(shown, "event")), this.#total, progress, ORDER),
       make("span", { class: "grow" }), make("button", { class: "link", onclick: () => copy(location.href, "Link") }, "Copy link"),
       make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
+    this.#missing.replaceChildren(...Object.entries(MAY_LACK).filter(([reason]) => this.#reasons.has(reason)).map(([, text]) => make("p", { class: "banner notice" }, text)));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
     else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age, or dropped as damaged.`) : "");
   }
@@ -176,6 +191,14 @@ export class Results {
     this.body.append(make("tr", null, make("td", { colspan: 7 + (query.columns?.length ?? 0) }, message)));
     return message;
   }
+}
+
+/** @param {Row} body @param {AbortSignal} signal */
+function searchPastDamage(body, signal) {
+  return search(body, signal).catch((error) => {
+    if (!(error instanceof Refusal) || error.reason !== "damaged") throw error;
+    return search({ ...body, skip_damaged: true }, signal);
+  });
 }
 
 /**

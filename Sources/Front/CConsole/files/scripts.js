@@ -48,7 +48,7 @@ export async function showScripts(parameters, signal) {
   const problems = new ProblemList(reload, true);
   const first = await read().catch((error) => explainOlderRelease(error, "Scripts"));
   if (!first) return;
-  if (isEmptyStore(first, filter) && !first.expired && location.hash.length <= "#/".length) return location.replace("#/welcome");
+  if (isEmptyStore(first, filter) && !first.expired && !first.may_lack && location.hash.length <= "#/".length) return location.replace("#/welcome");
   const apply = async () => {
     if (signal.aborted) return;
     filter.offset = "";

@@ -251,7 +251,8 @@ private struct Operation {
             [
                 ("stale", "Daybook-Stale-Age"), ("from", "Daybook-End"),
                 ("complete", "Daybook-Complete"), ("from", "Daybook-Expired-Before"),
-                ("from", "Daybook-Expired-Through"),
+                ("from", "Daybook-Expired-Through"), ("from", "Daybook-May-Lack"),
+                ("history", "Daybook-May-Lack"),
             ]
             .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
             .map { _, header in (header, false) }

@@ -1,5 +1,6 @@
 import Bytes
 import HTTPWire
+import PeerWire
 import Records
 
 /// Recording events, and reading one by its unique_id.
@@ -32,7 +33,11 @@ package enum EventRoutes {
 
     static let history: Route = .init(
         compatible: "audit_events_fmp", "history", summary: "Read all revisions of an event",
-        parameters: [uniqueID], data: .object([.required("results", .array(EventJSON.schema))])
+        parameters: [uniqueID],
+        data: .object([
+            .required("results", .array(EventJSON.schema)),
+            .optional("may_lack", MissingEvents.schema),
+        ])
     ) { request, bytes, state, _ throws(Refusal) in
         .read(try ReadPlan.compatible(&request, bytes, history: true, state))
     }

@@ -30,11 +30,13 @@ package enum ReadResponse {
         if let refusal = read.refusalOfOlder, read.revision != revision(of: results[0]) {
             return state.refuse(refusal, on: read.surface, requestID: requestID)
         }
+        let missing = read.history ? Self.missing(fromHistory: results, head) : []
         var response: Response =
             read.surface == .native
             ? native(results, history: read.history)
-            : compatible(results, read, requestID: requestID)
+            : compatible(results, missing, read, requestID: requestID)
         response.headers = staleHeaders(head, isStale: read.stale)
+        if read.surface == .native { response.headers += missing.headers }
         return response
     }
 
@@ -53,6 +55,23 @@ package enum ReadResponse {
         return [("Daybook-Stale-Age", "\(seconds)")]
     }
 
+    /// A history has a row for each stub, and expired revisions leave a gap in its numbers.
+    private static func missing(fromHistory rows: [ArraySlice<UInt8>], _ head: RowsHead)
+        -> MissingEvents
+    {
+        var missing: MissingEvents = rows.contains(where: isCompacted) ? .compacted : []
+        if head.horizon != nil, let last = rows.last.flatMap(revision), last.value > rows.count {
+            missing.insert(.expired)
+        }
+        return missing
+    }
+
+    private static func isCompacted(_ row: ArraySlice<UInt8>) -> Bool {
+        guard let parsed = try? JSONAnswer(parsing: ErasureListing.withoutContent(Array(row)))
+        else { return false }
+        return parsed.isTrue("compacted", parsed.document.root)
+    }
+
     private static func native(_ results: [ArraySlice<UInt8>], history: Bool) -> Response {
         guard history else { return .json(Array(results[0])) }
         var body: [UInt8] = []
@@ -65,19 +84,24 @@ package enum ReadResponse {
     }
 
     private static func compatible(
-        _ results: [ArraySlice<UInt8>], _ read: ReadPlan, requestID: String
+        _ results: [ArraySlice<UInt8>], _ missing: MissingEvents, _ read: ReadPlan,
+        requestID: String
     ) -> Response {
         var body: [UInt8] = []
         Envelope.appendSuccess(
             message: "Found.", views: read.views, requestID: requestID, to: &body
         ) { output in
             guard read.history else { return output.append(contentsOf: results[0]) }
-            JSONWriter.appendRaw("{\"results\":[", to: &output)
+            var object = JSONObjectWriter(to: &output)
+            object.name("results", to: &output)
+            JSONWriter.appendRaw("[", to: &output)
             for (index, row) in results.enumerated() {
                 if index > 0 { output.append(UInt8(ascii: ",")) }
                 output.append(contentsOf: row)
             }
-            JSONWriter.appendRaw("]}", to: &output)
+            JSONWriter.appendRaw("]", to: &output)
+            missing.append(in: &object, to: &output)
+            object.close(to: &output)
         }
         return Response(
             status: 200, contentType: Envelope.contentType, body: body,

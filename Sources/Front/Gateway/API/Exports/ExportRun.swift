@@ -47,6 +47,9 @@ package struct ExportRun: Sendable {
     package private(set) var until: Sequence?
     /// nil unless events of the export may have expired.
     private(set) var horizon: ExpiryHorizon?
+    private(set) var missing: MissingEvents = []
+    /// The first sequence after `as_of`; nil without that parameter.
+    private var pastEnd: Sequence?
 
     init(
         from: Sequence, until: Sequence?, filter: EventFilter, revisions: Revisions,
@@ -65,7 +68,9 @@ package struct ExportRun: Sendable {
     }
 
     /// Ignores the events from `end` on. Called before the first slice.
-    mutating func rewind(to end: Sequence) { requestedUntil = min(requestedUntil ?? end, end) }
+    mutating func rewind(to end: Sequence) {
+        (requestedUntil, pastEnd) = (min(requestedUntil ?? end, end), end)
+    }
 
     package var isOver: Bool { if case .done = stage { true } else { false } }
 
@@ -77,7 +82,8 @@ package struct ExportRun: Sendable {
         return LeftOut(
             compacted: leftOutByScan.compacted + leftOutByFetch.compacted,
             erased: leftOutByScan.erased + leftOutByFetch.erased,
-            expired: leftOutByScan.expired + leftOutByFetch.expired, horizon: horizon)
+            expired: leftOutByScan.expired + leftOutByFetch.expired, horizon: horizon,
+            missing: missing)
     }
 
     // MARK: Asking
@@ -111,6 +117,7 @@ package struct ExportRun: Sendable {
         case .done: preconditionFailure("a request of an export that is over")
         }
         request.filter.reach = reach
+        request.check = missing.nextCheck(asOf: pastEnd)
         return request
     }
 
@@ -134,6 +141,7 @@ package struct ExportRun: Sendable {
         }
         until = end
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
+        missing.formUnion(MissingEvents(slice, filter, asOf: pastEnd))
         var response = ExportSlice()
         if isCounted {
             guard let decoded = ExportSlice(slice) else { return nil }

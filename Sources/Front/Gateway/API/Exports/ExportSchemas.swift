@@ -13,6 +13,7 @@ extension EventExport {
                 .required("rows", .integer()), .optional("first_sequence", .integer()),
                 .optional("last_sequence", .integer()), .optional("left_out", LeftOut.schema),
                 .optional("erasures_counted", .flag), .optional("expired", ExpiryHorizon.schema),
+                .optional("may_lack", MissingEvents.schema),
                 .optional("query", .text()), .optional("query_time", .time),
             ])),
     ])

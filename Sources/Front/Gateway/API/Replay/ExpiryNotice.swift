@@ -1,7 +1,13 @@
+import ExportFormat
 import PeerWire
 import Records
 
-// How responses say that events of the requested period may have expired.
+// How responses say that events of the requested period may be missing.
+
+extension MissingEvents {
+    /// The schema of the member `may_lack`.
+    static let schema: Schema = .array(.words(allNames))
+}
 
 extension ExpiryHorizon {
     /// Of the member `expired`.

@@ -271,6 +271,7 @@ package struct Replay: LogReader {
         var headers: [(StaticString, String)] =
             stale + output.form.headers(until: cursor.range.until)
         headers += cursor.horizon?.headers ?? []
+        headers += cursor.missing.headers
         if let query = output.form.query {
             headers += RequestedQuery.headers(time: query.time, remark: query.remark)
         }

@@ -22,12 +22,16 @@ struct ReplayCursor: Sendable {
     private(set) var logEnd: Sequence = .zero
     /// nil unless events that it has passed may have expired.
     private(set) var horizon: ExpiryHorizon?
+    /// The reasons for the header, which the first slice gives for the whole range.
+    private(set) var missing: MissingEvents = []
 
     init(_ plan: ReplayPlan) {
         range = plan.slice
         export = plan.export
         search = plan.newest.map(StartSearch.init)
         follows = plan.follow
+        // A page of a subscription has no such header, and a tar has a line for each sequence.
+        if !plan.form.isPage, !range.form.isEvidence { range.check = MissingCheck() }
     }
 
     var isSeekingStart: Bool { search != nil }
@@ -60,25 +64,30 @@ struct ReplayCursor: Sendable {
         if export != nil {
             guard let rows = export?.take(slice) else { return .malformed }
             (range.until, horizon) = (export?.until, export?.horizon)
+            missing = export?.missing ?? []
             return range.until == nil ? .preparing : .rows(rows)
         }
         if !follows, !hasBegun { range.until = min(range.until ?? head.end, head.end) }
         if search != nil {
+            missing.formUnion(MissingEvents(slice, range.filter, asOf: nil))
             guard let start = search?.take(slice, from: range.from, logEnd: logEnd) else {
                 return .preparing
             }
             // Expired events could have made up the number, although the replay starts after them.
-            if search?.lacksMatches == true { horizon = head.horizon }
+            if search?.lacksMatches == true { horizon = head.horizon } else { missing = [] }
             (range.from, search) = (start, nil)
             guard start >= logEnd else { return .preparing }
             // It starts at the end, so another slice would only say that there are no rows.
-            range.waits = follows
+            (range.waits, range.check) = (follows, nil)
             return .rows([])
         }
         guard let rows = range.form == .export ? ExportSlice(slice)?.rows : slice.rows else {
             return .malformed
         }
         horizon = ExpiryHorizon.later(horizon, head.horizon)
+        if range.check.take() != nil {
+            missing.formUnion(MissingEvents(slice, range.filter, asOf: nil))
+        }
         range.from = head.next
         range.waits = follows && head.next >= head.end
         return .rows(rows)

@@ -27,7 +27,8 @@ struct CountSearch: SliceReport {
 
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response {
         try CountsResponse(self).response(
-            horizon: search.horizon, pastEnd: search.pastEnd, views: search.views,
+            horizon: search.horizon, missing: search.missing, pastEnd: search.pastEnd,
+            views: search.views,
             requestID: requestID)
     }
 
@@ -41,6 +42,8 @@ struct CountSearch: SliceReport {
         if let narrowed, next < narrowed.until { slice.matchLimit = narrowed.matchLimit }
         return slice
     }
+
+    func reportsMissing(in question: SliceRequest) -> Bool { true }
 
     mutating func take(_ slice: Slice, end: Sequence) {
         self.end = end
@@ -58,6 +61,7 @@ struct CountSearch: SliceReport {
 
     /// False if the slice has to be read again.
     private mutating func add(_ slice: Slice) throws(Refusal) -> Bool {
+        guard !slice.isGap else { return true }
         let malformed = Refusal(.applicationCrash, "A node sent malformed counts.")
         guard asksForSums else {
             do { try aggregate.merge(slice.rows.span) } catch { throw malformed }

@@ -26,6 +26,7 @@ struct CountsResponse {
             .required("complete", .flag), .optional("searched", SearchResponse.searchedSchema),
             .optional("too_many_values", .array(.text())), AsOfParameter.member,
             .optional("expired", ExpiryHorizon.schema),
+            .optional("may_lack", MissingEvents.schema),
         ])
 
     private let aggregate: Aggregate
@@ -94,7 +95,10 @@ struct CountsResponse {
         }
     }
 
-    func response(horizon: ExpiryHorizon?, pastEnd: Sequence?, views: Views, requestID: String)
+    func response(
+        horizon: ExpiryHorizon?, missing: MissingEvents, pastEnd: Sequence?, views: Views,
+        requestID: String
+    )
         -> Response
     {
         let overflowed: [String] = zip(request.names, aggregate.values).compactMap {
@@ -122,6 +126,7 @@ struct CountsResponse {
             AsOfParameter.append(end: pastEnd, in: &object, to: &output)
             if let searched { SearchResponse.append(searched, in: &object, to: &output) }
             horizon?.append(in: &object, to: &output)
+            missing.append(in: &object, to: &output)
             object.close(to: &output)
         }
         return Response(

@@ -17,7 +17,7 @@ enum ReportRoutes {
             .optional(.emptyBuckets, .flag), .optional(.timeZone, .slug),
             .optional(.filtersInTimeZone, .flag), .optional(.sortBy, .slug),
             .optional(.pageSize, .integer), .optional(.pageSeconds, .integer),
-            AsOfParameter.compatible,
+            AsOfParameter.compatible, .optional(.skipDamaged, .flag),
         ], data: CountsResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
         try countSearch(&request, bytes, state)
@@ -46,6 +46,7 @@ enum ReportRoutes {
         wanted.seconds = UInt64(request.parameters.number(.pageSeconds, in: 1...60, bytes) ?? 60)
         var count: CountRequest = CountRequest.read(
             &request.parameters, bytes, for: request.credential.application, state)
+        wanted.skipsDamage = request.parameters.flag(.skipDamaged) ?? false
         (count.since, count.until) = (filter.since, filter.untilTime)
         request.parameters.readViews()
         let access = try EventAccess(request.credential, to: wanted.eventUse, state)

@@ -11,6 +11,7 @@ struct VolumeSearch: SliceReport {
             .array(.object([.required("time", .time), .required("sequence", .integer())]))),
         .required("until", .integer()), .required("recorded_until", .time),
         .optional("expired", ExpiryHorizon.schema),
+        .optional("may_lack", MissingEvents.schema),
     ])
 
     /// Parts of the time, at most.
@@ -80,6 +81,7 @@ struct VolumeSearch: SliceReport {
             object.member("recorded_until", RFC3339.text(last.time), to: &body)
         }
         search.horizon?.append(in: &object, to: &body)
+        search.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)
     }

@@ -26,6 +26,7 @@ struct ScriptList: ScriptView {
         .required("time_zone", .text()), .required("days", .array(.object(ScriptDays.Day.members))),
         .required("scripts", .array(ScriptJSON.rowSchema)),
         .optional("other_incidents", .integer()), .optional("expired", ExpiryHorizon.schema),
+        .optional("may_lack", MissingEvents.schema),
     ])
 
     private let options: Options
@@ -103,6 +104,7 @@ struct ScriptList: ScriptView {
         let writer = ScriptJSON(reading: reading)
         object.list("scripts", page, to: &body) { writer.append($0, to: &$1) }
         reading.horizon?.append(in: &object, to: &body)
+        reading.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)
     }

@@ -36,6 +36,7 @@ struct ScriptPage: ScriptView {
         .required("failures_total", .integer()),
         .required("recent_runs", .array(RunJSON.schema)),
         .optional("expired", ExpiryHorizon.schema),
+        .optional("may_lack", MissingEvents.schema),
     ])
 
     private var script: ScriptSummary?
@@ -104,6 +105,7 @@ struct ScriptPage: ScriptView {
             writer.append($0, of: script.history.key, to: &$1)
         }
         reading.horizon?.append(in: &object, to: &body)
+        reading.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)
     }

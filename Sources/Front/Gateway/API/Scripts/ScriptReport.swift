@@ -21,6 +21,7 @@ struct ScriptReading {
     /// Whether damaged events were skipped.
     let hasGaps: Bool
     let horizon: ExpiryHorizon?
+    let missing: MissingEvents
     /// `ScriptIncidents.unplacedCount`; 0 for a reader of one application.
     let unplacedIncidents: Int
 }
@@ -63,6 +64,9 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         lookup?.question(reach: filter.reach) ?? reader.question(filter)
     }
 
+    /// The figures come from current revisions. The other questions only add details.
+    func reportsMissing(in question: SliceRequest) -> Bool { question.filter.newestBefore != nil }
+
     mutating func take(_ slice: Slice, end: Sequence) {
         if slice.isGap { hasGaps = true }
         if lookup == nil { reader.take(slice, end: end) } else { lookup?.take(slice) }
@@ -96,7 +100,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         let reading = ScriptReading(
             context: context, records: lookup ?? RunLookup([]),
             isComplete: reader.isComplete && !hasGaps, hasGaps: hasGaps,
-            horizon: search.horizon,
+            horizon: search.horizon, missing: search.missing,
             unplacedIncidents: search.access.reach.auditEvents == .all
                 ? incidents?.unplacedCount ?? 0 : 0)
         return view.response(reading, requestID: requestID)

@@ -27,6 +27,7 @@ struct IndexRequest {
     var typedQuery: TypedQuery?
     var asOf: PastMoment?
     var revisions: Revisions = .newest
+    var skipsDamage: Bool = false
     var wantsCount = false
     var size = standardSize
     /// From 1; counts where no cursor is given.

@@ -10,6 +10,7 @@ package enum SearchResponse {
         .required("results", .array(.either([EventJSON.schema, EventJSON.summary]))),
         .optional("count", .integer()), .required("complete", .flag), .optional("next", .text()),
         .optional("searched", searchedSchema), .optional("expired", ExpiryHorizon.schema),
+        .optional("may_lack", MissingEvents.schema),
         .optional("read_as", .text()), AsOfParameter.member,
         .optional("hint", .object([.required("message", .text()), .optional("query", .text())])),
     ])
@@ -74,6 +75,7 @@ package enum SearchResponse {
             object.member("complete", result.isComplete, to: &output)
             if let searched = result.searched { append(searched, in: &object, to: &output) }
             search.horizon?.append(in: &object, to: &output)
+            search.missing.append(in: &object, to: &output)
             AsOfParameter.append(end: search.pastEnd, in: &object, to: &output)
             if let next = result.next {
                 object.member("next", search.binding.cursor(next), to: &output)

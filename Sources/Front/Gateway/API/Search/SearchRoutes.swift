@@ -16,7 +16,8 @@ enum SearchRoutes {
     static let index: Route = .init(
         compatible: "audit_events_fmp", "index", summary: "Search the newest revisions of events",
         parameters: RouteParameter.index.map { $0.name == .view ? .optional(.view, .rowView) : $0 }
-            + [.optional(.pageSeconds, .integer)] + EventSelection.queryParameters
+            + [.optional(.pageSeconds, .integer), .optional(.skipDamaged, .flag)]
+            + EventSelection.queryParameters
             + history,
         data: SearchResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
@@ -30,6 +31,7 @@ enum SearchRoutes {
             &request.parameters, bytes, sorts: SearchOrder.allCases.map(\.rawValue),
             attributes: TextCondition.Attributes.named.map(\.name))
         wanted.seconds = request.parameters.number(.pageSeconds, in: 1...60, bytes).map(UInt64.init)
+        wanted.skipsDamage = request.parameters.flag(.skipDamaged) ?? false
         let now: Timestamp = wanted.after.flatMap(SearchBinding.queryTime(in:)) ?? request.time.wall
         EventSelection.readQuery(&request.parameters, now: now, into: &wanted)
         let times: TimeReading = state.times(of: request.credential.application)

@@ -1,3 +1,4 @@
+import ExportFormat
 package import PeerWire
 import Queries
 package import Records
@@ -54,6 +55,7 @@ package struct SearchRun: Sendable {
     private var logEnd: Sequence?
     /// nil unless events that it looked for may have expired.
     private(set) var horizon: ExpiryHorizon?
+    private(set) var missing: MissingEvents = []
 
     /// The slice that a worker is to take, and the circumstances of its arrival.
     private var pending: (slice: Slice, context: ReaderContext)?
@@ -148,6 +150,9 @@ package struct SearchRun: Sendable {
             guard let report else { preconditionFailure("a report without its state") }
             var question = report.question(filter)
             if let pastEnd { (question.until, question.filter.newestBefore) = (pastEnd, pastEnd) }
+            if report.reportsMissing(in: question) {
+                question.check = missing.nextCheck(asOf: pastEnd)
+            }
             return .slice(question)
         }
     }
@@ -160,6 +165,7 @@ package struct SearchRun: Sendable {
             // Erased events match only a filter without conditions, so add one that is always true.
             if filter.acceptsErased(isNamed: true) { request.filter.require(.not(.any([]))) }
         }
+        request.check = missing.nextCheck(asOf: pastEnd)
         return .slice(request)
     }
 
@@ -170,6 +176,7 @@ package struct SearchRun: Sendable {
         logEnd = logEnd ?? slice.head.end
         guard slice.head.end >= end else { return false }
         horizon = ExpiryHorizon.later(horizon, slice.head.horizon)
+        missing.formUnion(MissingEvents(slice, filter, asOf: pastEnd))
         switch way {
         case .bySequence(var search):
             search.take(slice, end: end)
@@ -226,7 +233,7 @@ extension SearchRun: BufferedReader {
     ])
 
     package var grant: EventAccess? { access }
-    package var skipsDamage: Bool { report?.skipsDamage ?? false }
+    package var skipsDamage: Bool { request.skipsDamage || report?.skipsDamage == true }
     /// A cursor at the end of its stretch leaves nothing to read.
     package var firstQuestion: Query.Subject? { isOver ? nil : question }
 

@@ -14,6 +14,8 @@ protocol SliceReport: Sendable {
 
     /// What to ask next. `filter` is the request's, with the reader's reach.
     func question(_ filter: EventFilter) -> SliceRequest
+    /// Whether compacted or erased events in the range of this question go into `may_lack`.
+    func reportsMissing(in question: SliceRequest) -> Bool
     /// `end`: where the log ended when the first slice was read.
     mutating func take(_ slice: Slice, end: Sequence)
     /// Its time is over: it responds with what it has, and says so.
@@ -30,6 +32,7 @@ extension SliceReport {
     var skipsDamage: Bool { false }
     var auditDetails: [UInt8]? { nil }
     var newerParameters: [String] { [] }
+    func reportsMissing(in question: SliceRequest) -> Bool { false }
     mutating func stop() {}
     mutating func fallBack() -> Bool { false }
 }

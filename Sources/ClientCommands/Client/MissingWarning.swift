@@ -1,0 +1,36 @@
+import ExportFormat
+import JSON
+import PeerWire
+
+/// The members `may_lack` and `expired` of a search or a report, as warnings.
+struct MissingWarning {
+    private var reasons: MissingEvents = []
+    /// Names the horizon, which older gateways send too.
+    private var expiry: String?
+
+    init() {}
+
+    init(_ response: JSONAnswer, _ object: Int) {
+        reasons = MissingEvents(names: response.texts("may_lack", object))
+        guard let expired = response.member("expired", object) else { return }
+        var leftOut = LeftOut()
+        leftOut.noteExpiry(
+            before: response.text("before_sequence", expired),
+            recordedThrough: response.text("recorded_through", expired))
+        expiry = leftOut.expiryWarning
+    }
+
+    /// Adds the warnings of a later page.
+    mutating func add(_ later: MissingWarning) {
+        reasons.formUnion(later.reasons)
+        expiry = later.expiry ?? expiry
+    }
+
+    /// Prints on standard error.
+    func print(except omitted: MissingEvents = []) {
+        if let expiry, !omitted.contains(.expired) { Warnings.print("warning: \(expiry)") }
+        for warning in reasons.subtracting([omitted, .expired]).warnings {
+            Warnings.print("warning: \(warning)")
+        }
+    }
+}
