@@ -74,7 +74,7 @@ struct StoreAudit {
         stateIndex = manifest?.lastIndex ?? .zero
         stubs = StubAccount(
             signedSize: signedSize, hidden: retention.hidden,
-            pendingErasures: retention.pendingErasures)
+            erasureRounds: retention.erasureRounds)
         builder = RootBuilder(expecting: roots)
     }
 

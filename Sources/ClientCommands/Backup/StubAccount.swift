@@ -39,7 +39,7 @@ struct StubAccount {
     struct Segment {
         let file: SegmentFile
         var digests: RemovalRange?
-        /// Digests that its compacted stubs may have had before pending erasures took some of them.
+        /// Digests that its compacted stubs may have had before recent erasures took some of them.
         var earlierCompacted: [Digest] = []
         /// From its first stub to its last.
         var span: Range<UInt64>
@@ -59,8 +59,8 @@ struct StubAccount {
     private var erasures: [UInt64: Evidence] = [:]
     /// Events that the state table hides, and that are no erased stubs.
     private var hidden: Set<UInt64>
-    /// For each revision of a pending erasure, whether it is the last of its event.
-    private var pending: [UInt64: Bool] = [:]
+    /// For each recently erased revision: its round, from the newest, and whether it is its event's last.
+    private var recent: [UInt64: (round: Int, isLast: Bool)] = [:]
     private var bitmaps: RemovalBitmaps?
     private let signedSize: UInt64
     /// The latest bounds of all expiries so far: of the cluster, and of it or any application.
@@ -68,12 +68,16 @@ struct StubAccount {
     private var applicationBound: Timestamp = .init(microseconds: .min)
 
     /// The checkpoint covers the first `signedSize` events.
-    init(signedSize: UInt64, hidden: [Sequence], pendingErasures: [[Sequence]]) {
+    init(signedSize: UInt64, hidden: [Sequence], erasureRounds: [[[Sequence]]]) {
         self.signedSize = signedSize
         self.hidden = Set(hidden.map(\.value))
         for sequence in hidden { erasures[sequence.value] = Evidence.missing }
-        for revisions in pendingErasures {
-            for sequence in revisions { pending[sequence.value] = sequence == revisions.last }
+        for (round, events) in erasureRounds.enumerated() {
+            for revisions in events {
+                for sequence in revisions {
+                    recent[sequence.value] = (round, sequence == revisions.last)
+                }
+            }
         }
     }
 
@@ -117,18 +121,23 @@ struct StubAccount {
         return last
     }
 
-    /// An erasure during a backup turns compacted stubs into erased ones, and the backup ends before
-    /// the new digest is recorded. The earlier record proves the rest, because it covers more. It had
-    /// the event's earlier revisions after `latest`, and all of them after `newer-than`.
+    /// An erasure turns compacted stubs into erased ones, and a backup may end before the new digest is
+    /// recorded and signed. The earlier record proves the other stubs, because it covers more. It has
+    /// an erased event's earlier revisions after `latest`, and all of them after `newer-than`.
     mutating func endSegment() {
-        guard var bitmaps = bitmaps.take() else { return }
+        guard let bitmaps = bitmaps.take() else { return }
         let last = segments.count - 1
         segments[last].digests = bitmaps.range
-        for isLast in [false, true] {
-            let revisions = segments[last].erasedSequences.filter { pending[$0] == isLast }
-            guard !revisions.isEmpty else { continue }
-            for sequence in revisions { bitmaps.insert(Resource.stub, at: Sequence(sequence)) }
-            segments[last].earlierCompacted.append(bitmaps.range.compacted)
+        let erased = segments[last].erasedSequences
+        var (earlier, all) = (bitmaps, bitmaps)
+        for round in Set(erased.compactMap { recent[$0]?.round }).sorted() {
+            for number in erased where recent[number]?.round == round {
+                all.insert(Resource.stub, at: Sequence(number))
+                if recent[number]?.isLast == false {
+                    earlier.insert(Resource.stub, at: Sequence(number))
+                }
+            }
+            segments[last].earlierCompacted += [earlier.range.compacted, all.range.compacted]
         }
     }
 
@@ -162,8 +171,9 @@ struct StubAccount {
             else { continue }
             let empty: Digest? =
                 removal.isBaseline ? RemovalBitmaps(own.sequences).range.erased : nil
-            let compacted =
-                segments[index].earlierCompacted.first { $0 == range.compacted } ?? own.compacted
+            let isEarlier =
+                !removal.isBaseline && segments[index].earlierCompacted.contains(range.compacted)
+            let compacted = isEarlier ? range.compacted : own.compacted
             take(range.compacted, own: compacted, empty: empty, &segments[index].compacted)
             take(range.erased, own: own.erased, empty: empty, &segments[index].erased)
             guard let expired = range.expired, let ownExpired = own.expired else { continue }

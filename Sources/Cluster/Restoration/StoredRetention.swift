@@ -6,12 +6,15 @@ package import SegmentLog
 
 /// What a state table says about removed events. No signature covers it.
 package struct StoredRetention {
+    /// Older rounds of erasures are left out. A checkpoint usually covers their records.
+    private static let roundLimit: Int = 4
+
     /// Whether every stub must have a removal record.
     package private(set) var hasBaseline: Bool = false
     /// The events that readers see as erased.
     package private(set) var hidden: [Sequence] = []
-    /// The revisions of each erased event whose bytes were still stored.
-    package private(set) var pendingErasures: [[Sequence]] = []
+    /// The revisions of each event in the last rounds of erasures, beginning with the newest or pending one.
+    package private(set) var erasureRounds: [[[Sequence]]] = []
     /// The newest compaction whose end, with its removal records, precedes the table.
     package private(set) var compactedThrough: LogIndex = .zero
 
@@ -22,7 +25,10 @@ package struct StoredRetention {
         else { return }
         hasBaseline = ledger.hasRemovalBaseline
         compactedThrough = ledger.retention.compactedThrough
-        pendingErasures = ledger.retention.pending.map(\.sequences)
+        let rounds = Dictionary(grouping: ledger.retention.erased) { $0.removedBy?.value ?? .max }
+        erasureRounds = rounds.sorted { $0.key > $1.key }.prefix(Self.roundLimit).map {
+            $0.value.map(\.sequences)
+        }
         hidden = ledger.retention.hidden(in: Sequence.zero..<Sequence.greatest)
     }
 }
