@@ -40,6 +40,19 @@ struct OlderNodesTests {
         #expect(cluster.delivered() == ["7 unspoken"])
     }
 
+    @Test(arguments: [7, 8] as [UInt16])
+    func `only a node that knows the check for missing events gets it`(version: UInt16) throws {
+        var cluster = ScriptedCluster(open: [])
+        cluster.client.opened(NodeID(1), speaking: 3...version)
+        var slice = SliceRequest(
+            from: .zero, until: nil, form: .rows, byteLimit: 100, filter: EventFilter())
+        slice.check = MissingCheck()
+        let query = Query(id: 1, consistency: .stale, subject: .slice(slice))
+        let node = try #require(cluster.client.nodes.first { $0.id == NodeID(1) })
+        if version < 8 { slice.check = nil }
+        #expect(query.spoken(to: node)?.subject == .slice(slice))
+    }
+
     @Test func `a node of the last release is asked for pages alone`() throws {
         var cluster = ScriptedCluster(open: [])
         cluster.client.opened(NodeID(1), speaking: 3...4)

@@ -72,7 +72,7 @@ struct ErasurePreview: SliceReport {
         return (probe ?? plan.parts[part]).request(reach: filter.reach, from: from, until: end)
     }
 
-    func reportsMissing(in question: SliceRequest) -> Bool { exclusions.isEmpty }
+    func reportsMissing(in question: SliceRequest) -> Bool { exclusions.isEmpty && share == nil }
 
     mutating func take(_ slice: Slice, end: Sequence) {
         self.end = end
@@ -149,8 +149,8 @@ struct ErasurePreview: SliceReport {
         if let caution = share?.caution { head.member("caution", caution, to: &body) }
         head.member("understood", understood, to: &body)
         head.member("warnings", warnings, to: &body)
-        // An expired event leaves nothing to erase.
-        search.missing.subtracting(.expired).append(in: &head, to: &body)
+        // An expired event leaves nothing to erase, and only `share` skips damage.
+        search.missing.intersection(.compacted).append(in: &head, to: &body)
         head.close(to: &body)
         let rows = events.map {
             (id: $0.key, sequences: Set(sequences(of: $0.value, in: plan.root) ?? []).sorted())
