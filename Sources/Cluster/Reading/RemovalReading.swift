@@ -40,7 +40,7 @@ struct RemovalReading: Sendable {
         found.matches.append(
             .init(
                 place: EventPlace(sequence: sequence, startedAt: .absent), key: nil,
-                row: start..<found.rows.count, kind: .event, hasEarlier: false))
+                row: start..<found.rows.count, kind: .event))
         return true
     }
 
