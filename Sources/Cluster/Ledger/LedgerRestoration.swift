@@ -88,6 +88,7 @@ extension Directory {
             row.sink?.history.dropSkipped(from: end)
             row.reader = Identifier(high: 0, low: 0)
             row.readUntil = .absent
+            row.copyBeganAt = nil
         }
     }
 }

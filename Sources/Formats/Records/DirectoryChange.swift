@@ -118,6 +118,9 @@ package enum DirectoryChange: Equatable, Sendable {
     package var needsSixthRules: Bool {
         switch self {
         case .notify, .setMailServer, .backup, .invitation: true
+        case .createSubscription(let row):
+            row.wantsRemovals || row.pagesHaveRemovals || row.copyBeganAt != nil
+        case .changeSink(_, .update(let update)): update.enabled.contains(.removals)
         default: false
         }
     }

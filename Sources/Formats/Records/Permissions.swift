@@ -64,6 +64,11 @@ package enum Permission {
         }
     }
 
+    /// Whether an application's token can use it. Erasing counts as administration.
+    package static func isOfEvents(_ resource: String, _ action: String) -> Bool {
+        (resource == "audit_events_fmp" || resource == "events") && action != "erase"
+    }
+
     /// Whether the text is a permission: `*`, `resource/*` or `resource/action`, in lower-case
     /// letters, digits and underscores.
     package static func isWellFormed(_ text: String) -> Bool {

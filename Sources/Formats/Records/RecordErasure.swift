@@ -112,7 +112,8 @@ extension DirectoryCommand {
             stripped = .createSubscription(
                 SubscriptionRow(
                     name: row.name, application: row.application, reach: row.reach, filters: [],
-                    term: "", maker: row.maker, position: row.position, sink: row.sink))
+                    term: "", maker: row.maker, position: row.position, sink: row.sink,
+                    pagesHaveRemovals: row.pagesHaveRemovals))
         case .changeSink(let id, .update(var update)):
             update.filters = update.filters.map { _ in [] }
             update.term = update.term.map { _ in "" }

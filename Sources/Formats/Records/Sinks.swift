@@ -37,6 +37,8 @@ package struct Sink: Equatable, Sendable {
         package static let administration = Options(rawValue: 4)
         /// Syslog messages end with a line feed and have no length in front. From `LogRules.v4` on.
         package static let newlineFraming = Options(rawValue: 8)
+        /// Rows about removals, too. From `LogRules.v6` on.
+        package static let removals: Options = .init(rawValue: 16)
     }
 
     /// Of the subscription. No application can have this slug, so applications never meet a sink.

@@ -47,10 +47,29 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var readUntil = Timestamp.absent
     /// Where gateways take its events; nil: readers of its application come for them.
     package var sink: Sink?
+    /// Whether the pages have rows about removals; a sink has an option instead. From `LogRules.v6` on.
+    package var pagesHaveRemovals: Bool = false
+    /// When a reader of removals last began at sequence 0. Earlier calls to start again are not for it.
+    package var copyBeganAt: Timestamp?
+
+    /// Bits of the byte that says what follows the lease.
+    private enum Part {
+        static let sink: UInt8 = 1
+        static let removals: UInt8 = 2
+        static let copyStart: UInt8 = 4
+    }
+
+    package var wantsRemovals: Bool { sink?.options.contains(.removals) ?? pagesHaveRemovals }
+
+    /// Notes that a command has set the position.
+    package mutating func noteStart(at time: Timestamp) {
+        if wantsRemovals, position == .zero { copyBeganAt = time }
+    }
 
     package init(
         name: String, application: String, reach: Reach, filters: [String],
-        term: String, query: String = "", maker: String, position: Sequence, sink: Sink? = nil
+        term: String, query: String = "", maker: String, position: Sequence, sink: Sink? = nil,
+        pagesHaveRemovals: Bool = false
     ) {
         id = SubscriptionID(name, of: application)
         self.name = name
@@ -62,6 +81,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         self.maker = maker
         self.position = position
         self.sink = sink
+        self.pagesHaveRemovals = pagesHaveRemovals
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
@@ -78,7 +98,15 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         position = try cursor.sequence(bytes)
         reader = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         readUntil = Timestamp(microseconds: try cursor.integer(bytes))
-        sink = try cursor.flag(bytes) ? try Sink(&cursor, bytes) : nil
+        let parts = try cursor.integer(bytes, as: UInt8.self)
+        guard parts <= Part.sink | Part.removals | Part.copyStart else {
+            throw ByteDefect(offset: cursor.offset - 1)
+        }
+        if parts & Part.sink != 0 { sink = try Sink(&cursor, bytes) }
+        pagesHaveRemovals = parts & Part.removals != 0
+        if parts & Part.copyStart != 0 {
+            copyBeganAt = Timestamp(microseconds: try cursor.integer(bytes))
+        }
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -92,8 +120,12 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
         bytes.append(littleEndian: position.value)
         reader.append(to: &bytes)
         bytes.append(littleEndian: readUntil.microseconds)
-        bytes.append(sink == nil ? 0 : 1)
+        var parts = sink == nil ? 0 : Part.sink
+        if pagesHaveRemovals { parts |= Part.removals }
+        if copyBeganAt != nil { parts |= Part.copyStart }
+        bytes.append(parts)
         sink?.append(to: &bytes)
+        if let copyBeganAt { bytes.append(littleEndian: copyBeganAt.microseconds) }
     }
 }
 

@@ -77,7 +77,10 @@ extension Directory {
                     row.position..<from, cause: .passed, reason: "resumed from \(from)")
                 history.skipped.append(gap.listed(at: time))
             }
-            subscriptionTable.update(id) { $0.position = from }
+            subscriptionTable.update(id) {
+                $0.position = from
+                $0.noteStart(at: time)
+            }
             pause(sink: id, false, at: time)
         case .resend(let sequences):
             for index in history.skipped.indices

@@ -41,6 +41,7 @@ extension Directory {
         guard self.subscription(subscription.id) == nil else { return false }
         var row = subscription
         row.createdAt = time
+        row.noteStart(at: time)
         subscriptionTable.insert(row)
         if row.sink != nil { sinkIDs = (sinkIDs + [row.id]).sorted() }
         return true

@@ -145,6 +145,7 @@ extension ReplicatedLog {
         case .mail(.rules(let source)):
             return (try? MailRules(source))?.newerKind(than: ledger.rules.version) == nil
                 ? nil : .objected(.malformed)
+        case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
         case .createSubscription(let row) where row.sink?.kind.hasSecretURL ?? false:
             return ledger.rules.version < row.sink?.kind.firstRules ?? .v4 ? .refused : nil
         case .deleteApplication(let slug) where ledger.hasRetentionPeriod(application: slug):
@@ -161,7 +162,6 @@ extension ReplicatedLog {
         case .monitor(.addQuietTime), .monitor(.removeQuietTime), .monitor(.unmute):
             return ledger.rules.version < .v5 ? .refused : nil
         case _ where change.needsFifthRules && ledger.rules.version < .v5: return .refused
-        case _ where change.needsSixthRules && ledger.rules.version < .v6: return .refused
         case .invitation(let change):
             let isLearner = memberRows.contains { $0.id == change.node && $0.role == .learner }
             return isLearner ? nil : .objected(.unknownInvitation)

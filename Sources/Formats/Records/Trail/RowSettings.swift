@@ -48,10 +48,11 @@ extension UserRow {
 
 extension SubscriptionRow {
     package var settings: [Setting] {
-        let conditions =
+        var conditions =
             [
                 Setting("filters", filters), Setting("search.term", term), Setting("q", query),
             ] + (position == .greatest ? [] : [Setting("next_sequence", number: position.value)])
+        if wantsRemovals { conditions.append(Setting("removals", true)) }
         guard let sink else { return conditions + [Setting("reach", reach.slug)] }
         return conditions + [
             Setting("kind", sink.kind.slug),
