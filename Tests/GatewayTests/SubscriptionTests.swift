@@ -138,7 +138,7 @@ import Testing
         }
         record(in: &gateway)
         guard
-            case .subscription("siem", "planox2") = gateway.admit(request(11, "\(reader)"))
+            case .subscription("siem", "planox2", nil) = gateway.admit(request(11, "\(reader)"))
                 .admission
         else {
             Issue.record("recorded, and not answered")

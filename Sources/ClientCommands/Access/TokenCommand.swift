@@ -84,7 +84,23 @@ package enum TokenCommand {
                 "warning: --reach own has no effect with --kind admin: token \(id) reaches all "
                     + "applications. To limit it to one, revoke it and create one without --kind")
         }
+        if arguments.value("kind") != "admin" { warnOfUnusable(arguments.all("permission")) }
         return .done
+    }
+
+    /// Gateways accept these permissions for an application's token, but never honour them.
+    private static func warnOfUnusable(_ permissions: [String]) {
+        let unusable = permissions.filter { permission in
+            let parts = permission.split(separator: "/").map(String.init)
+            return parts.count == 2 && !Permission.isOfEvents(parts[0], parts[1])
+        }
+        guard !unusable.isEmpty else { return }
+        Warnings.print(
+            "warning: an application's token cannot use \(unusable.joined(separator: ", ")): that "
+                + "needs --kind admin"
+                + (unusable.contains("administration/replay")
+                    ? ". To learn of erasures, `daybook replay --removals` needs only events/replay"
+                    : ""))
     }
 
     /// The value of `--out`, checked before a token is made for it.

@@ -57,7 +57,7 @@ extension Listing {
         noun: "sink", operand: ("NAME", "siem"), pages: array("sinks", at: "/v1/sinks"),
         id: { $0["name"] })
 
-    private static let subscriptions: Listing = .init(
+    static let subscriptions: Listing = .init(
         noun: "subscription", operand: ("NAME", "warehouse"),
         pages: array("subscriptions", at: "/v1/cluster/subscriptions"),
         id: { "\($0["application"])/\($0["name"])" }, names: { [$0.name("name")] })

@@ -12,7 +12,7 @@ package enum ReplayCommand {
         Command(
             words: ["replay"], summary: "print events in log order, one JSON object per line",
             details: "If the connection is lost, it reconnects and continues after the last row.",
-            flags: Flag.connection + [
+            flags: Flag.connection + Flag.selection + [
                 .value("from", "SEQ", "begin at this sequence"),
                 .value(
                     "log", "NAME",
@@ -21,12 +21,17 @@ package enum ReplayCommand {
                 .value("newest", "N", "begin with the last N matching events"),
                 .value("unique-id", "ID", "only the revisions of this event"),
                 .value("resource", "NAME", "audit_events_fmp (default), administration or all"),
-                .query,
+                .value("recorded-since", "TIME", "reached Daybook at or after TIME")
+                    .withoutVariable,
+                .value("recorded-until", "TIME", "reached Daybook before TIME").withoutVariable,
                 .value(
                     "query-time", "TIME", "count relative times in --query from here (default: now)"
                 ),
                 .filter,
                 .text, .textAttribute,
+                .toggle("include-removed", "also list deleted versions, without their content")
+                    .withoutVariable,
+                .toggle("removals", "add rows that say which events to delete from a copy"),
                 .toggle("follow", "keep printing events as they are recorded"),
                 .toggle("stale", "read from one node without a majority; may miss recent events"),
                 .value(
@@ -38,6 +43,7 @@ package enum ReplayCommand {
                 "daybook replay --unique-id nightly-import-17",
                 "daybook replay --follow --newest 20",
                 "daybook replay --follow --resource all",
+                "daybook replay --follow --removals",
                 "daybook replay --filter host_name:fms01 --filter longer_than:60",
                 "daybook replay --follow --query 'outcome:failed -script:Test*'",
             ], run: run)
@@ -45,6 +51,7 @@ package enum ReplayCommand {
 
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try ReplayQuery(arguments)
+        arguments.warnOfEmptyPeriod()
         let now = Clock.monotonicNanoseconds()
         let wait = try arguments.waitSeconds() ?? Patience.standardSeconds
         let log: LogName? = try arguments.value("log").map { text throws(UsageError) in
@@ -119,6 +126,7 @@ struct ReplayQuery: Sendable {
     var queryTime: String?
     /// Names and values of further parameters.
     var conditions: [(name: String, value: String)] = []
+    var wantsRemovals: Bool = false
     var isFollowing = false
     var isStale = false
 
@@ -158,6 +166,7 @@ struct ReplayQuery: Sendable {
         if let name = arguments.value("attribute") {
             conditions.append(("search.attributes", name))
         }
+        wantsRemovals = arguments.isSet("removals")
         isFollowing = arguments.isSet("follow")
         isStale = arguments.isSet("stale")
     }
@@ -187,6 +196,7 @@ struct ReplayQuery: Sendable {
         for (name, value) in conditions {
             parts.append("\(PercentEncoding.encode(name))=\(PercentEncoding.encode(value))")
         }
+        if wantsRemovals { parts.append("removals=true") }
         if isFollowing { parts.append("follow=true") }
         if isStale { parts.append("stale=true") }
         let path = isExport ? "/v1/export" : "/v1/events"
@@ -254,12 +264,15 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
                 let body = try client.collectBody(limit: HTTPClient.answerLimit)
                 let refusal = ServiceRefusal(head, body, givenFlags: client.givenFlags)
                 if refusal.isOtherLog { throw otherLogFailure(refusal) }
-                guard refusal.isTransient else { throw refusal.failure }
+                guard refusal.isTransient, refusal.reason != .upgradeUnfinished else {
+                    throw refusal.failure
+                }
                 damage.noteFailure(refusal)
                 return Interruption(
                     reason: refusal.description, retryAfterSeconds: refusal.retryAfterSeconds)
             }
             try keepQueryTime(of: head)
+            if query.wantsRemovals { try confirmRemovals(head) }
             hasBegun = true
             if query.isExport, let until = head.value("daybook-until").flatMap({ UInt64($0) }) {
                 query.until = until
@@ -287,6 +300,16 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         }
         let isOver = !query.isFollowing || query.until != nil
         return isOver ? nil : Interruption(reason: "the stream ended")
+    }
+
+    /// Fails if the gateway has ignored `removals`. Names the log to a reader who begins a copy.
+    private func confirmRemovals(_ head: HTTPResponseHead) throws(CommandFailure) {
+        guard head.value("daybook-removals") != nil else {
+            throw CommandFailure(
+                .refused, "the gateway runs an older release, which lacks --removals: upgrade it")
+        }
+        guard query.from ?? 0 == 0, let log = LogName(head) else { return }
+        Warnings.print("note: to continue this copy later, use --log \(log) together with --from")
     }
 
     /// Has later connections count relative times from the same moment.
@@ -385,6 +408,11 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
     }
 
     private func otherLogFailure(_ refusal: ServiceRefusal) -> CommandFailure {
+        if query.wantsRemovals {
+            let advice =
+                "Empty the copy and replay from 0. To continue a copy of this log, add --log NAME"
+            return CommandFailure(.refused, "\(refusal.failure). \(advice)")
+        }
         let advice: String =
             query.isFollowing || query.from != nil && !query.isExport
             ? "A restored log reuses sequences, starting at its cluster-restored event: replay "

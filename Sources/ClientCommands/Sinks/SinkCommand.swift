@@ -27,7 +27,10 @@ package enum SinkCommand {
                 .toggle("batch", "webhook and json: send several events per request"),
                 .toggle("without-notes", "leave out the notes"),
                 .toggle("newline-framing", "syslog: one message per line, without a length"),
-                .toggle("administration", "also deliver administrative events"), .json,
+                .toggle("administration", "also deliver administrative events"),
+                .toggle(
+                    "removals", "webhook and json: also say which events to delete from a copy"),
+                .json,
             ],
             examples: [
                 "daybook sink create siem https://splunk.example.com:8088 --kind splunk",
@@ -62,6 +65,7 @@ package enum SinkCommand {
     static let options: [(flag: String, member: String)] = [
         ("batch", "batch"), ("without-notes", "without_notes"),
         ("administration", "administration"), ("newline-framing", "newline_framing"),
+        ("removals", "removals"),
     ]
 
     static func create(_ arguments: Arguments) throws -> ExitCode {
@@ -88,12 +92,16 @@ package enum SinkCommand {
         }
         object.close(to: &body)
         let client = try HTTPClient(arguments)
-        if arguments.value("query") != nil { try requireQueries(client) }
+        if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
+        if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
         let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
         let sink = try JSONAnswer(try client.answer(to: request))
         StandardStream.output.write(
             arguments.isSet("json")
                 ? sink.raw(sink.document.root) + "\n" : "created \(line(sink))\n")
+        if let hint = sink.optionalText("hint", sink.document.root) {
+            Warnings.print("hint: \(hint)")
+        }
         return .done
     }
 
@@ -109,16 +117,19 @@ package enum SinkCommand {
         return query
     }
 
-    /// The query string that makes a gateway refuse `q` if it does not know it.
+    /// The query string that makes a gateway refuse `q` and `removals` if it does not know them.
     static func strictness(_ arguments: Arguments) -> String {
-        arguments.value("query") != nil || arguments.isSet("no-query") ? "?strict=true" : ""
+        let hasQuery = arguments.value("query") != nil || arguments.isSet("no-query")
+        let hasRemovals =
+            arguments.isSet("removals") || arguments.all("enable").contains("removals")
+        return hasQuery || hasRemovals ? "?strict=true" : ""
     }
 
-    /// Gateways of release 0.2.0 ignore both `q` and `strict`. None of them serves under rules 4.
-    private static func requireQueries(_ client: HTTPClient) throws {
-        guard try ClusterView(asking: client).hasRules(.v4) else {
+    /// Gateways of release 0.2.0 ignore `strict` too. None of them serves under rules 4 or later.
+    private static func require(_ rules: LogRules, for flag: String, _ client: HTTPClient) throws {
+        guard try ClusterView(asking: client).hasRules(rules) else {
             throw CommandFailure(
-                .refused, "--query needs `daybook upgrade finish` first: no sink was created")
+                .refused, "\(flag) needs `daybook upgrade finish` first: no sink was created")
         }
     }
 

@@ -24,7 +24,7 @@ package enum SinkRepairCommand {
             summary: "change a sink's address, conditions or options",
             details: """
                 The sink keeps its position and its skipped events. A paused sink stays paused.
-                OPTION is batch, without-notes, administration or newline-framing.
+                OPTION is batch, without-notes, administration, removals or newline-framing.
                 """,
             flags: Flag.connection + [
                 .value("address", "ADDRESS", "the receiver's new address"), .filter,

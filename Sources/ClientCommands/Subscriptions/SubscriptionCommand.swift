@@ -1,6 +1,7 @@
+import Bytes
 import JSON
 
-/// `daybook subscription list`: the readers whose positions the log keeps.
+/// `daybook subscription list | delete`: the readers whose positions the log keeps.
 package enum SubscriptionCommand {
     package static let commands: [Command] = [
         Command(
@@ -8,11 +9,32 @@ package enum SubscriptionCommand {
             summary: "list the subscriptions of all applications, with their lag",
             details: """
                 BEHIND counts all sequences from NEXT to the end of the log, including events that
-                do not match. Requires an administrator token.
+                do not match or have expired. Requires an administrator token.
                 """,
             flags: Flag.connection + [.json],
-            examples: ["daybook subscription list", "daybook subscription list --json"], run: list)
+            examples: ["daybook subscription list", "daybook subscription list --json"], run: list),
+        Command(
+            words: ["subscription", "delete"], operands: "NAME", operandCount: 1,
+            summary: "delete a subscription of any application",
+            details: "NAME may also be APP/NAME. Requires an administrator token.",
+            flags: Flag.connection + [.json],
+            examples: [
+                "daybook subscription delete warehouse",
+                "daybook subscription delete planox2/warehouse --json",
+            ], isDestructive: { _ in true }, run: delete),
     ]
+
+    private static func delete(_ arguments: Arguments) throws -> ExitCode {
+        let row = try Listing.find(in: [.subscriptions], arguments).row
+        var target = "/v1/subscriptions/\(PercentEncoding.encode(row["name"]))"
+        if let application = row.name("application") {
+            // An older gateway would ignore the application, and delete the token's own of that name.
+            target += "?strict=true&application=\(PercentEncoding.encode(application))"
+        }
+        let request = HTTPRequest(
+            method: "DELETE", target: target, headers: [IdempotentRequest.key])
+        return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+    }
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {
         try HTTPClient.show(HTTPRequest(target: "/v1/cluster/subscriptions"), arguments) {

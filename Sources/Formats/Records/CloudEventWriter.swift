@@ -52,6 +52,8 @@ package struct CloudEventWriter: Sendable {
 
     private func kind(_ isEvent: Bool, _ bytes: Span<UInt8>, _ isRead: Bool) -> StaticString {
         guard isEvent else { return "administration.recorded.v1" }
+        if member("removal", bytes, isRead) != nil { return "removal.v1" }
+        if member("restart", bytes, isRead) != nil { return "restart.v1" }
         if member("erased", bytes, isRead) != nil { return "event.erased.v1" }
         if member("expired", bytes, isRead) != nil { return "event.expired.v1" }
         return member("compacted", bytes, isRead) == nil

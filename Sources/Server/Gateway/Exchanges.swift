@@ -178,9 +178,10 @@ extension GatewayServer {
         case .hash(let work): hash(work, connection, now: now)
         case .askProvider(let work): features.provider.start(work, for: connection, self, now: now)
         case .settings: respond(ClusterSettingsJSON.response(core.state), on: connection, now: now)
-        case .subscription(let name, let application):
+        case .subscription(let name, let application, let hint):
             let response = SubscriptionResponse.current(
-                name, of: application, at: Self.wall, requestID: connection.requestID, core.state)
+                name, of: application, hint: hint, at: Self.wall, requestID: connection.requestID,
+                core.state)
             respond(response, on: connection, now: now)
         case .trySink(let row):
             begin(.thread, connection)

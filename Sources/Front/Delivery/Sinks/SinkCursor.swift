@@ -23,6 +23,8 @@ struct SinkCursor: Sendable {
     private var rows: [UInt8] = []
     /// After the rows that are done with.
     private var offset: Int = 0
+    /// Where the first restart row begins in `rows`. The cursor never passes it.
+    private var restartOffset: Int?
 
     /// Some of the rows, for one request.
     struct Batch: Sendable {
@@ -44,6 +46,7 @@ struct SinkCursor: Sendable {
     /// Forgets the rows that were not delivered and the read under way, so that they are read again.
     mutating func discardRows() {
         (rows, offset, question, isIdle) = ([], 0, nil, false)
+        restartOffset = nil
         if PlantedBug.droppedRowsNotReread.isPlanted, resend == nil, next > position { return }
         next = resend?.sequences.lowerBound ?? position
     }
@@ -60,8 +63,12 @@ struct SinkCursor: Sendable {
         self.erasedThrough = erasedThrough
     }
 
-    mutating func take(_ slice: Slice) {
-        (rows, offset) = (slice.rows, 0)
+    /// `copyStart` is nil unless the sink gets removals.
+    mutating func take(_ slice: Slice, copyStart: CopyStart? = nil) {
+        // An administrator who resumed beyond a restart row has declined it, so it is not resent.
+        let start = resend == nil ? copyStart : copyStart.map { _ in CopyStart.sequence(.greatest) }
+        (rows, offset) = (start?.droppingEarlierRestarts(from: slice.rows) ?? slice.rows, 0)
+        restartOffset = start == nil ? nil : CopyStart.restarts(in: rows).first?.lowerBound
         next = min(slice.head.next, resend?.sequences.upperBound ?? .greatest)
         known = max(known, slice.head.end)
         isIdle = rows.isEmpty && resend == nil && next >= known
@@ -70,12 +77,15 @@ struct SinkCursor: Sendable {
         }
     }
 
-    /// The next rows, `limit` at most.
+    /// Whether the next row tells the receiver to start again.
+    var isAtRestart: Bool { restartOffset == offset }
+
+    /// The next rows, `limit` at most. A restart row goes alone.
     func batch(limit: Int) -> (batch: Batch, rows: [UInt8]) {
         let bytes: Span<UInt8> = rows.span
         let firstEnd: Int = bytes.lineFeed(from: offset, end: bytes.count)
         var (count, start, end): (Int, Int, Int) = (1, offset, firstEnd + 1)
-        while count < limit, end < bytes.count {
+        while count < limit, end < restartOffset ?? bytes.count {
             start = end
             end = bytes.lineFeed(from: end, end: bytes.count) + 1
             count += 1

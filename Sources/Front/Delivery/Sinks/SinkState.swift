@@ -5,6 +5,7 @@ import Records
 // Invariants:
 // - the cursor passes a refused event only after the directory lists it as skipped
 // - the outcome of an attempt counts only for the rows that it was made of
+// - the cursor never passes a restart row: the sink pauses there until an administrator moves it
 // - nothing is sent while the directory has yet to show a skip, a resend or a pause
 
 /// One sink as this gateway sees it: what its attempts mean, and what the log has to be told.
@@ -42,6 +43,9 @@ struct SinkState: Sendable {
     /// Events in the next request. A refusal lowers it until the refused event stands alone.
     private(set) var eventLimit: Int
     private let restartRound: UInt32
+    private let name: String
+    /// nil unless the sink gets removals.
+    private let copyStart: CopyStart?
     private var health: SinkHealth
     /// Whether the list of skipped ranges can take no more.
     private var isListFull: Bool = false
@@ -65,6 +69,8 @@ struct SinkState: Sendable {
         eventLimit = SinkEncoder.eventLimit(sink)
         restartRound = sink.history.restartRound
         health = sink.history.health
+        name = row.name
+        copyStart = row.wantsRemovals ? .time(row.copyBeganAt ?? .absent) : nil
     }
 
     // MARK: What the directory says
@@ -171,7 +177,7 @@ struct SinkState: Sendable {
     // MARK: Reads
 
     mutating func take(_ slice: Slice) {
-        cursor.take(slice)
+        cursor.take(slice, copyStart: copyStart)
         guard !cursor.hasRows else { return }
         guard let range = cursor.resend else {
             // What failed is no longer to be sent, for example after its erasure.
@@ -197,6 +203,13 @@ struct SinkState: Sendable {
         pacedUntil = moment.now.advanced(byNanoseconds: sink.kind.pacingNanoseconds)
         guard let batch = sent else { return }
         switch outcome {
+        case .taken where cursor.isAtRestart:
+            succeed(at: moment)
+            halt("its receiver was told to empty its copy. Refill it: \(refillCommand)")
+        case .refused(let reason, _) where cursor.isAtRestart:
+            halt(
+                "its receiver refused to empty its copy (\(reason)). Empty it, then: \(refillCommand)",
+                at: moment)
         case .taken:
             succeed(at: moment)
             eventLimit = min(eventLimit * 2, SinkEncoder.eventLimit(sink))
@@ -221,6 +234,8 @@ struct SinkState: Sendable {
         case .paused(let reason): halt(reason, at: moment)
         }
     }
+
+    private var refillCommand: String { "daybook sink resume \(name) --from 0" }
 
     private mutating func succeed(at moment: Moment) {
         endFailures()

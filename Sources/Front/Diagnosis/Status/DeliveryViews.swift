@@ -36,6 +36,7 @@ package struct SinkView: StatusObject {
         package var omitsNotes: Bool = false
         package var includesAdministration: Bool = false
         package var hasNewlineFraming: Bool = false
+        package var includesRemovals: Bool = false
 
         package init() {}
 
@@ -49,6 +50,7 @@ package struct SinkView: StatusObject {
             coder.member("without_notes", &omitsNotes)
             coder.member("administration", &includesAdministration)
             coder.member("newline_framing", &hasNewlineFraming)
+            coder.member("removals", &includesRemovals, unless: false)
         }
     }
 
@@ -65,6 +67,8 @@ package struct SinkView: StatusObject {
     package var lastSuccessAt: Timestamp?
     package var lastError: String?
     package var lastErrorAt: Timestamp?
+    /// Advice in the response to its creation.
+    package var hint: String?
 
     package init() {}
 
@@ -82,6 +86,7 @@ package struct SinkView: StatusObject {
         coder.optional("last_success_at", &lastSuccessAt)
         coder.optional("last_error", &lastError)
         coder.optional("last_error_at", &lastErrorAt)
+        coder.optional("hint", &hint)
     }
 }
 

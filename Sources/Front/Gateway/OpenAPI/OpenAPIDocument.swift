@@ -252,7 +252,7 @@ private struct Operation {
                 ("stale", "Daybook-Stale-Age"), ("from", "Daybook-End"),
                 ("complete", "Daybook-Complete"), ("from", "Daybook-Expired-Before"),
                 ("from", "Daybook-Expired-Through"), ("from", "Daybook-May-Lack"),
-                ("history", "Daybook-May-Lack"),
+                ("history", "Daybook-May-Lack"), ("removals", "Daybook-Removals"),
             ]
             .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
             .map { _, header in (header, false) }

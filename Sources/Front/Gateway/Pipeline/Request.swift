@@ -14,7 +14,7 @@ struct Request {
     let id: String
     let time: Moment
     /// `anonymous` on a route that needs none.
-    let credential: Credential
+    var credential: Credential
     /// Whom an attempt to log in is counted against.
     let source: RequestSource
     let clientAddress: ClientAddress

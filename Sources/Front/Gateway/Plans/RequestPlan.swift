@@ -28,7 +28,7 @@ package enum RequestPlan: Sendable {
     /// Send a test event to the sink, and respond with the outcome.
     indirect case trySink(SubscriptionRow)
     /// Respond with the subscription or sink as it is by then.
-    case subscription(String, of: String)
+    case subscription(String, of: String, hint: String? = nil)
     /// A command about the cluster, in the name of this token.
     case cluster(ClusterCommand.Action, author: TokenID)
     /// Fetch a piece of a node's files; nil for any node's.

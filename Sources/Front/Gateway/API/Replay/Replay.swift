@@ -194,7 +194,7 @@ package struct Replay: LogReader {
         case .preparing:
             if phase == .seekingStart, !cursor.isSeekingStart { phase = .awaitingFirstRows }
         case .rows(let rows):
-            output.note(rows, last: slice.places.last?.sequence)
+            output.note(rows, last: rows.isEmpty ? nil : slice.places.last?.sequence)
             // A follower's next request may go to a `TailReader` instead of a node.
             if isDrained, phase == .streaming, !follows, !cursor.isFinished {
                 unwritten = (rows, slice.head)
@@ -205,9 +205,10 @@ package struct Replay: LogReader {
         }
     }
 
-    /// Refuses an `after` or `Last-Event-ID` that is beyond the end of the log.
+    /// Refuses an `after`, a `Last-Event-ID` or the position of a copy that is beyond the end of the log.
     private func refusalOfPosition(_ head: RowsHead) -> Refusal? {
         ReadResponse.refusal(of: after, head)
+            ?? (seesEnd ? RemovalReading.refusal(of: cursor.range, head) : nil)
             ?? LogValidation.refusal(ofLastEvent: seesEnd ? lastEvent : nil, head)
     }
 
@@ -275,6 +276,7 @@ package struct Replay: LogReader {
         if let query = output.form.query {
             headers += RequestedQuery.headers(time: query.time, remark: query.remark)
         }
+        if cursor.range.filter.wantsRemovals { headers.append(RemovalReading.header) }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream = StreamHead(
             contentType: output.form.contentType, headers: headers, codingIndex: stale.count)

@@ -1,3 +1,4 @@
+import Delivery
 import ExportFormat
 import PeerWire
 import Records
@@ -18,6 +19,10 @@ struct ReplayCursor: Sendable {
     /// nil once the start is known.
     private var search: StartSearch?
     private let follows: Bool
+    /// nil unless it is a reader of removals that began at sequence 0.
+    private var copyStart: CopyStart?
+    /// False for a page, whose reader may have the rows of an earlier one that it did not acknowledge.
+    private let beginsCopy: Bool
     /// The furthest end of the log that a node has shown. The next node must have applied as much.
     private(set) var logEnd: Sequence = .zero
     /// nil unless events that it has passed may have expired.
@@ -32,6 +37,8 @@ struct ReplayCursor: Sendable {
         follows = plan.follow
         // A page of a subscription has no such header, and a tar has a line for each sequence.
         if !plan.form.isPage, !range.form.isEvidence { range.check = MissingCheck() }
+        beginsCopy = !plan.form.isPage
+        copyStart = plan.copyBeganAt.map(CopyStart.time)
     }
 
     var isSeekingStart: Bool { search != nil }
@@ -43,6 +50,7 @@ struct ReplayCursor: Sendable {
     var isShareable: Bool {
         export == nil && search == nil && (range.form == .rows || range.form == .export)
             && range.filter.newestBefore == nil && !range.filter.wantsAllAdministration
+            && !range.filter.wantsRemovals
     }
 
     var heldBytes: Int { export?.heldBytes ?? 0 }
@@ -88,9 +96,12 @@ struct ReplayCursor: Sendable {
         if range.check.take() != nil {
             missing.formUnion(MissingEvents(slice, range.filter, asOf: nil))
         }
+        if range.filter.wantsRemovals, range.from == .zero, beginsCopy {
+            copyStart = .sequence(head.end)
+        }
         range.from = head.next
         range.waits = follows && head.next >= head.end
-        return .rows(rows)
+        return .rows(copyStart?.droppingEarlierRestarts(from: rows) ?? rows)
     }
 
     /// Whether the reader gets rows for expired events.

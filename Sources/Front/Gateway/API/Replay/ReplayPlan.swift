@@ -15,6 +15,8 @@ package struct ReplayPlan: Sendable {
     package var lastEvent: Sequence?
     /// Of an export without a proof.
     package var export: ExportRun?
+    /// See `SubscriptionRow.copyBeganAt`.
+    package var copyBeganAt: Timestamp?
 }
 
 extension ReplayPlan: RewindableReader {

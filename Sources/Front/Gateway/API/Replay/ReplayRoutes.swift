@@ -20,6 +20,8 @@ enum ReplayRoutes {
                 "purpose", .words(["erasure"]),
                 "return only unique_ids and do not record the filter; needs permission to erase"),
             .query("follow", .flag, "keep the stream open and send new events"),
+            .query(
+                "removals", .flag, "add rows that say which events to delete from a copy"),
             .query("keep_alive", .flag, "send an empty line after 15 seconds of silence"),
             .query("format", .words(["ndjson", "cloudevents"]), "the format of the rows"),
             .after, .stale,
@@ -61,14 +63,17 @@ enum ReplayRoutes {
         let access = try EventAccess(credential, to: .replay(filter.resources), state)
         try access.limit(&filter)
         let includesRemoved: Bool = query.flag("include_removed", &faults)
+        filter.wantsRemovals = query.flag("removals", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         var slice = SliceRequest(
             from: from, until: until, form: includesRemoved ? .export : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         slice.export.includesRemoved = includesRemoved
-        return ReplayPlan(
+        let plan = ReplayPlan(
             access: access, slice: slice, newest: lastEvent == nil ? newest : nil, form: form,
             follow: follow, stale: stale, after: after, lastEvent: lastEvent)
+        if filter.wantsRemovals { try RemovalReading.validate(plan, request, bytes, state) }
+        return plan
     }
 
     private static func form(

@@ -16,11 +16,13 @@ struct SinkChangeRequest {
     }
 
     /// Sends the command, then responds with the sink.
-    func plan(for name: String, _ request: inout Request, _ bytes: Span<UInt8>) -> RequestPlan {
+    func plan(for name: String, _ request: inout Request, _ bytes: Span<UInt8>, hint: String? = nil)
+        -> RequestPlan
+    {
         .command(
             request.command(
                 .directory(change), auditedAs: action, subject: name, details: details, bytes,
-                then: .subscription(name, of: Sink.application)))
+                then: .subscription(name, of: Sink.application, hint: hint)))
     }
 
     /// Refuses before rules 4, which have the commands for a sink's history.

@@ -10,7 +10,8 @@ enum SinkJSON {
         .required("address", .text()), .required("filters", .array(.text())),
         .optional("search.term", .text()), .optional("q", .text()), .required("batch", .flag),
         .required("without_notes", .flag), .required("administration", .flag),
-        .required("newline_framing", .flag),
+        .required("newline_framing", .flag), .optional("removals", .constant(true)),
+        .optional("hint", .text()),
         .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .required("behind", .integer()),
         .required("state", .words(["delivering", "waiting", "failing", "paused"])),
@@ -48,9 +49,12 @@ enum SinkJSON {
     }
 
     static func append(
-        _ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp, to output: inout [UInt8]
+        _ row: SubscriptionRow, logEnd: Sequence, hint: String? = nil, at time: Timestamp,
+        to output: inout [UInt8]
     ) {
-        view(row, logEnd: logEnd, at: time)?.appendJSON(to: &output)
+        var shown = view(row, logEnd: logEnd, at: time)
+        shown?.hint = hint
+        shown?.appendJSON(to: &output)
     }
 
     private static func view(_ row: SubscriptionRow, logEnd: Sequence, at time: Timestamp)
@@ -85,6 +89,7 @@ enum SinkJSON {
         view.omitsNotes = sink.options.contains(.withoutNotes)
         view.includesAdministration = sink.options.contains(.administration)
         view.hasNewlineFraming = sink.options.contains(.newlineFraming)
+        view.includesRemovals = row.wantsRemovals
         return view
     }
 }
@@ -93,6 +98,6 @@ extension Sink.Options {
     /// Each option with its name as a parameter.
     static let named: [(name: ParameterName, option: Sink.Options)] = [
         (.batch, .batches), (.withoutNotes, .withoutNotes), (.administration, .administration),
-        (.newlineFraming, .newlineFraming),
+        (.newlineFraming, .newlineFraming), (.removals, .removals),
     ]
 }

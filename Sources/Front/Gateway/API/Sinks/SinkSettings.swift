@@ -20,7 +20,11 @@ enum SinkSettings {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        if existing != nil { return .subscription(name, of: Sink.application) }
+        try validateRemovals(of: sink, request, state)
+        if let existing {
+            let hint = StartHint.text(existing: existing, from: from)
+            return .subscription(name, of: Sink.application, hint: hint)
+        }
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
         let row = SubscriptionRow(
             name: name, application: Sink.application, reach: .all, filters: filter.filters,
@@ -31,10 +35,11 @@ enum SinkSettings {
         var recorded = row
         recorded.sink?.address = Sink.recorded(address: sink.address)
         SinkJSON.append(settingsOf: recorded, to: &details)
+        let hint = StartHint.text(new: row, now: request.time.wall, state)
         return SinkChangeRequest(
             .createSubscription(row), auditedAs: "sinks/create", details: details
         )
-        .plan(for: name, &request, bytes)
+        .plan(for: name, &request, bytes, hint: hint)
     }
 
     static func update(
@@ -51,6 +56,9 @@ enum SinkSettings {
         if request.parameters.set[.searchTerm] != .absent { update.term = filter.term }
         if request.parameters.set[.query] != .absent { update.query = filter.query }
         try request.parameters.validateInDeclaredOrder()
+        var updated = row
+        update.apply(to: &updated)
+        if let sink = updated.sink { try validateRemovals(of: sink, request, state) }
         guard update != SinkUpdate() else { return .subscription(row.name, of: Sink.application) }
         let change: DirectoryChange = .changeSink(row.id, .update(update))
         return SinkChangeRequest(change, auditedAs: "sinks/update", details: details(of: update))
@@ -121,6 +129,21 @@ enum SinkSettings {
             // Older gateways would send the other framing.
             parameters.fault(.newlineFraming, .notAllowed, "only after `daybook upgrade finish`")
         }
+    }
+
+    /// Refuses settings under which rows about removals would not arrive.
+    private static func validateRemovals(
+        of sink: Sink, _ request: Request, _ state: GatewayState
+    ) throws(Refusal) {
+        try RemovalReading.refuse(in: request.query, "it belongs in the body")
+        guard sink.options.contains(.removals) else { return }
+        guard sink.kind == .webhook || sink.kind == .json else {
+            throw RemovalReading.notAllowed("only for the kinds webhook and json")
+        }
+        if sink.options.contains(.administration) {
+            throw RemovalReading.notAllowed("not together with administrative events")
+        }
+        try RemovalReading.requireRules(state)
     }
 
     /// What an update sets, as a JSON object.

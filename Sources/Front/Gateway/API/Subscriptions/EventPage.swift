@@ -12,7 +12,8 @@ package struct EventPage: Sendable {
     static let longestWait: UInt64 = 30
 
     static let schema: Schema = .object([
-        .required("events", .array(EventJSON.schema)), .optional("sequence", .integer()),
+        .required("events", .array(.either([EventJSON.schema, RemovalReading.rowSchema]))),
+        .optional("sequence", .integer()),
         .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
     ])
 

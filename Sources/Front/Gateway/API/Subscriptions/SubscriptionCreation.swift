@@ -8,6 +8,7 @@ enum SubscriptionCreation {
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try request.readBody(bytes)
+        try RemovalReading.refuse(in: request.query, "it belongs in the body")
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
         let existing: SubscriptionRow? = state.directory?.subscription(
@@ -15,29 +16,35 @@ enum SubscriptionCreation {
         let filter = SubscriptionFilter(
             &request, bytes, application: credential.application, existing: existing, state)
         let from: Sequence? = start(&request.parameters, bytes)
-        if let existing, !filter.isThat(of: existing) {
+        let wantsRemovals = request.parameters.flag(.removals) ?? false
+        if let existing, !filter.isThat(of: existing) || existing.wantsRemovals != wantsRemovals {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        let response: RequestPlan = .subscription(name, of: credential.application)
-        if existing != nil { return response }
+        if wantsRemovals { try RemovalReading.requireRules(state) }
+        if let existing {
+            let hint = StartHint.text(existing: existing, from: from)
+            return .subscription(name, of: credential.application, hint: hint)
+        }
         if let check = PositionCheck.plan(for: from, parameter: "from", state) { return check }
         let row = SubscriptionRow(
             name: name, application: credential.application,
             reach: credential.authority.reach("events", "subscribe") ?? .own,
             filters: filter.filters, term: filter.term, query: filter.query,
             maker: String(decoding: credential.writtenBy, as: UTF8.self),
-            position: from ?? .greatest)
+            position: from ?? .greatest, pagesHaveRemovals: wantsRemovals)
         if let wanted = try? SubscriptionFilter.filter(of: row, state) {
             try EventAccess(credential, to: .subscription(row.reach), state).validate(
                 wanted.expression)
         }
         var details: [UInt8] = []
         SubscriptionJSON.append(conditionsOf: row, to: &details)
+        let hint = StartHint.text(new: row, now: request.time.wall, state)
         return .command(
             request.command(
                 .directory(.createSubscription(row)), auditedAs: "subscriptions/create",
-                subject: name, details: details, bytes, then: response))
+                subject: name, details: details, bytes,
+                then: .subscription(name, of: row.application, hint: hint)))
     }
 
     static func name(_ parameters: inout ParameterReader) -> String {

@@ -75,6 +75,7 @@ package struct SubscriptionFilter {
             throw StoredConditionError(message: "this gateway cannot parse the stored `\(name)`")
         }
         filter.require(query.expression)
+        filter.wantsRemovals = row.wantsRemovals
         return filter
     }
 

@@ -10,7 +10,7 @@ enum SubscriptionJSON {
         .optional("q", .text()), .optional("hint", .text()),
         .required("reach", .reach), .required("made_by", .text()), .required("created_at", .time),
         .required("next_sequence", .integer()), .optional("read_until", .time),
-        .optional("behind", .integer()),
+        .optional("behind", .integer()), .optional("removals", .constant(true)),
     ])
 
     static let listSchema: Schema = .object([.required("subscriptions", .array(schema))])
@@ -33,15 +33,18 @@ enum SubscriptionJSON {
 
     /// With `logEnd` the object has `behind`, which only administrators see.
     static func append(
-        _ row: SubscriptionRow, logEnd: Sequence? = nil, at time: Timestamp,
+        _ row: SubscriptionRow, logEnd: Sequence? = nil, hint: String? = nil, at time: Timestamp,
         to output: inout [UInt8]
     ) {
         var object = JSONObjectWriter(to: &output)
         object.member("name", row.name, to: &output)
         object.member("application", row.application, to: &output)
         append(conditionsOf: row, in: &object, to: &output)
-        if let hint = TypedQuery.remark(onStored: row.query) {
-            object.member("hint", hint, to: &output)
+        let hints = [TypedQuery.remark(onStored: row.query), hint].compactMap(\.self)
+        if !hints.isEmpty { object.member("hint", hints.joined(separator: "; "), to: &output) }
+        if row.wantsRemovals {
+            object.name("removals", to: &output)
+            JSONWriter.append(true, to: &output)
         }
         object.member("reach", row.reach.slug, to: &output)
         object.member("made_by", row.maker, to: &output)

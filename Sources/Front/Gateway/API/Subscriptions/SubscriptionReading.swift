@@ -15,6 +15,9 @@ enum SubscriptionReading {
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
         let page: EventPage = try requestedPage(request, state)
+        if !row.wantsRemovals {
+            try RemovalReading.refuse(in: request.query, "the subscription was created without it")
+        }
         let access = try EventAccess(
             request.credential, to: .subscription(row.reach), state)
         var filter: EventFilter
@@ -40,7 +43,7 @@ enum SubscriptionReading {
         return .readLog(
             ReplayPlan(
                 access: access, slice: slice, newest: nil, form: StreamForm(page), follow: true,
-                stale: false, after: nil))
+                stale: false, after: nil, copyBeganAt: row.copyBeganAt))
     }
 
     static func acknowledge(

@@ -8,7 +8,8 @@ package enum SubscriptionResponse {
 
     /// The subscription or sink as the directory has it now.
     package static func current(
-        _ name: String, of application: String, at time: Timestamp, requestID: String,
+        _ name: String, of application: String, hint: String?, at time: Timestamp,
+        requestID: String,
         _ state: GatewayState
     ) -> Response {
         guard let row = state.directory?.subscription(name, of: application) else {
@@ -16,9 +17,9 @@ package enum SubscriptionResponse {
         }
         var body: [UInt8] = []
         if row.sink == nil {
-            SubscriptionJSON.append(row, at: time, to: &body)
+            SubscriptionJSON.append(row, hint: hint, at: time, to: &body)
         } else {
-            SinkJSON.append(row, logEnd: state.logEnd, at: time, to: &body)
+            SinkJSON.append(row, logEnd: state.logEnd, hint: hint, at: time, to: &body)
         }
         return .json(body)
     }

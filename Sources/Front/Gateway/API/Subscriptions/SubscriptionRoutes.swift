@@ -11,7 +11,7 @@ enum SubscriptionRoutes {
         summary: "Create a subscription, which remembers a reader's position",
         permission: ("events", "subscribe"), body: .parameters,
         parameters: [.required(.name, .slug)] + SubscriptionFilter.parameters + [
-            .optional(.from, .integer)
+            .optional(.from, .integer), .optional(.removals, .flag),
         ], response: .json(SubscriptionJSON.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireOwners(state)
@@ -31,7 +31,8 @@ enum SubscriptionRoutes {
 
     static let delete: Route = .init(
         [.delete], "/v1/subscriptions/{name}", summary: "Delete a subscription",
-        permission: ("events", "subscribe"), query: [name],
+        permission: ("events", "subscribe"),
+        query: [name, .query("application", .text, "its application, if that is not the token's")],
         response: .json(SubscriptionResponse.deletedSchema),
         handler: withSubscription { row, request, bytes, _, _ throws(Refusal) in
             .command(
@@ -90,6 +91,10 @@ enum SubscriptionRoutes {
     {
         { request, bytes, state, features throws(Refusal) in
             try requireOwners(state)
+            if request.query.knows("application"), let slug = request.query.word("application") {
+                request.credential = try Authorization.acting(request.credential, for: slug, state)
+                try Authorization.authorize(request.credential, for: request.route)
+            }
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.subscription(name, of: request.credential.application)
             else {

@@ -67,12 +67,8 @@ struct Authenticator {
             {
                 return lastActing
             }
-            let slug = try Authorization.application(
-                String(decoding: set.text[range], as: UTF8.self), for: credential.authority, state)
-            try Authorization.require(credential, mayActFor: slug)
-            guard let authority = state.directory?.authority(of: credential.id, application: slug)
-            else { throw Refusal(.invalidToken) }
-            let acting = Credential(authority, session: credential.session, text: credential.text)
+            let acting = try Authorization.acting(
+                credential, for: String(decoding: set.text[range], as: UTF8.self), state)
             lastActing = acting
             return acting
         }

@@ -70,6 +70,17 @@ package enum Authorization {
         throw .unknownApplication(.unrecognized, mayList ? known : "an application's slug")
     }
 
+    /// The credential as it acts for the application that a request names.
+    static func acting(
+        _ credential: Credential, for name: String, _ state: GatewayState
+    ) throws(Refusal) -> Credential {
+        let slug = try application(name, for: credential.authority, state)
+        try require(credential, mayActFor: slug)
+        guard let authority = state.directory?.authority(of: credential.id, application: slug)
+        else { throw Refusal(.invalidToken) }
+        return Credential(authority, session: credential.session, text: credential.text)
+    }
+
     /// An application's token acts only for its own application.
     static func require(_ credential: Credential, mayActFor slug: String) throws(Refusal) {
         guard !credential.authority.mayAdminister, slug != credential.application else {
@@ -91,9 +102,7 @@ package enum Authorization {
     static func authorize(
         _ authority: Authority, _ permission: Route.Permission
     ) throws(Refusal) {
-        let isOfEvents =
-            (permission.resource == "audit_events_fmp" || permission.resource == "events")
-            && permission.action != "erase"
+        let isOfEvents = Permission.isOfEvents(permission.resource, permission.action)
         guard isOfEvents || authority.mayAdminister else {
             throw Refusal(
                 .permissionDenied,

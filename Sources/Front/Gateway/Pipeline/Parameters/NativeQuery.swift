@@ -33,6 +33,11 @@ struct NativeQuery {
         }
     }
 
+    /// Whether a parameter that the route does not declare is `true`.
+    func hasUndeclaredFlag(_ name: StaticString) -> Bool {
+        query.value(name).map { query.text[$0].elementsEqual("true".utf8) } ?? false
+    }
+
     /// The value of a parameter; nil when it is absent or empty.
     func text(_ name: StaticString) -> [UInt8]? {
         // Only builds for tests stop here: a missing declaration must not end a server.
