@@ -1,3 +1,4 @@
+import Bytes
 import Records
 import Testing
 
@@ -38,6 +39,20 @@ import Testing
         #expect(fits)
         let row = directory.subscription(Self.id)
         return (isNews, row?.position.value, row?.reader)
+    }
+
+    @Test(arguments: 0..<8)
+    func `the setting for removals survives encoding and needs rules 6`(parts: Int) throws {
+        var row = Self.row("copy")
+        if parts & 1 != 0 { row.sink = Sink(.json, address: "") }
+        row.pagesHaveRemovals = parts & 2 != 0
+        if parts & 4 != 0 { row.copyBeganAt = Self.time(9) }
+        var bytes: [UInt8] = []
+        row.append(to: &bytes)
+        var cursor = ByteCursor(0..<bytes.count)
+        let decoded = try SubscriptionRow(&cursor, bytes.span)
+        #expect(decoded == row && cursor.remaining == 0)
+        #expect(DirectoryChange.createSubscription(row).needsSixthRules == (parts > 1))
     }
 
     @Test func `one reads at a time, until its lease is over`() {

@@ -128,6 +128,7 @@ class TestNotices:
             "alert set rules",
             "sink pause none",
             "sink delete none",
+            "subscription delete none",
             "sink update none --no-search",
             "sink resume none --from 0",
             "sink dismiss none",
