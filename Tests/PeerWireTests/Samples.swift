@@ -318,7 +318,11 @@ struct Sample: Sendable {
         [
             .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate), .holds(holds),
             .sealed(through: LogIndex(8), next: Sequence(5)), .members(members), .retention(nil),
-            .caseHolds([caseHold]), .coverage(nil),
+            .caseHolds([caseHold, holdByStart]), .coverage(nil),
+            .heldEvents(
+                HeldEvents(
+                    held: [HeldEvents.Row(uniqueID: [0x61], caseName: [0x62])], unchecked: [[0x63]])
+            ),
             .coverage(CoveragePage(events: 3, next: Sequence(9))),
             .rules(RulesInForce(.v2, since: LogIndex(7)), wasSo: true),
         ]
@@ -368,12 +372,18 @@ struct Sample: Sendable {
                 scriptName: Array("s".utf8), recordedUntil: Timestamp(microseconds: 7)),
             reason: "r"), author: TokenID(8), since: Timestamp(microseconds: 9))
 
+    static let holdByStart: CaseHoldRow = .init(
+        CaseHold(
+            name: [0x62], scope: HoldScope(startedSince: Timestamp(microseconds: 3)), reason: "r"),
+        author: TokenID(8), since: Timestamp(microseconds: 9))
+
     static let actions: [ClusterCommand.Action] = [
         .transfer(to: NodeID(3)), .seal,
         .estimate(
             CompactionOrder(policy: .newerThan, keptMicroseconds: 5, sealsFirst: true), from: 6),
         .holds(after: Array("a".utf8)), .members, .retention,
         .caseHolds, .coverage(ofCase: Array("é".utf8), from: Sequence(4)),
+        .heldEvents([[0x61], [0x62, 0x63]]),
         .change(.add(NodeID(4), address: "é:1")), .change(.promote(NodeID(4))),
         .change(.remove(NodeID(4))), .change(.move(NodeID(4), address: "é:2")),
         .raiseRules(record: command[0].record),

@@ -336,6 +336,8 @@ enum AccessCases {
         AccessCase(route: "POST /v1/erasures/plan", body: "{\"q\":\"a\"}"),
         AccessCase(route: "GET /v1/erasures/matches", path: "?q=a"),
         AccessCase(route: "POST /v1/erasures/preview", body: "{\"q\":\"a\"}"),
+        AccessCase(route: "POST /v1/held-events", body: "{\"unique_ids\":[\"a\"]}"),
+        AccessCase(route: "GET /v1/recording-period"),
         AccessCase(route: "GET /v1/compactions/warnings"),
         AccessCase(route: "GET /tlog/checkpoint"),
         AccessCase(route: "GET /tlog/vkey"),

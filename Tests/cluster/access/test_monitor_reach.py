@@ -121,6 +121,9 @@ class TestReach:
             assert server.ask("POST", "/v1/holds", {"unique_id": name, "reason": "x"}, oncall).status == 403
             assert server.ask("DELETE", f"/v1/holds/{name}", token=oncall).status == 403
         assert listed(server, oncall, "holds", "unique_id") == ["shop-1"]
+        foreign = ["payroll-1", "payroll-2", "not-yet"]
+        found = server.call("POST", "/v1/held-events", {"unique_ids": ["shop-1", *foreign]}, token=oncall)
+        assert found == {"held": [{"unique_id": "shop-1"}], "unchecked": foreign}
         server.call("DELETE", "/v1/holds/shop-1", token=oncall)
         assert listed(server, None, "holds", "unique_id") == ["payroll-1"]
 

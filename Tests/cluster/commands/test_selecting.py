@@ -64,7 +64,7 @@ class TestSelecting:
             (("erase", *MARCH, "--before", "2027-01-01", "--dry-run"), "more than once"),
             (("erase", "--before", "6m", "--dry-run"), "--before: 6m can mean minutes or months"),
             (("export", "--until", "2026-04-01"), "For a time, use --before"),
-            (("export", "--complete", *MARCH, "--out", "march.tar"), "use --recorded-since"),
+            (("export", "--complete", *MARCH, "--from", "1", "--out", "march.tar"), "takes one period"),
             (("report", "recorded", *MARCH), "use --filter recorded_since"),
         ],
     )

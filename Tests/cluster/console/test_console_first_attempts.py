@@ -48,7 +48,7 @@ class TestFirstAttempts:
             expect(page.get_by_role("dialog")).to_contain_text("Under a legal hold, and not erased (1)")
             page.keyboard.press("Escape")
             covers, _, reason = row_with(page, "Audit").get_by_role("cell").all()[1:4]
-            expect(covers).to_contain_text("that happened from 1 Mar 2020 to 31 Mar 2020")
+            expect(covers).to_contain_text("that started from 1 Mar 2020 to 31 Mar 2020")
             expect(reason).to_have_text("audit")
             page.goto(visit.address("#/event/march-1"))
             expect(page.locator("#held")).to_contain_text("on legal hold for “Audit”")
@@ -57,15 +57,13 @@ class TestFirstAttempts:
         assert visit.server.ask("POST", "/v1/erasures", erasure).status == 409
         visit.server.call("DELETE", "/v1/case-holds/Audit")
 
-    def test_a_hold_counts_the_events_of_other_dates_that_it_must_cover(self, visit):
+    def test_a_hold_leaves_out_the_events_of_other_dates(self, visit):
         starts = [f"2020-{month}-05T10:00:00Z" for month in ("03", "07", "03")]
         runs = [event(f"mixed-{n}", script_name="Mixed", start_time=start) for n, start in enumerate(starts)]
         visit.server.append(runs)
         with visit.page(visit.server.admin_token, "#/retention") as page:
             fill_hold(page, "Mixed")
-            expect(page.locator("#coverage")).to_contain_text(
-                "This protects 3 events from deletion. That includes 1 event from outside these dates."
-            )
+            expect(page.locator("#coverage")).to_contain_text("This protects 2 events from deletion.")
 
     def test_no_way_of_removing_events_is_chosen_for_the_user(self, visit):
         with visit.page(visit.server.admin_token, "#/retention") as page:
@@ -177,14 +175,13 @@ class TestFirstAttempts:
             page.get_by_role("radio", name="frees the most disk space").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")
-            expect(dialog).to_contain_text("their 180 days count from then")
+            expect(dialog).to_contain_text("imported history stays for the whole period after its import")
             expect(dialog).to_contain_text("it is recorded as new")
             visit.look(page, "retention-imported")
             press(page, "Back")
             page.locator("[name=days]").fill("9000")
             press(page, "Preview")
             expect(dialog).to_contain_text("more than 9,000 days ago")
-            expect(dialog).not_to_contain_text("Some older events stay")
 
     def test_a_search_for_a_person_finds_what_somebody_else_changed_later(self, visit):
         changes = (("order-1", "maria"), ("order-1", "tom"), ("order-2", "lea"), ("order-3", "lea"))

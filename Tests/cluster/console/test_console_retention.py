@@ -103,7 +103,7 @@ def test_a_case_hold_is_counted_and_refuses_an_erasure_by_its_name(visit):
         press(page.get_by_role("dialog"), "Release")
         expect(row_with(page, "4712")).to_have_count(0)
         cases = visit.server.call("GET", "/v1/case-holds")["case_holds"]
-        assert [(c["name"], c["recorded_since"]) for c in cases] == [("4711", "2020-02-29T23:00:00.000000Z")]
+        assert [(c["name"], c["started_since"]) for c in cases] == [("4711", "2020-02-29T23:00:00.000000Z")]
 
         visit.server.call("DELETE", "/v1/case-holds/4711")
         preview(page, ids="pay-1")
