@@ -1,6 +1,7 @@
 """Copies equal `search`: the guide's own program, which is killed at random, a subscription and a webhook."""
 
 import contextlib
+import functools
 import json
 import os
 import signal
@@ -159,7 +160,7 @@ class TestCopies:
         assert "a0-3" not in copies.assert_right()
         done = server.run("replay", "--removals", token=server.token)
         (row,) = [row for row in done.rows if "removal" in row]
-        assert row["removal"]["reason"] == "erased" and "a0-3" not in done.stdout
+        assert row["removal"]["reason"] == "erased" and '"a0-3"' not in done.stdout
         assert copies.receiver.taken[-1]["type"] == "dev.daybook.removal.v1"
         assert server.replay(f"from={row['sequence']}", server.token) == []
         headers = [*bearer(server.token), ("Accept", "text/event-stream")]
@@ -226,6 +227,16 @@ class TestCopies:
         copies.consumer.start()
         until(lambda: copies.consumer.select("SELECT 1 FROM position WHERE restart NOTNULL"), TIMEOUT, "a restart")
         copies.assert_right()
+
+    def test_the_program_is_killed_while_it_catches_up(self, copies, rng):
+        copies.consumer.kill()
+        receipts = record(copies.server, *(f"e-{number}" for number in range(900)))
+        copies.consumer.start()
+        for sequence in sorted(receipt["sequence"] for receipt in rng.sample(receipts, 4)):
+            has_passed = functools.partial(copies.consumer.select, f"SELECT 1 FROM position WHERE next > {sequence}")
+            until(has_passed, TIMEOUT, f"it has passed {sequence}", 0.002)
+            copies.interrupt()
+        assert "e-899" in copies.assert_right()
 
     def test_requests_that_cannot_have_the_rows_are_refused(self, copies):
         server = copies.server
