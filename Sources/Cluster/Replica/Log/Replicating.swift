@@ -136,7 +136,7 @@ extension ReplicatedLog {
     /// The entry at `index`, from memory or disk; nil when it cannot be read: it is being repaired,
     /// or everything is opened anew for it, or a failure is set.
     mutating func entry(at index: LogIndex, _ turn: inout Turn) -> Entry? {
-        if let entry = cache[index] { return entry }
+        if let entry = cache[index], !isRewritten(index) { return entry }
         if let lastRead, lastRead.header.index == index { return lastRead }
         guard !isDamaged(index) else { return nil }
         do {
@@ -148,6 +148,14 @@ extension ReplicatedLog {
             noteUnreadable(index, .unreadable(error), &turn)
             return nil
         }
+    }
+
+    /// Whether a compaction has replaced the entry's segment. The cache still has the removed records.
+    private func isRewritten(_ index: LogIndex) -> Bool {
+        guard index <= catalogue.archive.lastIndex,
+            let place = catalogue.archive.place(holding: index)
+        else { return false }
+        return catalogue.archive.segments[place].generation > 0
     }
 
     /// The entry with the event, from memory or disk; nil when it cannot be read, as of `entry(at:)`.
