@@ -140,7 +140,11 @@ struct JSONSample {
         // An object with nothing but parameters is a faulty event.
         let isForeign = names.contains { name in !options.parameters.contains { $0.name == name } }
         if let typo = typo(options) { return typo }
-        guard isForeign, lacking.count >= 2 else { return nil }
+        // An export of Daybook may begin with any number of removed revisions.
+        let isExport =
+            names.contains("sequence")
+            && ["leaf_hash", "first_sequence"].contains(where: names.contains)
+        guard isForeign, !isExport, lacking.count >= 2 else { return nil }
         let reason =
             "has objects\(member.map { " under \($0)" } ?? "") without \(lacking.joined(separator: ", "))"
         if DBTResults.matches(names) {

@@ -26,7 +26,7 @@ struct ParameterNames {
     private static let exportedNames: Set<String> = [
         "start_time_utc", "stop_time_utc", "duration_seconds", "outcome", "outcome_note",
         "outcome_rule", "alerts_suppressed", "sequence", "revision", "recorded_at", "leaf_hash",
-        "written_by", "written_by_name", "current",
+        "written_by", "written_by_name", "current", "compacted", "erased",
     ]
 
     private let known: [[UInt8]]

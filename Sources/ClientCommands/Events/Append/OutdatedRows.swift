@@ -53,11 +53,13 @@ struct OutdatedRows {
             return
         }
         let id = members.uniqueID
+        // The server's verdict counts only if it had the file's previous row as the current revision.
+        let isLateHere = posted.isLateStart && rows[id] == nil
         let isLate =
             members.marksLateStarts
             ? members.isMarkedLate
             : members.times.count < 2
-                && (posted.isLateStart || plan.lateStarts.contains(line: event.line))
+                && (isLateHere || plan.lateStarts.contains(line: event.line))
         if isLate {
             guard members.isExported else { return }
             if !members.marksLateStarts { assumedLine = assumedLine ?? event.line }

@@ -123,7 +123,8 @@ struct RowTally {
             outcomes[Int(decision.outcome.rawValue)] -= 1
             repeatedCount += 1
         }
-        guard first != time else { return }
+        // The rows of an export are known to be revisions.
+        guard first != time, member("start_time_utc") == nil else { return }
         movedID =
             movedID ?? Finding(line: event.line, text: document.string(id, from: bytes.span) ?? "")
         movedID?.count += 1
