@@ -6,7 +6,7 @@ import retention
 import times
 import values
 from model import APPLICATIONS, CaseHold, Model
-from violations import expect, expect_status
+from violations import Violation, expect, expect_status
 from world import World
 
 NAMES: tuple[str, ...] = ("audit", "lawsuit")
@@ -22,7 +22,13 @@ def draw(world: World) -> CaseHold:
         since,
         max(until, since + 1),
     )
-    return CaseHold(*(condition if world.random.random() < 0.6 else None for condition in conditions))
+    case = CaseHold(*(condition if world.random.random() < 0.6 else None for condition in conditions))
+    starts = [entry.start for entry in world.model.revisions() if entry.start in times.ORDINARY]
+    if not starts or world.random.random() < 0.5:
+        return case
+    first, last = sorted(world.random.choice(starts) + world.random.randint(0, 1) for _ in range(2))
+    period = world.random.choice(((first, max(last, first + 1)), (first, None), (None, last)))
+    return CaseHold(case.application, case.script_name, None, case.recorded_until, *period)
 
 
 def hold_case(world: World, case: CaseHold | None = None) -> None:
@@ -33,7 +39,7 @@ def hold_case(world: World, case: CaseHold | None = None) -> None:
         release(world, name)
     case = case or draw(world)
     body: dict[str, Any] = {key: value for key, value in case._asdict().items() if value is not None}
-    body |= {key: times.to_text(value) for key, value in body.items() if key.startswith("recorded")}
+    body |= {key: times.to_text(value) for key, value in body.items() if isinstance(value, int)}
     expect_status(world.change("POST", "/v1/case-holds", body | {"name": name, "reason": "case"}), 200)
     # A scheduled compaction may have removed revisions before it.
     retention.compare_log(world)
@@ -70,3 +76,16 @@ def check_cases(world: World) -> None:
     for name, case in model.cases.items():
         expected: int = sum(entry.state == "live" and case.covers(entry) for entry in model.revisions())
         expect(count_covered(world, name), expected, "a case hold miscounts what it covers", "truthful")
+    check_held_events(world)
+
+
+def check_held_events(world: World) -> None:
+    ids = [name for name in world.model.events if name not in world.model.erased][-200:] or ["unknown"]
+
+    def checked() -> Any:
+        response = world.request(world.admin, "POST", "/v1/held-events", {"unique_ids": ids})
+        return not expect_status(response, 200).json["unchecked"] and response.json
+
+    held = world.wait(checked, Violation("alive", "the holds of events stay unchecked"))["held"]
+    expected = sorted(filter(world.model.is_held, ids))
+    expect(sorted(row["unique_id"] for row in held), expected, "a wrong list of held events", "truthful")

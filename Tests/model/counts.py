@@ -2,7 +2,9 @@
 
 import collections
 
+import gaps
 import horizon
+import moments
 import times
 from buckets import Buckets
 from conditions import QUERY_TIME, Query, as_list
@@ -44,7 +46,7 @@ def may_have_too_many_buckets(world, read, given: dict, query: Query) -> bool:
     """A refusal does not say from when relative times counted."""
     moment: str = given.get("query_time", times.to_text(world.clock.now()))
     query = query.at(moment, given)
-    entries: list = matches(world.model, read.reader, query)
+    entries: list = matches(world.model, read.reader, query, moments.end_of(world.model, given))
     listed: int = sum(
         min(len(groups_by(name, entries)), given.get("page.size", 100))
         for name in as_list(given.get("by", []))
@@ -66,8 +68,10 @@ def check_counts(world, read):
         return
     data = expect_status(response, 200).json["data"]
     query = query.at(response.header(QUERY_TIME), given)
-    horizon.check(world.model, data.get("expired"), query)
-    entries = matches(world.model, read.reader, query)
+    end = moments.confirmed_end(world.model, given, response)
+    horizon.check(world.model, data.get("expired"), query, until=end)
+    gaps.check_search(world.model, read, query, data, end)
+    entries = matches(world.model, read.reader, query, end)
     if not data["complete"]:
         # A store of this size is counted at once, unless the time is short or the sum too large.
         has_excuse = "page.seconds" in given or RANKS["seconds"](entries) >= 2**63

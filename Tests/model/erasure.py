@@ -11,6 +11,7 @@ import retention
 import values
 from conditions import EXACT, NEGATED, Query
 from expressions import And, Context, Expression, Field, Not, Or, holds_for_erasure
+from model import current_of
 from processes import NODES
 from support.stored_files import searchable_bytes, spellings
 from texts import fold
@@ -233,7 +234,7 @@ def erase_by_query(world) -> bool:
     model = world.model
     trees: list[Expression] = [drawn_queries.draw_tree(world) for _ in range(8)]
     trees = [tree for tree in trees if not excludes_a_name(tree)] or [Field("host_name", ("fms01",))]
-    newest: dict[str, list] = {name: revisions[-1:] for name, revisions in model.events.items()}
+    newest: dict[str, list] = {name: [current_of(revisions)] for name, revisions in model.events.items()}
 
     def needs_history(tree: Expression) -> bool:
         return any(not holds_for_erasure(tree, newest[name], Context()) for name in erasable(model, tree))

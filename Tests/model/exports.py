@@ -7,6 +7,7 @@ import re
 import tarfile
 
 import horizon
+import moments
 import outcome_rules
 import proofs
 import times
@@ -19,29 +20,35 @@ from violations import Violation, expect, expect_status
 TABLE_COLUMNS = ("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "leaf_hash")
 # What a complete export takes, besides `resource=all`.
 COMPLETE_PARAMETERS = (
-    *("complete", "format", "omit_names", "revisions", "query_time"),
+    *("complete", "format", "omit_names", "revisions", "query_time", "closing_row"),
     *("from", "until", "recorded_since", "recorded_until"),
 )
 
 
-def check_export(world, read):
-    given, model = read.given, world.model
-    query = Query.of_replay(given)
-    form, resource = given.get("format", "csv"), given.get("resource", "audit_events_fmp")
+def is_invalid(given: dict, query: Query, form: str, resource: str) -> bool:
     only_newest = given.get("revisions", "all") != "all"
     is_complete = given.get("complete") is True
     selects = any(
         name not in COMPLETE_PARAMETERS and value != "" and (name, value) != ("resource", "all")
         for name, value in given.items()
     )
-    invalid = (
+    return bool(
         not query.is_valid
         or len(given.get("unique_id", "").encode()) > 255
         or (resource == "all" and form in ("csv", "tar") and not is_complete)
         or (is_complete and (form != "tar" or selects))
         or (form == "tar" and (only_newest or given.get("include_removed") or "count_from" in given))
         or ("columns" in given and (form != "csv" or resource == "administration"))
+        or (form == "tar" and "as_of" in given)
+        or (form in ("tar", "json") and given.get("closing_row") is False)
     )
+
+
+def check_export(world, read):
+    given, model = read.given, world.model
+    query = Query.of_replay(given)
+    form, resource = given.get("format", "csv"), given.get("resource", "audit_events_fmp")
+    is_complete = given.get("complete") is True
     end_before, time_before = model.end, world.clock.now()
     # The period of a tar may never be signed; `proofs.export_period` waits for one that will be.
     response = read.send(world, accept=lambda _: form == "tar")
@@ -51,7 +58,7 @@ def check_export(world, read):
         return
     denied = resource_is_denied(read) or (is_complete and read.reader.application is not None)
     denied |= Query.of_replay(read.given).is_beyond(read.reader)
-    if refusals := read.refusals(invalid=invalid, denied=denied):
+    if refusals := read.refusals(invalid=is_invalid(given, query, form, resource), denied=denied):
         expect_status(response, *refusals)
         return
     ends = [given[name] for name in ("recorded_since", "recorded_until") if name in given]
@@ -80,6 +87,8 @@ def check_export(world, read):
     if form == "tar":
         check_tar(world, response.body, read.reader, given, query)
         return
+    if (end := moments.confirmed_end(model, given, response)) is not None:
+        read = read.with_parameters(read.drawn | {"until": min(given.get("until", end), end)})
     required, optional = expected_rows(model, read, query, resource)
     # An export may or may not include the administrative event that records it.
     optional += [sequence for sequence in required if sequence >= end_before]
@@ -87,11 +96,13 @@ def check_export(world, read):
     left_out = left_out_bounds(model, read, query, resource, required)
     ranges, left_out["expired"] = expired_bounds(model, read, query, resource)
     if form == "csv":
-        check_table(model, response.body, required, optional, left_out, ranges, given.get("columns", ""))
+        check_table(model, response.body, required, optional, left_out, ranges, given)
+    elif given.get("closing_row") is False:
+        compare_rows(model, horizon.check_ranges(response.lines, *ranges), required, optional)
     else:
         check_json(model, response, form, required, optional, left_out, ranges)
     count_use(world, "export", query, len(required))
-    check_horizon(model, horizon.from_headers(response), query, given)
+    check_horizon(model, horizon.from_headers(response), query, read.given)
 
 
 def check_horizon(model, told, query: Query, given: dict) -> None:
@@ -111,15 +122,20 @@ def check_json(model, response, form: str, required, optional, left_out, ranges)
             raise Violation("equal", "an export miscounts what it leaves out", detail)
 
 
-def candidates(model, given, start: int) -> list:
-    """The entries from `start` on that an export compares with its conditions."""
+def end_of_export(model, given: dict) -> int:
     until = min(given.get("until", model.end), model.end)
-    if given.get("revisions", "all") == "all":
-        return model.log[start:until]
     if "recorded_until" in given:
         end = times.parse(given["recorded_until"])
         until = min(until, sum(entry.recorded_at < end for entry in model.log))
-    newest = {entry.unique_id: entry for entry in model.log[:until] if entry.content}
+    return until
+
+
+def candidates(model, given, start: int) -> list:
+    """The entries from `start` on that an export compares with its conditions."""
+    if given.get("revisions", "all") == "all":
+        return model.log[start : given.get("until")]
+    until = end_of_export(model, given)
+    newest = {entry.unique_id: entry for entry in model.current(until)}
     return [
         entry
         for entry in model.log[start:until]
@@ -131,7 +147,8 @@ def expected_rows(model, read, query, resource) -> tuple[list[int], list[int]]:
     """The sequences that an export must have, and those that it may have."""
     given = read.given
     start, revisions = given.get("from", 0), given.get("revisions", "all")
-    entries = candidates(model, given, start)
+    # A stop before `from` can have late starts after it.
+    entries = candidates(model, given, 0 if revisions == "history" else start)
     if given.get("include_removed"):
         required, optional = select_with_removed(entries, read.reader, query, resource)
     else:
@@ -140,18 +157,15 @@ def expected_rows(model, read, query, resource) -> tuple[list[int], list[int]]:
     if revisions != "history":
         return required, optional
 
-    def with_earlier_revisions(sequences: list[int]) -> set[int]:
-        selected = [model.log[sequence] for sequence in sequences]
-        return set(sequences) | {
-            earlier.sequence
-            for entry in selected
-            if entry.content and entry.state != "erased"
-            for earlier in model.events[entry.unique_id]
-            if start <= earlier.sequence < entry.sequence
-        }
+    exported = set(range(start, end_of_export(model, given)))
 
-    histories = with_earlier_revisions(required)
-    return sorted(histories), sorted(with_earlier_revisions(optional) - histories)
+    def with_other_revisions(sequences: list[int]) -> set[int]:
+        selected = [model.log[sequence] for sequence in sequences]
+        ids = {entry.unique_id for entry in selected if entry.content and entry.state != "erased"}
+        return exported & {*sequences, *(other.sequence for name in ids for other in model.events[name])}
+
+    histories = with_other_revisions(required)
+    return sorted(histories), sorted(with_other_revisions(optional) - histories)
 
 
 def left_out_bounds(model, read, query, resource, required) -> dict[str, tuple[int, int]]:
@@ -190,23 +204,27 @@ def table_cell(text: str) -> str:
     return re.sub(r'(^ *|;[ "]*)(?=[=+@-])', r"\1'", text)
 
 
-def check_table(model, body, required, optional, left_out, ranges, columns):
-    added: list[str] = columns.split(",") if columns else []
-    *rows, last = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
-    expect([name for name in last if name.startswith(("outcome", "reason"))], added, "a table has wrong columns")
-    expect(list(last)[len(last) - len(added) :], added, "a table's added columns are not the last")
-    expect(
-        last["sequence"].split(" ")[:5], ["End", "of", "the", "export:", str(len(rows))], "a wrong last line"
-    )
+def check_closing_line(text: str, row_count: int, left_out: dict[str, tuple[int, int]]) -> None:
+    expect(text.split(" ")[:5], ["End", "of", "the", "export:", str(row_count)], "a wrong last line")
+    least, most = map(sum, zip(*left_out.values()))
+    expect(("INCOMPLETE" in text) in (least > 0, most > 0), True, "a table is wrong about being complete")
+
+
+def check_table(model, body, required, optional, left_out, ranges, given):
+    added = given["columns"].split(",") if "columns" in given else []
+    table = csv.DictReader(io.StringIO(body.decode("utf-8-sig"), newline=""))
+    rows, names = list(table), table.fieldnames
+    expect([name for name in names if name.startswith(("outcome", "reason"))], added, "a table has wrong columns")
+    expect(names[len(names) - len(added) :], added, "a table's added columns are not the last")
+    if given.get("closing_row", True):
+        *rows, last = rows
+        check_closing_line(last["sequence"], len(rows), left_out)
     for row in rows:
         row["sequence"] = int(row["sequence"])
         if first := re.fullmatch(r"expired from (\d+)", row.get("removed") or ""):
             row |= {"expired": True, "first_sequence": int(first[1])}
     rows = horizon.check_ranges(rows, *ranges)
     compare_sequences([row["sequence"] for row in rows], required, optional)
-    least, most = map(sum, zip(*left_out.values()))
-    is_incomplete = "INCOMPLETE" in last["sequence"]
-    expect(is_incomplete in (least > 0, most > 0), True, "a table is wrong about being complete")
     for row in rows:
         entry = model.log[row["sequence"]]
         for name in (*TABLE_COLUMNS, *added[:1]):
@@ -237,7 +255,7 @@ def check_tar(world, body, reader, given, query):
     rows: list[dict] = [line for line in lines if "left_out" not in line]
     compare_sequences([row["sequence"] for row in rows], required, optional)
     for row in rows:
-        ignored = (*outcome_rules.MEMBERS, "alerts_suppressed")
+        ignored = (*outcome_rules.MEMBERS, "alerts_suppressed", "current")
         compare_row(row, world.model.log[row["sequence"]], ignored=ignored)
 
 

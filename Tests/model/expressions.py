@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 
 import times
-from model import Entry
+from model import Entry, current_of
 from texts import contains, fold
 
 WORD_ATTRIBUTES: tuple[str, ...] = ("script_name", "host_name", "file_name", "updated_in", "notes")
@@ -235,5 +235,5 @@ def holds_for_erasure(tree: Expression, revisions: list[Entry], context: Context
     if isinstance(tree, And | Or):
         combine: Callable[[Any], bool] = all if isinstance(tree, And) else any
         return combine(holds_for_erasure(part, revisions, context) for part in tree.parts)
-    tested: list[Entry] = revisions[-1:] if isinstance(tree, Not | Outcome | Duration) else revisions
+    tested: list[Entry] = [current_of(revisions)] if isinstance(tree, Not | Outcome | Duration) else revisions
     return any(entry.state == "live" and tree.holds(entry, context) for entry in tested)

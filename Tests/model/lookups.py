@@ -1,5 +1,6 @@
 """Reads of one event, and the list of holds."""
 
+from model import current_of
 from replays import consistency_is_invalid
 from rows import compare_rows
 from violations import expect, expect_status
@@ -8,9 +9,9 @@ from violations import expect, expect_status
 def visible_revisions(world, read, whole_history):
     revisions = world.model.events.get(read.drawn["unique_id"], [])
     revisions = [entry for entry in revisions if entry.is_visible_to(read.reader)]
-    if whole_history:
+    if whole_history or not revisions:
         return revisions
-    number = read.given.get("revision", len(revisions))
+    number = read.given.get("revision", current_of(revisions).row["revision"])
     return revisions[number - 1 : number]
 
 

@@ -26,13 +26,16 @@ import removals
 import replays
 import retention
 import room
+import saved_answers
 import searches
 import sign_in
 import sinks
 import sources
 import status
 import subscriptions
+import tables
 import targets
+import tour
 import writes
 from hypothesis import assume
 from hypothesis import strategies as st
@@ -119,6 +122,11 @@ OPERATIONS = {
     monitors.erase_failed_run: 1,
     monitors.miss_and_hang: 1,
     monitors.dismiss_or_undismiss: 2,
+    writes.post_late_starts: 4,
+    tables.compare_tables: 5,
+    saved_answers.save_answers: 4,
+    saved_answers.ask_again: 3,
+    saved_answers.ask_by_columns_and_scan: 1,
 }
 # With `--disks`, one of these follows a step now and then. Other runs draw the same steps as without them.
 ON_SMALL_DISKS = (
@@ -143,6 +151,8 @@ AT_THE_END = (
     monitors.post_last_runs,
     sinks.drain_all_sinks,
     subscriptions.check_subscriptions,
+    tables.compare_all_tables,
+    saved_answers.ask_again,
     targets.check_targets,
     sign_in.check_provider,
     status.check_reports,
@@ -159,7 +169,8 @@ SEEDS = st.binary(min_size=8, max_size=8)
 
 def set_up(world, topology):
     draw = world.random.choice
-    schedule = draw((None, None, None, *retention.POLICIES))
+    is_tour = world.record.options.tour
+    schedule = None if is_tour else draw((None, None, None, *retention.POLICIES))
     settings = Settings(topology, draw((None, 65_536, 65_536, 262_144)), schedule)
     if world.record.options.disks:
         fullness = draw((world.random.uniform(0.3, 0.95), 0.95))
@@ -167,11 +178,14 @@ def set_up(world, topology):
     world.launch(settings)
     world.routes = parameters.read_routes(world.request(None, "GET", "/openapi.json").json)
     world.create_credentials()
+    tables.create_tables(world)
     writes.post(world)
     writes.bulk_post(world)
     room.post_bulky(world)
     monitors.create_monitor(world)
-    if world.record.seed % 4 >= 2:
+    tables.compare_tables(world)
+    saved_answers.save_answers(world)
+    if world.record.seed % 4 >= 2 and not is_tour:
         # Every later operation meets expired events, in both topologies.
         expiry.expire(world)
 
@@ -214,6 +228,19 @@ class Machine(RuleBasedStateMachine):
     def start(self, seed):
         # Hypothesis begins with its simplest example, which repeats one step.
         assume(any(seed))
+        self.begin(seed)
+
+    def take_tour(self) -> None:
+        try:
+            self.begin(self.record.seed)
+            for change, ask in tour.STEPS.items():
+                for operation in (change, tables.compare_all_tables, ask):
+                    self.step(operation, self.world.random.randbytes(8))
+                self.agrees_with_the_model()
+        finally:
+            self.world.close()
+
+    def begin(self, seed: bytes | int) -> None:
         self.record.begin()
         self.world = World(self.record, self.port, self.options.timeout)
         self.world.random = random.Random(seed)

@@ -1,5 +1,6 @@
 """What the manual says a cluster holds: a list of revisions, and the positions of its readers."""
 
+import itertools
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -42,6 +43,9 @@ class Credential(NamedTuple):
     def id(self):
         return self.token.split("_")[2]
 
+    def reaches(self, entry: "Entry") -> bool:
+        return self.reaches_all or entry.owner == self.application
+
 
 @dataclass
 class Entry:
@@ -60,6 +64,14 @@ class Entry:
     may_have_leaf: bool = False
     # A command of Daybook wrote the JSON, not the test.
     is_from_command: bool = False
+    # Its writer acted for another application than the owner.
+    is_foreign: bool = False
+    # It was removed while a policy other than `latest` applied.
+    was_removed_by_age: bool = False
+
+    @property
+    def is_late_start(self) -> bool:
+        return self.row.get("current") is False
 
     @property
     def unique_id(self):
@@ -74,12 +86,16 @@ class Entry:
         stop = self.content.get("stop_time")
         return times.parse(stop) - self.start if stop else None
 
+    def is_stop_of(self, other: "Entry") -> bool:
+        return self.duration is not None and other.duration is None and self.start == other.start
+
     def visible_row(self):
         if self.state == "live":
             return self.row
         stub = {self.state: True} | {key: self.row[key] for key in ("sequence", "recorded_at", "leaf_hash")}
         if self.state == "compacted":
             stub |= {"unique_id": self.unique_id, "revision": self.row["revision"]}
+            stub |= {"current": False} if self.is_late_start else {}
         return stub
 
     def is_visible_to(self, reader):
@@ -90,6 +106,34 @@ class Entry:
         return reader.reaches_all or (self.owner == reader.application and self.state != "erased")
 
 
+def current_of(revisions: list[Entry]) -> Entry:
+    return next(entry for entry in reversed(revisions) if not entry.is_late_start)
+
+
+def superseded(revisions: list[Entry], now: int) -> list[Entry]:
+    """The revisions of one event that `latest` removes."""
+    gone: list[Entry] = []
+    kept: list[Entry] = []
+    for entry in reversed([entry for entry in revisions if entry.recorded_at < now]):
+        # The owner's newest revision stays, whoever else has revised the event since.
+        if not entry.is_late_start and not any(entry.is_foreign or not new.is_foreign for new in kept):
+            kept.append(entry)
+        elif not any(new.state == "live" and entry.is_stop_of(new) for new in kept):
+            gone.append(entry)
+    return gone
+
+
+def older_than(revisions: list[Entry], bound: int) -> list[Entry]:
+    """The revisions of one event that a policy by age removes. A stop stays as long as its late starts."""
+    old = []
+    for index, entry in enumerate(revisions):
+        later = [] if entry.is_late_start else revisions[index + 1 :]
+        late_starts = itertools.takewhile(lambda new: new.is_late_start, later)
+        if all(each.recorded_at < bound for each in (entry, *late_starts)):
+            old.append(entry)
+    return old
+
+
 class CaseHold(NamedTuple):
     """The conditions of a hold for a case; None where it has none."""
 
@@ -97,15 +141,19 @@ class CaseHold(NamedTuple):
     script_name: str | None
     recorded_since: int | None
     recorded_until: int | None
+    since: int | None = None
+    before: int | None = None
 
     def covers(self, entry: Entry) -> bool:
-        """A stub has no script."""
+        """A stub has no script and no start."""
         return (
             entry.state in ("live", "compacted")
-            and self.application in (None, entry.owner, entry.row["application"])
+            and self.application in (None, entry.owner)
             and self.script_name in (None, entry.visible_row().get("script_name"))
             and (self.recorded_since is None or self.recorded_since <= entry.recorded_at)
             and (self.recorded_until is None or entry.recorded_at < self.recorded_until)
+            and (self.since is None or (entry.state == "live" and self.since <= entry.start))
+            and (self.before is None or (entry.state == "live" and entry.start < self.before))
         )
 
 
@@ -157,6 +205,8 @@ class Model:
     has_watcher: bool = False
     # Each is a `sources.Source`: a table or a folder of logs that was imported.
     sources: list[Any] = field(default_factory=list)
+    # Each is a `saved_answers.Saved`.
+    saved: list[Any] = field(default_factory=list)
 
     @property
     def end(self):
@@ -175,11 +225,13 @@ class Model:
             any(map(case.covers, revisions)) for case in self.cases.values()
         )
 
-    def newest(self, end=None):
-        """The newest revision of each event as the log was at `end`, unless it was removed."""
-        newest = {entry.unique_id: entry for entry in self.log[:end] if entry.content}
-        live = (entry for entry in newest.values() if entry.state == "live")
-        return sorted(live, key=lambda entry: entry.sequence)
+    def current(self, end: int | None = None) -> list[Entry]:
+        """The current revision of each event as the log was at `end`, also if it was removed."""
+        found = {entry.unique_id: entry for entry in self.log[:end] if entry.content and not entry.is_late_start}
+        return sorted(found.values(), key=lambda entry: entry.sequence)
+
+    def newest(self, end: int | None = None) -> list[Entry]:
+        return [entry for entry in self.current(end) if entry.state == "live"]
 
     def outcome(self, writer, content, expected_revision):
         """What a post does: "erased", "denied", "duplicate", "conflict" or "appended"."""
@@ -191,21 +243,26 @@ class Model:
             return "denied"
         is_current = expected_revision == len(revisions)
         if any(entry.content == content for entry in revisions):
-            return "appended" if is_current and revisions[-1].content != content else "duplicate"
+            return "appended" if is_current and current_of(revisions).content != content else "duplicate"
         return "appended" if is_current or expected_revision is None else "conflict"
 
-    def add_revision(self, writer, application, content, receipt):
+    def add_revision(self, writer, application, content, receipt, is_deliberate: bool = False):
         """Returns the new entry. It joins `log` when the entries before it are known."""
         revisions = self.events.setdefault(content["unique_id"], [])
         row = content | {key: receipt[key] for key in ("sequence", "recorded_at", "leaf_hash")}
-        row |= {"revision": len(revisions) + 1, "application": application, "written_by": writer.id}
-        row |= outcome_rules.row_members(content)
         owner = revisions[0].owner if revisions else application
+        row |= {"revision": len(revisions) + 1, "application": owner, "written_by": writer.id}
+        row |= outcome_rules.row_members(content)
         entry = Entry(receipt["sequence"], times.parse(receipt["recorded_at"]), row, content, owner)
         row["start_time_utc"] = times.to_text(entry.start)
         if entry.duration is not None:
             row["stop_time_utc"] = times.to_text(entry.start + entry.duration)
             row["duration_seconds"] = entry.duration / times.SECOND
+        entry.is_foreign = application != owner
+        if revisions and not is_deliberate:
+            current = current_of(revisions)
+            if current.state == "live" and current.is_stop_of(entry):
+                row["current"] = False
         revisions.append(entry)
         return entry
 
@@ -222,18 +279,9 @@ class Model:
             return self.expirable(int(days), now, periods or {})
         found = {}
         for unique_id, revisions in self.events.items():
-            for index, entry in enumerate(revisions):
-                if entry.state != "live" or self.is_held(unique_id):
-                    continue
-                if policy == "latest":
-                    # The owner's newest revision stays, whoever else has revised the event since.
-                    by_owner = entry.row["application"] == entry.owner
-                    later = revisions[index + 1 :]
-                    causes = [new for new in later if not by_owner or new.row["application"] == new.owner]
-                    if causes and causes[0].recorded_at < now:
-                        found[entry.sequence] = "compacted"
-                elif entry.recorded_at < now - int(days) * times.DAY:
-                    found[entry.sequence] = "compacted"
+            if not self.is_held(unique_id):
+                gone = older_than(revisions, now - int(days) * times.DAY) if days else superseded(revisions, now)
+                found |= {entry.sequence: "compacted" for entry in gone if entry.state == "live"}
         return found
 
     def expirable(self, days: int, now: int, periods: dict[str, int]) -> dict[int, str]:
@@ -244,11 +292,7 @@ class Model:
                 continue
             bound: int = now - periods.get(revisions[0].owner or "", days) * times.DAY
             state: str = "expired" if revisions[-1].recorded_at < bound else "compacted"
-            found |= {
-                entry.sequence: state
-                for entry in revisions
-                if entry.recorded_at < bound and entry.state != state
-            }
+            found |= {entry.sequence: state for entry in older_than(revisions, bound) if entry.state != state}
         return found
 
     def old_records(self, actions: tuple[str, ...], days: int, now: int) -> list[int]:
@@ -266,6 +310,7 @@ class Model:
         for incident in self.incidents.values():
             incident |= {name: None for name in ("run", "closing_run") if (incident.get(name) or 0) >= until}
         self.dismissals = {script: through for script, through in self.dismissals.items() if through < until}
+        self.saved = [saved for saved in self.saved if saved.end <= until]
         del self.log[until:]
         self.index_events()
 

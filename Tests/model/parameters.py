@@ -6,6 +6,7 @@ from typing import NamedTuple
 import buckets
 import conditions
 import drawn_queries
+import moments
 import times
 import values
 from model import APPLICATIONS
@@ -36,6 +37,8 @@ LIKELIER: dict[str, float] = {
     "filters_in_time_zone": 0.2,
     "query_time": 0.1,
     "columns": 0.15,
+    "as_of": 0.2,
+    "revisions": 0.1,
 }
 # These are read by POST.
 POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "index", "counts"))
@@ -81,6 +84,7 @@ def condition(name):
 FLAG = any_of(True, True, False)
 SEQUENCE = Parameter(lambda world: values.sequence(world, LAST_SEQUENCE), lambda n: 0 <= n <= LAST_SEQUENCE)
 REVISION = at_least(1, (1, 2, 3))
+AS_OF = Parameter(moments.draw, lambda value: value not in moments.INVALID)
 VIEW = one_of("none", "summary", "full")
 UNIQUE_ID = condition("unique_id")
 QUERY: dict[str, Parameter] = {
@@ -107,6 +111,8 @@ COMMON = {
 }
 SEARCH = COMMON | {
     **QUERY,
+    "as_of": AS_OF,
+    "skip_damaged": FLAG,
     "filters": Parameter(values.filters),
     "search.term": Parameter(values.term),
     "search.attributes": Parameter(lambda world: values.some(world, conditions.SEARCHED)),
@@ -120,13 +126,14 @@ PARAMETERS = {
         "newest": at_least(0, (1, 2, 5, 50)),
         "follow": FLAG,
         "keep_alive": FLAG,
+        "removals": FLAG,
         "purpose": one_of("erasure"),
         "format": one_of("ndjson", "cloudevents"),
     },
     "/v1/export": REPLAY
     | {"format": one_of("csv", "ndjson", "json", "tar"), "revisions": one_of("all", "newest", "history")}
     | {"complete": any_of(True, False, False), "omit_names": FLAG, "count_from": SEQUENCE}
-    | {"columns": one_of("outcome", "outcome,reason")},
+    | {"columns": one_of("outcome", "outcome,reason"), "as_of": AS_OF, "closing_row": any_of(True, False, False)},
     "/v1/sso": {"check": FLAG},
     "/v1/events/{unique_id}": CONSISTENCY | {"unique_id": UNIQUE_ID, "revision": REVISION, "history": FLAG},
     f"{EVENTS}/read": COMMON | {"unique_id": UNIQUE_ID, "revision": REVISION},
@@ -135,6 +142,7 @@ PARAMETERS = {
     | {
         "view": one_of("none", "summary", "full", "list"),
         "count": FLAG,
+        "revisions": one_of("newest", "any"),
         "page.number": number((1, 2, 3), 1, 1_000_000),
         # The check of a search follows the real cursors.
         "page.after": Parameter(lambda world: world.random.choice(("", "", "", "ZTEv")), lambda _: False),
@@ -183,6 +191,7 @@ PARAMETERS = {
         "before": SEQUENCE,
     },
     "/v1/compactions/warnings": {"policy": any_of("latest", "expire:30", "newer-than:0", "é", "x" * 256)},
+    "/v1/recording-period": {"since": condition("since"), "before": condition("until_time"), "complete": FLAG},
     "/v1/holds": {"after": UNIQUE_ID},
     "/v1/case-holds/{name}": {"name": any_of("unknown", "é/1", "x" * 256), "from": SEQUENCE},
     "/v1/permissions": {

@@ -37,6 +37,7 @@ class Cluster:
         self.timeout = timeout
         self.running = {}
         self.node_was_stopped = False
+        self.has_columns = True
         # The monotonic time at which the gateway last died without releasing its leases.
         self.gateway_killed_at = float("-inf")
         # Held by a thread that restarts a process.
@@ -132,6 +133,8 @@ class Cluster:
 
     def arguments(self, name):
         node = ["--data", self.data(name), "--checkpoint-every-s", 1]
+        if not self.has_columns:
+            node += ["--columns", "off"]
         if self.settings.segment_bytes:
             node += ["--segment-bytes", self.settings.segment_bytes]
         if self.settings.schedule:

@@ -25,6 +25,16 @@ QUERIES: tuple[str, ...] = (
     *("Word", "PastedMember", "NotesText", "Field", "Member", "Duration", "Time", "Outcome"),
     *(f"outcome by {rule}" for rule in ("stated", "member", "text", "stop_time")),
 )
+# The tour has to reach these: the rows that each table has acted on, and the answers about the past.
+TABLES = tuple(
+    f"{source}: {event}"
+    for source in ("stream", "subscription", "webhook")
+    for event in ("equal", "late start", "compacted", "erased", "expired", "restart")
+)
+ANSWERS = (
+    *(f"equal {kind} by {way}" for kind in ("search", "count") for way in ("columns", "scan")),
+    *(f"lacks {state}" for state in ("compacted", "erased", "expired")),
+)
 
 
 class Finding(NamedTuple):
@@ -46,6 +56,8 @@ class Record:
         # How often each of the situations in `EXPIRIES` was checked.
         self.expiries = collections.Counter()
         self.queries: collections.Counter[str] = collections.Counter()
+        self.tables: collections.Counter[str] = collections.Counter()
+        self.answers: collections.Counter[str] = collections.Counter()
         # The streaks of failures whose incidents were compared, each with its monitor.
         self.streaks: set[tuple[int, int]] = set()
         self.failures = []

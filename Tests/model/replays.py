@@ -4,6 +4,7 @@ import contextlib
 import json
 
 import drawn_queries
+import gaps
 import horizon
 import values
 import writes
@@ -80,14 +81,34 @@ def expected_rows(model, read, query: Query) -> tuple[list[int], list[int], tupl
     return (*selector(entries, read.reader, query, resource), ranges)
 
 
+def without_removals(model, read, rows: list[dict]) -> list[dict]:
+    """Checks that the rows about removals name nothing readable, and returns the others."""
+    if not read.given.get("removals"):
+        return rows
+    ranges = [span for row in rows if "removal" in row for span in row["removal"]["sequences"]]
+    for first, last in ranges:
+        named = [entry for entry in model.log[first : last + 1] if entry.content and read.reader.reaches(entry)]
+        expect([entry.sequence for entry in named if entry.state == "live"], [], "a removal names a live row")
+        expect(bool(named) or read.reader.reaches_all, True, "a removal is beyond the reader's reach")
+    return [row for row in rows if not row.keys() & {"removal", "restart"}]
+
+
+def refusals_of_removals(world, given: dict) -> list[int]:
+    if not given.get("removals"):
+        return []
+    is_invalid = given.get("resource") in ("administration", "all") or "purpose" in given or given.get("stale")
+    # On a restored log, a reader that continues has to name the log.
+    last_start = 0 if len(world.log_names) > 1 else world.model.end
+    return [400] * bool(is_invalid) + [409] * (given.get("from", 0) > last_start)
+
+
 def check_replay(world, read):
     given, model = read.given, world.model
     query = Query.of_replay(given)
     invalid = not query.is_valid or consistency_is_invalid(world, given)
     invalid |= "purpose" in given and given.get("resource") in ("administration", "all")
-    if refusals := read.refusals(
-        invalid=invalid, denied=resource_is_denied(read) or query.is_beyond(read.reader)
-    ):
+    denied = resource_is_denied(read) or query.is_beyond(read.reader)
+    if refusals := read.refusals(invalid=invalid, denied=denied) + refusals_of_removals(world, given):
         if given.get("follow"):
             # A removal record that the model lacks can make `after` valid, and that stream never ends.
             with contextlib.suppress(OSError, wire.Closed), Stream(world, read.reader, read.message()[1]) as stream:
@@ -108,6 +129,8 @@ def check_replay(world, read):
         expect(len(rows), newest, "a replay has more rows than `newest`")
         start = rows[0]["sequence"] if rows else model.end
         required = [sequence for sequence in required if sequence >= start]
+    gaps.check_replay(model, read, query, response, start)
+    rows = without_removals(model, read, rows)
     rows = horizon.check_ranges(rows, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
     compare_rows(model, rows, required, optional, members(read))
     drawn_queries.count_use(world, "replay", query, len(required))
@@ -126,12 +149,13 @@ def check_followed(world, read, query):
                 fixed: Query = query.at(stream.headers.get(QUERY_TIME), read.given)
                 required, optional, ranges = expected_rows(world.model, read, fixed)
                 if (newest := read.given.get("newest")) is not None:
-                    required = required[-newest:] if newest and not optional and not ranges[1] else []
+                    has_other_rows = optional or ranges[1] or read.given.get("removals")
+                    required = required[-newest:] if newest and not has_other_rows else []
                 rows = stream.rows_through(required[-1]) if required else []
         except (OSError, wire.Closed):
             return False
         passed = {sequence for sequence in ranges[0] if required and sequence < required[-1]}
-        rows = horizon.check_ranges(rows, passed, ranges[1])
+        rows = horizon.check_ranges(without_removals(world.model, read, rows), passed, ranges[1])
         compare_rows(world.model, rows, required, optional, members(read))
         return True
 

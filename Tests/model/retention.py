@@ -102,6 +102,7 @@ def accept_changes(world, changes: dict[int, str], policy: str | None) -> None:
             problem: str = "a held revision is gone" if entry.unique_id in held else "a revision is lost"
             raise Violation("retained", problem, f"{entry.state} became {state}: {brief(entry.row)}")
         entry.state, entry.may_have_leaf = state, state == "expired" and entry.owner in model.periods
+        entry.was_removed_by_age = not {policy, scheduled_policy(world)} <= {None, "latest"}
     for state in sorted(set(changes.values())):
         world.note(f"{state}: {[sequence for sequence, new in changes.items() if new == state]}")
     kinds = {name: {entry.state == "expired" for entry in model.events[name]} for name in model.events}

@@ -11,6 +11,7 @@ CHECKED = (
     *(*CONTENT, "start_time_utc", "stop_time_utc", "duration_seconds", "erased", "compacted", "action"),
     *outcome_rules.MEMBERS,
     "alerts_suppressed",
+    "current",
 )
 
 

@@ -21,7 +21,7 @@ import machine
 import processes
 from hypothesis.configuration import set_hypothesis_home_dir
 from hypothesis.stateful import run_state_machine_as_test
-from record import EXPIRIES, QUERIES, Record
+from record import ANSWERS, EXPIRIES, QUERIES, TABLES, Record
 from support import ports
 from support.fake_clock import find_library
 from support.harness import BINARY
@@ -39,6 +39,7 @@ def parse_options():
     add("--fresh", action="store_true", help="run random seeds")
     add("--seconds", type=int, default=600, help="how long --fresh runs (default: 600)")
     add("--steps", type=int, default=STEPS, help=f"drawn operations for each seed (default: {STEPS})")
+    add("--tour", action="store_true", help="run the operations of tour.py instead of drawn ones")
     add("--disks", action="store_true", help="give each node a small, nearly full disk; needs root")
     add("--keep-going", action="store_true", help="continue after failures, and list the distinct ones")
     add("--shrink", action="store_true", help="look for fewer steps that fail; takes minutes")
@@ -49,6 +50,9 @@ def parse_options():
 
 
 def run_seed(record, port, options):
+    if options.tour:
+        machine.Machine(record, port, options).take_tour()
+        return
     phases = [hypothesis.Phase.generate, *([hypothesis.Phase.shrink] if options.shrink else [])]
     settings = hypothesis.settings(
         max_examples=1,
@@ -76,6 +80,8 @@ class Report:
         self.reads = collections.Counter()
         self.expiries = collections.Counter(dict.fromkeys(EXPIRIES, 0))
         self.queries: collections.Counter[str] = collections.Counter(dict.fromkeys(QUERIES, 0))
+        self.tables = collections.Counter(dict.fromkeys(TABLES, 0))
+        self.answers = collections.Counter(dict.fromkeys(ANSWERS, 0))
         self.streak_count: int = 0
         # The first time and seed of each distinct failure.
         self.findings = {}
@@ -85,6 +91,8 @@ class Report:
         self.reads.update(record.reads)
         self.expiries.update(record.expiries)
         self.queries.update(record.queries)
+        self.tables.update(record.tables)
+        self.answers.update(record.answers)
         self.streak_count += len(record.streaks)
         self.passed += len(record.passed())
         verdict = "FAILED" if record.failures else "ok"
@@ -100,11 +108,12 @@ class Report:
                 self.findings[title] = (met_at - self.start, record.seed)
                 print(textwrap.indent("\n".join((*steps, "", str(violation))), "    "))
                 print(f"    first met after {met_at - self.start:.0f} s")
-                print(f"    repeat with: --seed {record.seed} --steps {self.options.steps}\n", flush=True)
+                length = "--tour" if self.options.tour else f"--steps {self.options.steps}"
+                print(f"    repeat with: --seed {record.seed} {length}\n", flush=True)
 
     def finish(self):
         coverage = {"operations": self.operations, "drawn reads": self.reads, "expiries": self.expiries}
-        coverage["queries"] = self.queries
+        coverage |= {"queries": self.queries, "tables": self.tables, "past answers": self.answers}
         for heading, counts in coverage.items():
             listed = ", ".join(f"{name}={count}" for name, count in counts.items())
             print(textwrap.fill(f"{heading}: {listed}", 110, subsequent_indent="    "))

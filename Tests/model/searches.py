@@ -1,6 +1,8 @@
 """Searches and their cursors."""
 
+import gaps
 import horizon
+import moments
 import outcome_rules
 import retention
 from conditions import QUERY_TIME, Query
@@ -11,6 +13,7 @@ from violations import Violation, expect, expect_status
 PAGES_FOLLOWED = 4
 SUMMARY = (
     *("unique_id", "script_name", "start_time", "stop_time", "duration_seconds", "sequence", "revision"),
+    "current",
     *outcome_rules.MEMBERS,
 )
 VIEWS = {
@@ -20,8 +23,10 @@ VIEWS = {
 }
 
 
-def matches(model, reader, query):
-    return [entry for entry in model.newest() if entry.is_visible_to(reader) and query.matches(entry)]
+def matches(model, reader, query, end: int | None = None, revisions: str = "newest"):
+    entries = model.log[:end] if revisions == "any" else model.current(end)
+    live = (entry for entry in entries if entry.content and entry.state == "live")
+    return [entry for entry in live if entry.is_visible_to(reader) and query.matches(entry)]
 
 
 def next_page(world, read, cursor):
@@ -63,8 +68,11 @@ def check_search(world, read):
         return
     page = expect_status(response, 200).json["data"]
     query = query.at(response.header(QUERY_TIME), given)
-    horizon.check(world.model, page.get("expired"), query)
-    found = matches(world.model, read.reader, query)
+    end = moments.confirmed_end(world.model, given, response)
+    expect(page.get("as_of"), end - 1 if end else None, "a search has a wrong `as_of`")
+    horizon.check(world.model, page.get("expired"), query, until=end)
+    gaps.check_search(world.model, read, query, page, end)
+    found = matches(world.model, read.reader, query, end, given.get("revisions", "newest"))
     found.sort(key=lambda entry: (entry.start if by_start else 0, entry.sequence))
     if given.get("sort.order") == "desc":
         found.reverse()
@@ -92,4 +100,7 @@ def continue_search(world):
     if not retention.compare_log(world):
         live = [sequence for sequence in remaining if world.model.log[sequence].state == "live"]
         compare_page(world, read, page, live)
+        lost = {world.model.log[sequence].state for sequence in remaining} - {"live", "erased"}
+        if Query.of_search(read.given).start_bounds()[0] is None:
+            gaps.compare(page.get("may_lack", []), lost, {entry.state for entry in world.model.log})
     return True

@@ -184,10 +184,13 @@ def dismiss_skipped(world) -> bool:
     return True
 
 
+def may_have_lost_lease(world) -> bool:
+    """Whether a killed gateway may still have the leases of sinks. Leases run on monotonic clocks."""
+    return time.monotonic() < world.cluster.gateway_killed_at + deliveries.LEASE_SECONDS / 2
+
+
 def waits_for_lease(world, sink: Sink) -> bool:
-    """Whether a killed gateway may still have the sink's lease. Leases run on monotonic clocks."""
-    killed_at = world.cluster.gateway_killed_at
-    return sink.created_at < killed_at and time.monotonic() < killed_at + deliveries.LEASE_SECONDS / 2
+    return sink.created_at < world.cluster.gateway_killed_at and may_have_lost_lease(world)
 
 
 def drain(world, sink: Sink) -> None:

@@ -2,6 +2,7 @@
 
 import json
 
+import tables
 from deliveries import skipped_ranges
 from violations import Violation, brief
 
@@ -28,10 +29,11 @@ def discrepancy(world):
     if status["compaction"]["case_holds"] != len(model.cases):
         return "`status` is wrong about the case holds", status
     used = {row["name"]: row["used"] for row in status["limits"]}
-    counts = (len(model.holds), len(model.sinks), len(model.sinks) + len(model.subscriptions))
+    # The tables have a sink and a subscription of their own.
+    counts = (len(model.holds), len(model.sinks) + 1, len(model.sinks) + len(model.subscriptions) + 2)
     if (used["legal_holds"], used["sinks"], used["subscriptions"]) != counts:
         return "`status` is wrong about the use of the limits", status["limits"]
-    if set(sinks) != set(model.sinks):
+    if not sinks.pop(tables.SINK, None) or set(sinks) != set(model.sinks):
         return "`sink list` has other sinks", sinks
     for name, row in sinks.items():
         if model.sinks[name].paused and row["state"] != "paused":

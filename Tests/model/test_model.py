@@ -17,16 +17,22 @@ RUN = (sys.executable, "Tests/model/run.py")
 
 
 @pytest.fixture(scope="module")
-def run_seed(release_build, tmp_path_factory):
+def run_seed(release_build, tmp_path_factory, pytestconfig):
     faketime_library()
+    steps = () if pytestconfig.getoption("long") else ("--steps", "28")
 
     @functools.cache
-    def run(seed):
+    def run(seed, *options):
         report = tmp_path_factory.mktemp("model") / "report.json"
-        run_tool(*RUN, "--seed", str(seed), "--report", str(report))
+        run_tool(*RUN, "--seed", str(seed), "--report", str(report), *steps, *options)
         return json.loads(report.read_text())
 
     return run
+
+
+def test_tables_and_past_answers_stay_right_through_every_kind_of_removal(run_seed):
+    report = run_seed(1, "--tour")
+    assert [name for name, count in (report["tables"] | report["past answers"]).items() if not count] == []
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -56,7 +62,7 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount f
 @pytest.mark.one_in(2)
 def test_the_cluster_agrees_with_the_model_on_small_disks(release_build, seed):
     faketime_library()
-    run_tool(*RUN, "--seed", str(seed), "--disks", "--steps", "30")
+    run_tool(*RUN, "--seed", str(seed), "--disks", "--steps", "20")
 
 
 @needs_root

@@ -7,6 +7,8 @@ INVARIANTS = (
     "erased",
     "expired",
     "delivered",
+    "copied",
+    "remembered",
     "monitored",
     "retained",
     "provable",

@@ -39,7 +39,7 @@ class Monitor:
 
     def selects(self, entry: Entry) -> bool:
         is_watched: bool = entry.row.get("file_name") == FILE
-        return is_watched and self.row.get("application") in (None, entry.owner, entry.row["application"])
+        return is_watched and self.row.get("application") in (None, entry.owner)
 
     def jobs(self, model: Model) -> dict[Job, list[Entry]]:
         """The revisions of each job in the order of their starts, also removed ones."""

@@ -55,6 +55,7 @@ class World:
         # Counts requests that were sent again, whose first attempt may have taken effect.
         self.retries = 0
         self.backups = {}
+        self.tables = None
         # The Daybook-Log of each cluster that was launched, oldest first.
         self.log_names = []
         self.open_search = None

@@ -1,14 +1,15 @@
 """Posts: new events, revisions and repeats, one at a time and in bulk."""
 
 import json
+from collections.abc import Callable
 
 import outcome_rules
 import values
-from model import APPLICATIONS, CONTENT
+from model import APPLICATIONS, CONTENT, Entry, current_of
 from support import wire
 from texts import to_json
 from violations import Violation, brief, expect, expect_status
-from world import EVENTS, quote
+from world import EVENTS, World, quote
 
 NDJSON = [("Content-Type", "application/x-ndjson")]
 STATUSES = {"appended": 200, "duplicate": 200, "erased": 200, "denied": 403, "conflict": 400}
@@ -26,10 +27,6 @@ def apply(world, writer, event, result, may_be_repeated):
     application = writer.application or event["application"]
     outcome = model.outcome(writer, content, event.get("expected_revision"))
     equal = [entry for entry in model.events.get(event["unique_id"], []) if entry.content == content]
-    if outcome == "denied" and result["code"] == 200:
-        # A writer may always repeat its own post.
-        equal = [entry for entry in equal if entry.row["application"] == application]
-        outcome = "duplicate" if equal else outcome
     if result["code"] != STATUSES[outcome]:
         raise Violation("equal", f"a post is not {outcome}", f"{brief(event)}\n{brief(result)}")
     receipt = result.get("data", {})
@@ -39,6 +36,7 @@ def apply(world, writer, event, result, may_be_repeated):
         receipts = [{name: entry.row[name] for name in numbers} | {"duplicate": True} for entry in equal]
         if not any(known.items() <= receipt.items() for known in receipts):
             raise Violation("equal", "a repeated post gets another receipt", f"{receipt}, not of {receipts}")
+        check_standing(world, event["unique_id"], receipt, may_be_repeated)
     if outcome != "appended":
         return []
     if receipt["duplicate"]:
@@ -48,10 +46,23 @@ def apply(world, writer, event, result, may_be_repeated):
             receipt = world.get(f"/v1/events/{quote(event['unique_id'])}").json
     if event["unique_id"] not in model.events:
         world.record.expiries["posted again"] += any(old.content == content for old in model.expired())
-    entry = model.add_revision(writer, application, content, receipt)
+    entry = model.add_revision(writer, application, content, receipt, "expected_revision" in event)
     expect(receipt["revision"], entry.row["revision"], "a receipt has a wrong revision")
+    check_standing(world, entry.unique_id, receipt, may_be_repeated)
     world.record.queries[f"outcome by {entry.row.get('outcome_rule', 'stop_time')}"] += 1
     return [entry]
+
+
+def check_standing(world: World, unique_id: str, receipt: dict, may_be_repeated: Callable[[], bool]) -> None:
+    """A receipt says if its revision is not the current one, or no longer readable."""
+    revisions = world.model.events[unique_id]
+    entry, current = revisions[receipt["revision"] - 1], current_of(revisions)
+    expected = {} if entry is current else {"current": False, "current_revision": current.row["revision"]}
+    expected |= {"compacted": True} if entry.state == "compacted" else {}
+    found = {name: receipt[name] for name in ("current", "current_revision", "compacted") if name in receipt}
+    # A bulk post that is sent again meets its own later lines.
+    if found != expected and not may_be_repeated():
+        raise Violation("equal", "a receipt misjudges its revision", f"{receipt}, expected {expected}")
 
 
 def summary(event):
@@ -146,6 +157,24 @@ def revise(world):
         post_one(world, writer, with_expected_revision(world, event))
 
 
+def start_of(stop: dict) -> dict:
+    return {name: value for name, value in stop.items() if name not in ("stop_time", "notes")}
+
+
+def start_late(world: World, stop: Entry, **members: int) -> None:
+    post_one(world, world.model.credentials[stop.owner], start_of(stop.content) | members)
+
+
+def post_late_starts(world: World) -> bool:
+    """Posts the starts of runs that have stopped. Some are deliberate, and some stops are gone."""
+    stops = [entry for entry in world.model.current() if entry.duration is not None and not entry.is_from_command]
+    for _ in range(world.random.randint(1, 4) if stops else 0):
+        writer = world.any_credential()
+        event = addressed(world, writer, start_of(values.pick(world, stops).content))
+        post_one(world, writer, with_expected_revision(world, event))
+    return bool(stops)
+
+
 def repeat(world):
     if not (entry := values.pick(world, (entry for entry in world.model.log if entry.content))):
         return False
@@ -160,6 +189,8 @@ def bulk_post(world, meanwhile=None):
         kind = world.random.random()
         if kind < 0.6 or not events:
             events.append(new_event(world, writer))
+        elif kind < 0.7 and "stop_time" in events[-1]:
+            events.append(start_of(events[-1]))
         elif kind < 0.9:
             unique_id = world.random.choice((values.id_to_revise(world), events[-1]["unique_id"]))
             events.append(addressed(world, writer, values.content(world, unique_id)))
