@@ -1,6 +1,5 @@
 """`may_lack`: reads say when a removal may have changed their result, and are quiet otherwise."""
 
-import json
 from datetime import datetime, timedelta
 
 import pytest
@@ -58,12 +57,12 @@ class Store:
         return self.get(f"/v1/export?format=ndjson&{query}", token).lines[-1]["export"].get("may_lack")
 
 
-@pytest.fixture(scope="class", params=[(), ("--columns", "off")], ids=["columns", "scan"])
-def store(request, start_cluster):
-    return Store(start_cluster(**expiring(1, *request.param)))
+@pytest.fixture(scope="class")
+def store(cluster):
+    return Store(cluster)
 
 
-class TestMissingEvents:
+class Steps:
     def test_current_revisions_lack_nothing_after_latest(self, store):
         assert store.lacks() is store.lacks(store.own) is store.export_lacks("revisions=newest") is None
         assert "may_lack" not in store.cluster.run("scripts", "--json").json
@@ -97,19 +96,19 @@ class TestMissingEvents:
     def test_an_erasure_says_what_it_could_not_search(self, store, flag):
         for mode in (("--dry-run",), ("--at-most", "1", "--reason", "request 12")):
             done = store.cluster.run("erase", flag, "grace@example.com", "--json", *mode)
-            assert json.loads(done.stdout)["may_lack"] == COMPACTED
+            assert done.json["may_lack"] == COMPACTED
             assert "compacted revisions could not be searched" in done.stderr
 
     def test_a_past_moment_admits_only_later_erasures_within_reach(self, store):
         store.cluster.run("erase", "r0", "--reason", "request 13")
         after = record(store.cluster, "r3")[0]["sequence"]
         record(store.cluster, "r4")
-        for _ in ("pending", "removed"):
+        for flags in ((), ("--wait",)):
+            store.cluster.run("erase", "r0", "--reason", "request 13", *flags)
             assert store.lacks(as_of=store.stopped) == store.lacks(store.own, as_of=store.stopped) == ["erased"]
             assert store.export_lacks(f"revisions=newest&as_of={store.stopped}", store.own) == ["erased"]
             assert store.lacks(store.other, as_of=store.stopped) is None
             assert store.lacks() is store.lacks(as_of=after) is store.lacks(as_of=store.early) is None
-            store.cluster.until_settled()
 
     def test_a_removed_period_does_not_look_empty_and_a_later_one_is_quiet(self, store):
         store.cluster.advance(40)
@@ -124,6 +123,16 @@ class TestMissingEvents:
         expire(store.cluster, 30)
         assert store.lacks() == ["expired"]
         assert [store.lacks(filters=[period]) for period in periods] == [None, None]
+
+
+@pytest.mark.cluster(**expiring())
+class TestWithColumns(Steps):
+    pass
+
+
+@pytest.mark.cluster(**expiring(1, "--columns", "off"))
+class TestWithScan(Steps):
+    pass
 
 
 @pytest.mark.cluster(**expiring(1, *FREQUENT_CHECKPOINTS))
