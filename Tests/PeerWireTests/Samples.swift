@@ -175,6 +175,13 @@ struct Sample: Sendable {
                 ])),
     ]
 
+    private static var readers: RemovedRanges {
+        var readers = RemovedRanges()
+        readers.add([Sequence(3)...Sequence(4), Sequence(8)...Sequence(8)], for: .all)
+        readers.add([Sequence(3)...Sequence(8)], for: .application(slug: Array("shop".utf8)))
+        return readers
+    }
+
     static let reports = [
         CompactionReport(
             compaction: LogIndex(5),
@@ -186,6 +193,8 @@ struct Sample: Sendable {
         CompactionReport(compaction: LogIndex(7), stage: .withheld),
         CompactionReport(compaction: LogIndex(8), stage: .failed),
         CompactionReport(compaction: LogIndex(9), stage: .swapped),
+        CompactionReport(
+            compaction: LogIndex(10), stage: .made([.zero], removals: []), readers: readers),
     ]
 
     // MARK: Consensus

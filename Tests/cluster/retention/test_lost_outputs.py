@@ -124,3 +124,7 @@ class TestLostOutputs:
             until(lambda: causes(cluster.data(node)), 60, f"node {node} has stubs")  # noqa: B023
             assert None not in causes(cluster.data(node)), f"node {node} has stubs without a record"
         assert "outputs-lost" in cluster.run("replay", "--resource", "administration").stdout
+
+    def test_readers_of_removals_are_told_to_start_again(self, cluster):
+        rows = replay(cluster.port, cluster.token, "removals=true&from=1")
+        assert [row["restart"] for row in rows if "restart" in row] == [{"reason": "outputs-lost"}]

@@ -101,6 +101,10 @@ def test_only_unreadable_entries_go_and_the_store_is_whole_again(cluster, place,
     assert recorded_drops(cluster) == dropped(preview) and lost <= set(dropped(preview))
     assert len(dropped(preview)) == done["events_dropped"]
     cluster.restart(1)
+    told = cluster.replay("removals=true&from=1")
+    ranges = [pair for row in told if "removal" in row for pair in row["removal"]["sequences"]]
+    assert [sequence for first, last in ranges for sequence in range(first, last + 1)] == dropped(preview)
+    assert told[-1]["restart"] == {"reason": "damaged"}
     receipts = cluster.append(event(name, application="planox2") for name in list(before)[::50])
     until_signed(cluster, max(receipt["sequence"] for receipt in receipts) + 1)
     backup, key = cluster.directory / "backup", cluster.ask("GET", "/tlog/vkey").body.decode().strip()

@@ -1,0 +1,110 @@
+import Bytes
+import Ledger
+import PeerWire
+import Reading
+import Records
+import SegmentLog
+import Testing
+
+@testable import Replica
+
+struct RemovalRowTests {
+    private static let byAge: DirectoryCommand.Change = .compact(
+        CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: true))
+
+    private func slice(from: Sequence) -> Query.Subject {
+        var filter = EventFilter()
+        filter.wantsRemovals = true
+        // No event has it, and removal rows ignore it.
+        filter.uniqueID = Array("absent".utf8)
+        return .slice(
+            SliceRequest(from: from, until: nil, form: .rows, byteLimit: .max, filter: filter))
+    }
+
+    /// The rows of the whole log, without their sequences and times.
+    private func rows(_ node: inout ScriptedNode, hasPeers: Bool = false) throws -> [String] {
+        var bytes: [UInt8] = []
+        var from = Sequence.zero
+        while from < node.replica.ledger.nextSequence {
+            node.query(9, slice(from: from))
+            node.turn()
+            if hasPeers { node.acknowledge() }
+            let slice = try #require(try node.slices().first)
+            bytes += slice.rows
+            from = slice.head.next
+        }
+        return String(decoding: bytes, as: UTF8.self).split(separator: "\n").map {
+            String($0.split(separator: ",", maxSplits: 2)[2])
+        }
+    }
+
+    private func run(_ id: UInt64, _ change: DirectoryCommand.Change, on node: inout ScriptedNode)
+        throws
+    {
+        node.pass(10)
+        node.command(id, change)
+        node.turn()
+        try node.write()
+    }
+
+    @Test func `a step that removes nothing lists the stubs of earlier revisions once`() throws {
+        var node = try ScriptedNode(members: 1)
+        try node.lead()
+        let latest = DirectoryCommand.Change.compact(
+            CompactionOrder(policy: .latest, sealsFirst: true))
+        try node.submit(1, [.init(note: 1)])
+        for id in 1...UInt64(node.settings.compactionSegments) { try run(id, latest, on: &node) }
+        let second = node.replica.ledger.nextSequence.value
+        try node.submit(2, [.init(note: 2)])
+        node.turn()
+        try run(20, latest, on: &node)
+        #expect(try rows(&node).isEmpty)
+        let expected = [0, second].map {
+            #""removal":{"reason":"compacted","sequences":[[\#($0),\#($0)]]}}"#
+        }
+        for id: UInt64 in [21, 22] {
+            try run(id, Self.byAge, on: &node)
+            #expect(try rows(&node) == expected)
+        }
+    }
+
+    @Test func `older rules list nothing`() throws {
+        var node = try ScriptedNode(members: 1, rules: .v5)
+        try node.lead()
+        try node.submit(1, [.init(note: 1)])
+        node.turn()
+        try run(1, Self.byAge, on: &node)
+        #expect(node.replica.catalogue.archive.segments[0].generation == 1)
+        #expect(try rows(&node).isEmpty)
+    }
+
+    @Test func `a step with too many ranges makes readers start again on the new files`() throws {
+        var node = try ScriptedNode(members: 3)
+        try node.lead()
+        node.acknowledge()
+        try node.submit(1, [.init(note: 1)])
+        node.turn()
+        try node.settle()
+        try run(1, Self.byAge, on: &node)
+        for _ in 0..<2 { try node.settle() }
+        let part = try #require(node.replica.archive.compacting.parts.first)
+        let before = node.replica.catalogue.archive
+        let many = (0..<UInt64(RemovedRanges.stepLimit)).map { Sequence(2 * $0)...Sequence(2 * $0) }
+        node.replica.archive.compacting.parts[0].readers.add(many, for: .all)
+        node.turn()
+        let stage = try #require(part.stage(under: .v6))
+        node.report(from: 2, .init(compaction: part.open.index, stage: stage))
+        try node.settle()
+        #expect(try rows(&node, hasPeers: true) == [#""restart":{"reason":"unlisted"}}"#])
+        let ledger = node.replica.ledger
+        let query = Query(id: 1, consistency: .stale, subject: slice(from: .zero))
+        #expect(query.needsNewerArchive(than: before, ledger))
+
+        var state: [UInt8] = []
+        ledger.appendState(to: &state)
+        var cursor = ByteCursor(0..<state.count)
+        let read = try Ledger(
+            state: &cursor, state.span, seed: node.replica.log.index.seed, archive: nil)
+        #expect(read.readerRestart == ledger.readerRestart && cursor.remaining == 0)
+    }
+}
