@@ -74,12 +74,4 @@ package enum RemovalRow {
         }
         return true
     }
-
-    /// Whether a node may give some reader such a row in this record's place.
-    package static func mayStand(for record: RecordView, in bytes: Span<UInt8>) -> Bool {
-        guard record.resource == .administration else { return false }
-        let action = String(decoding: bytes.copy(record.uniqueID), as: UTF8.self)
-        return [RemovalRecord.action, RemovalRecord.erasureAction, "cluster-restored"]
-            .contains(action)
-    }
 }
