@@ -144,11 +144,13 @@ function form(query, live) {
     const target = address(withTypedText(query));
     if (target === location.hash) dispatchEvent(new HashChangeEvent("hashchange")); else location.hash = target;
   };
+  // A relative time counts from now, so its shortcut would mislead at a past moment.
+  const shortcuts = READY_MADE.filter(([, { text }]) => !asOf(query) || !text.startsWith("started:"));
   const [edges, conditions] = [query.filters.filter(isEdge), query.filters.filter((filter) => !isEdge(filter))];
   return make("form", { class: "query events", role: "search", onsubmit: submit }, box.element,
     periodChoice(query), conditions.map((filter) => chip(query, filter)),
     make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query) }, "+ Filter"),
     may("audit_events_fmp/history") && !asOf(query) && make("button", { type: "button", class: "quiet", onclick: () => askForFilter(query, "as_of") }, "As of …"), make("span", { class: "grow" }), live,
     may("events/export") && make("a", { id: "export", class: "button", href: address(query, "export") }, "Export"),
-    make("div", { class: "shortcuts" }, READY_MADE.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges, ...query.filters.filter(isAsOf)], columns: query.columns }) }, name)), savedSearches(query)));
+    make("div", { class: "shortcuts" }, shortcuts.map(([name, { text, filters }]) => make("a", { href: address({ text, filters: [...filters, ...edges, ...query.filters.filter(isAsOf)], columns: query.columns }) }, name)), savedSearches(query)));
 }
