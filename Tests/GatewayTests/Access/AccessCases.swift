@@ -247,6 +247,7 @@ enum AccessCases {
             path: "?resource=administration"),
         AccessCase(route: "GET /v1/events", meaning: "both", path: "?resource=all"),
         AccessCase(route: "GET /v1/events", meaning: "follow", path: "?follow=true"),
+        AccessCase(route: "GET /v1/events", meaning: "removals", path: "?removals=true"),
         AccessCase(route: "GET /v1/events", meaning: "a stale read", path: "?stale=true"),
         AccessCase(route: "GET /v1/export", meaning: "audit events"),
         AccessCase(
@@ -261,6 +262,9 @@ enum AccessCases {
         AccessCase(route: "POST /v1/subscriptions", body: "{\"name\":\"new\"}"),
         AccessCase(route: "GET /v1/subscriptions"),
         AccessCase(route: "DELETE /v1/subscriptions/", path: "siem"),
+        AccessCase(
+            route: "DELETE /v1/subscriptions/", meaning: "naming planox2",
+            path: "siem?application=planox2"),
         AccessCase(route: "GET /v1/subscriptions/*/events", path: "siem/events"),
         AccessCase(
             route: "POST /v1/subscriptions/*/acknowledge", path: "siem/acknowledge",

@@ -91,7 +91,10 @@ enum SubscriptionRoutes {
     {
         { request, bytes, state, features throws(Refusal) in
             try requireOwners(state)
-            if request.query.knows("application"), let slug = request.query.word("application") {
+            if request.query.knows("application"), let slug = request.query.word("application"),
+                slug != request.credential.application
+            {
+                try Authorization.authorize(request.credential, for: indexAll)
                 request.credential = try Authorization.acting(request.credential, for: slug, state)
                 try Authorization.authorize(request.credential, for: request.route)
             }
