@@ -296,6 +296,8 @@ import Testing
             receipt.recordedAt = Timestamp(microseconds: Int64($0) - 2)
             receipt.salt = Identifier(high: UInt64($0), low: 7)
             receipt.leafHash = Digest([UInt8](repeating: UInt8($0) + 100, count: 32))
+            receipt.currentRevision = [nil, Revision(4_194_303), .zero, Revision(1)][$0]
+            receipt.isCompacted = $0 < 2
             return receipt
         }
     }

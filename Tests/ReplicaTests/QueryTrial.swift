@@ -28,6 +28,11 @@ struct QueryTrial {
         var recordedAt = Timestamp.absent
         var isCompacted = false
         var isErased = false
+        var isLateStart: Bool = false
+
+        func isStop(of other: Event) -> Bool {
+            startedAt == other.startedAt && duration != nil && other.duration == nil
+        }
 
         var uniqueID: [UInt8] { Array("id \(id)".utf8) }
     }
@@ -59,8 +64,9 @@ struct QueryTrial {
         try erase(&random)
         if seed % 2 == 1 { try expire(&random) }
         try run(.compact(CompactionOrder(policy: .latest, sealsFirst: true)))
-        for index in events.indices where !isNewest(events[index], before: end) {
-            events[index].isCompacted = true
+        for (index, event) in events.enumerated() where !isNewest(event, before: end) {
+            let isReopened = current(of: event.id).map(event.isStop) ?? false
+            events[index].isCompacted = event.isCompacted || !isReopened
         }
         try post(60, &random)
         try erase(&random)
@@ -90,11 +96,13 @@ struct QueryTrial {
                 0..<payload.count, in: payload.span, from: ScriptedNode.gateway, &node.current)
             node.turn()
             try node.write()
-            for (event, receipt) in zip(batch, try node.answers().flatMap(\.receipts)) {
+            for (var event, receipt) in zip(batch, try node.answers().flatMap(\.receipts)) {
                 try check(receipt.verdict == .appended, "a post got \(receipt.verdict)")
+                let isLate = current(of: event.id)?.isStop(of: event) == true
+                try check(isLate == (receipt.currentRevision != nil), "the receipt of \(event)")
+                (event.sequence, event.recordedAt) = (receipt.sequence, receipt.recordedAt)
+                event.isLateStart = isLate
                 events.append(event)
-                events[events.count - 1].sequence = receipt.sequence
-                events[events.count - 1].recordedAt = receipt.recordedAt
             }
             node.pass(7)
         }
@@ -103,6 +111,9 @@ struct QueryTrial {
     private func drawEvent(_ random: inout RandomSource) -> Event {
         var id = random.below(40)
         while events.contains(where: { $0.id == id && $0.isErased }) { id += 1 }
+        if let last = current(of: id), random.below(3) == 0 {
+            return Event(id: id, host: last.host, startedAt: last.startedAt, duration: nil)
+        }
         return Event(
             id: id, host: "host \(events.count / 40 + random.below(2))",
             startedAt: Timestamp(microseconds: Int64(events.count + random.below(20)) * 1_000_000),
@@ -161,6 +172,12 @@ struct QueryTrial {
         }
         expired = events.filter(isGone)
         events.removeAll(where: isGone)
+        for (index, event) in events.enumerated() where event.sequence < bound {
+            let later = events[(index + 1)...].filter { $0.id == event.id }
+            let hasLateStart = later.prefix(while: \.isLateStart).contains { $0.sequence >= bound }
+            events[index].isCompacted =
+                event.uniqueID != held.uniqueID && (event.isLateStart || !hasLateStart)
+        }
         try post(10, &random)
         let segments: [SegmentDescriptor] = node.replica.catalogue.archive.segments
         try check(segments.contains { $0.sealCount > 1 }, "no segments were merged")
@@ -361,10 +378,11 @@ struct QueryTrial {
         let isShown = { (event: Event) in event.isErased ? showsErased : options.includesRemoved }
         var shown: [Event] = events.filter { matches($0, request) } + removed.filter(isShown)
         if options.listsRevisions {
+            let before = request.filter.newestBefore ?? end
             shown = shown.flatMap { newest in
                 newest.isErased
                     ? [newest]
-                    : events.filter { $0.id == newest.id && $0.sequence <= newest.sequence }
+                    : events.filter { $0.id == newest.id && $0.sequence < before }
             }
         }
         let expected: [Sequence] = shown.map(\.sequence).filter { $0 >= options.rowsFrom }.sorted()
@@ -467,8 +485,14 @@ struct QueryTrial {
     }
 
     private func isNewest(_ event: Event, before end: Sequence) -> Bool {
-        !events.contains { $0.id == event.id && event.sequence < $0.sequence && $0.sequence < end }
+        !event.isLateStart
+            && !events.contains {
+                $0.id == event.id && !$0.isLateStart && event.sequence < $0.sequence
+                    && $0.sequence < end
+            }
     }
+
+    private func current(of id: Int) -> Event? { events.last { $0.id == id && !$0.isLateStart } }
 
     private func check(_ condition: Bool, _ message: @autoclosure () -> String) throws {
         guard condition else { throw Violation(description: message()) }

@@ -22,6 +22,7 @@ struct SliceTests {
         let stoppedAt: Int64?
         // What the receipt said.
         var recordedAt = Timestamp.absent
+        var isLateStart: Bool = false
 
         /// Who recorded an event first has all its revisions.
         var application: String { id % 3 == 0 ? "planoorder" : "planox2" }
@@ -98,13 +99,17 @@ struct SliceTests {
                 try #require(receipt.verdict == .appended)
                 var event = event
                 event.recordedAt = receipt.recordedAt
+                event.isLateStart = receipt.currentRevision != nil
                 events.append(event)
             }
             node.pass(7)
         }
 
         func isNewest(_ place: Int, before end: Int) -> Bool {
-            !events[(place + 1)..<end].contains { $0.id == events[place].id }
+            !events[place].isLateStart
+                && !events[(place + 1)..<end].contains {
+                    $0.id == events[place].id && !$0.isLateStart
+                }
         }
     }
 

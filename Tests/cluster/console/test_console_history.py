@@ -62,6 +62,14 @@ def test_every_revision_says_who_changed_what(scene):
     scene.take("history")
 
 
+def test_a_late_start_leaves_the_result_on_the_page(scene):
+    scene.server.append([event("late", stop_time="2026-11-24T03:12:25Z", notes=["error"]), event("late")])
+    scene.open(path="event/late")
+    expect(scene.page.locator("h1")).to_contain_text("failed after")
+    expect(scene.page.locator(LINES).first).to_contain_text("arrived after its end")
+    scene.take("late-start")
+
+
 def test_a_change_is_found_among_thousands_also_in_json_inside_a_text(scene):
     page = scene.page
     notes = [json.dumps({"price": 100 if step < 5 else 10, "step": step}) for step in range(3000)]

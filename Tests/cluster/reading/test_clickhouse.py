@@ -145,6 +145,8 @@ def test_each_run_adds_only_the_new_revisions_and_the_view_has_the_newest(recipe
     recipe.terminal.run("clickhouse-client --query 'SYSTEM STOP MERGES'")
     recipe.load()
     assert len(recipe.loaded("revisions")) == 5, "a run without news has stored rows"
+    record(cluster, "far", start_time="1900-01-02", notes=["a late start"])
+    recipe.load()
     record(cluster, "further", start_time="0001-01-02", stop_time="9999-12-30")
     recipe.terminal.run(LOAD)
     further = recipe.loaded()[-1]

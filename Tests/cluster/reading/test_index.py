@@ -61,17 +61,22 @@ class Model:
         self.started = {}
         self.recorded = {}
         self.erased = set()
+        self.late_starts = set()
 
     def take(self, posted, receipt):
         if not receipt["duplicate"]:
             self.rows[receipt["sequence"]] = posted
             self.started[receipt["sequence"]] = microseconds(posted["start_time"])
             self.recorded[receipt["sequence"]] = microseconds(receipt["recorded_at"])
+            if "current" in receipt:
+                self.late_starts.add(receipt["sequence"])
 
     def newest(self, end=None):
         """Sequences of the newest revision of each unique_id below `end`."""
         newest = {}
         for sequence, row in sorted(self.rows.items()):
+            if sequence in self.late_starts:
+                continue
             if (end is None or sequence < end) and row["unique_id"] not in self.erased:
                 newest[row["unique_id"]] = sequence
         return sorted(newest.values())

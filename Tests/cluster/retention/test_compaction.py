@@ -152,7 +152,7 @@ class TestCompaction:
     def test_a_repeated_post_of_a_removed_revision_gets_its_first_receipt(self, cluster, seen):
         for sent, receipt in seen.posts[::97]:
             answer = post(cluster.port, CREATE, {**sent, "token": cluster.token})
-            assert answer.json["data"] == {**receipt, "duplicate": True}
+            assert answer.json["data"].items() >= {**receipt, "duplicate": True}.items()
 
     def test_history_names_what_was_compacted_away(self, cluster):
         """History names what was compacted away; what is held is all there."""
