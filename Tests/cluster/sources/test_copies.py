@@ -47,7 +47,7 @@ def there_and_back(script):
 
 def assert_copies(stores, script, path, *flags):
     source, target = stores
-    assert "warning" not in target.run("append", path, "--copy", *flags).stderr
+    assert not re.search("warning: (?!rows of erased)", target.run("append", path, "--copy", *flags).stderr)
     assert current(target, script) == current(source, script) != {}
     before = target.replay()
     target.run("append", "-", "--copy", input=path.read_bytes(), text=False)

@@ -347,7 +347,7 @@ struct ImportPlan {
         if suppressesAlerts, !head.confirmsSuppressedAlerts { isSuppressionIgnored = true }
         if isCopy || renewalLabel != nil, !head.marksReceipts {
             warnings.printOnce(
-                "warning: this cluster does not say which revisions are current or compacted, so its events "
+                "this cluster does not say which revisions are current or compacted, so its events "
                     + "may differ from the file. Upgrade it, run `daybook upgrade finish`, and import again"
             )
         }

@@ -73,7 +73,7 @@ struct RowPoster {
             }
         } catch is EventPreview.Refused {
             warnings.printOnce(
-                "warning: the times of rows that are already there are not compared with the export. "
+                "the times of rows that are already there are not compared with the export. "
                     + "That needs a token with events/replay")
         }
         guard let label = plan.renewalLabel else { return found }
