@@ -62,7 +62,8 @@ class TestSearching:
 
         def answer(route):
             asked = route.request.post_data_json
-            cursors.append(asked.pop("page.after", None))
+            if "revisions" not in asked:
+                cursors.append(asked.pop("page.after", None))
             if len(cursors) > 5:
                 route.continue_(post_data=asked)
                 return
