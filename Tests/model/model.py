@@ -241,7 +241,8 @@ class Model:
             return "erased" if writer.reaches_all or owner == writer.application else "denied"
         if revisions and not revisions[0].is_visible_to(writer):
             return "denied"
-        is_current = expected_revision == len(revisions)
+        shown = current_of(revisions).row["revision"] if revisions else 0
+        is_current = expected_revision in (shown, len(revisions))
         if any(entry.content == content for entry in revisions):
             return "appended" if is_current and current_of(revisions).content != content else "duplicate"
         return "appended" if is_current or expected_revision is None else "conflict"

@@ -127,13 +127,14 @@ package struct Ledger {
                 of: newest.row.key, with: digest,
                 withOverlay: !PlantedBug.revisionIgnoresProposed.isPlanted)
         }
+        // A look-up returns the current revision, so its number is valid although late starts follow it.
+        let shown = try expected == nil ? nil : index.current(upTo: newest)
+        let isUpToDate = expected.map { $0 == current || $0 == shown?.revision } ?? false
         if let equal {
-            let wantsToGoBack =
-                try expected == current
-                ? index.current(upTo: newest)?.sequence != equal.sequence : false
+            let wantsToGoBack = isUpToDate && shown?.sequence != equal.sequence
             return wantsToGoBack ? .append(current.next) : .duplicate(equal)
         }
-        return expected == nil || expected == current
+        return expected == nil || isUpToDate
             ? .append(current.next) : .conflict(current: current)
     }
 

@@ -49,10 +49,11 @@ class TestLateStarts:
     def test_deliberate_revisions_become_current(self, cluster):
         record(cluster, "corrected", "rerun", "reopened", **STOP)
         record(cluster, "corrected", "reopened")
+        assert marks(*record(cluster, "reopened", **STOP, expected_revision=2)) == (1, None, None, None)
+        # A client that read the event knows only the stop's number.
+        assert marks(*record(cluster, "reopened", expected_revision=1)) == (3, None, None, None)
         stale = event("reopened", application=APPLICATION, notes=["again"], expected_revision=1)
         assert cluster.ask("POST", CREATE, stale).status == 400
-        assert marks(*record(cluster, "reopened", **STOP, expected_revision=2)) == (1, None, None, None)
-        assert marks(*record(cluster, "reopened", expected_revision=2)) == (3, None, None, None)
         record(cluster, "corrected", stop_time=STOP["stop_time"])
         record(cluster, "rerun", start_time="2026-11-25T03:11:25Z")
         assert marks(*record(cluster, "corrected", **STOP)) == (1, False, 3, None)
