@@ -9,6 +9,8 @@ struct RemovalReading: Sendable {
     private let restart: ReaderRestart?
     /// In log order. An erasure's own record names neither the owner nor all revisions.
     private let erasures: [Erased]
+    /// No copy began before this entry, so an application needs no earlier erasure of an unknown owner.
+    private let upgrade: LogIndex
 
     /// nil unless the request asks for removals.
     init?(_ request: SliceRequest, _ ledger: Ledger) {
@@ -18,6 +20,7 @@ struct RemovalReading: Sendable {
         reach = request.filter.reach
         restart = ledger.readerRestart
         erasures = ledger.retention.erased
+        upgrade = ledger.rules.since
     }
 
     /// Adds the reader's row for this record; false if there is none.
@@ -64,11 +67,20 @@ struct RemovalReading: Sendable {
         let offset = erasures.partitionPoint { $0.index < entry.index }
         guard offset < erasures.count else { return [] }
         let erasure = erasures[offset]
-        let owner = Array((erasure.owner ?? "").utf8)
         guard erasure.index == entry.index, !RecordErasure.isMark(erasure.mark),
-            reach.acceptsAuditEvent(foreignOwner: nil, application: owner.span)
+            erasure.mayConcern(reach),
+            erasure.owner != nil || reach.acceptsErased || erasure.index > upgrade
         else { return [] }
         return RemovedRanges.union(erasure.sequences.map { $0...$0 }).suffix(Erasure.eventLimit)
+    }
+}
+
+extension Erased {
+    /// An erasure that names no owner may concern any reader.
+    func mayConcern(_ reach: EventReach) -> Bool {
+        guard let owner else { return true }
+        let slug = Array(owner.utf8)
+        return reach.acceptsAuditEvent(foreignOwner: nil, application: slug.span)
     }
 }
 

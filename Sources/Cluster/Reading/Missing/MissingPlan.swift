@@ -54,11 +54,7 @@ struct MissingPlan: Sendable {
         let first = firstLaterEntry ?? Self.entry(holding: moment, job.archive, source)
         let filter = job.request.filter
         return erasures.reversed().lazy.prefix { $0.index >= first }.contains { erasure in
-            // An erasure that names no owner may concern any reader.
-            let isInReach =
-                filter.reach.acceptsErased
-                || erasure.owner?.utf8.elementsEqual(filter.reach.application) ?? true
-            return isInReach && erasure.sequences.contains(where: range.contains)
+            erasure.mayConcern(filter.reach) && erasure.sequences.contains(where: range.contains)
                 && (filter.uniqueID == nil || erasure.sequences == job.erasedRevisions)
                 && (filter.resources != .auditEvents || !RecordErasure.isMark(erasure.mark))
         }
