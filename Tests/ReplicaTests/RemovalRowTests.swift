@@ -1,4 +1,5 @@
 import Bytes
+import Crypto
 import Ledger
 import PeerWire
 import Reading
@@ -12,9 +13,10 @@ struct RemovalRowTests {
     private static let byAge: DirectoryCommand.Change = .compact(
         CompactionOrder(policy: .newerThan, keptMicroseconds: 1, sealsFirst: true))
 
-    private func slice(from: Sequence) -> Query.Subject {
+    private func slice(from: Sequence, reach: EventReach = .all) -> Query.Subject {
         var filter = EventFilter()
         filter.wantsRemovals = true
+        filter.reach = reach
         // No event has it, and removal rows ignore it.
         filter.uniqueID = Array("absent".utf8)
         return .slice(
@@ -22,11 +24,13 @@ struct RemovalRowTests {
     }
 
     /// The rows of the whole log, without their sequences and times.
-    private func rows(_ node: inout ScriptedNode, hasPeers: Bool = false) throws -> [String] {
+    private func rows(_ node: inout ScriptedNode, hasPeers: Bool = false, reach: EventReach = .all)
+        throws -> [String]
+    {
         var bytes: [UInt8] = []
         var from = Sequence.zero
         while from < node.replica.ledger.nextSequence {
-            node.query(9, slice(from: from))
+            node.query(9, slice(from: from, reach: reach))
             node.turn()
             if hasPeers { node.acknowledge() }
             let slice = try #require(try node.slices().first)
@@ -66,6 +70,62 @@ struct RemovalRowTests {
             try run(id, Self.byAge, on: &node)
             #expect(try rows(&node) == expected)
         }
+    }
+
+    @Test(arguments: [nil, "shop", "other"] as [String?])
+    func `an application is told of an erasure unless it is known to be another's`(owner: String?)
+        throws
+    {
+        var node = try ScriptedNode(members: 1)
+        try node.lead()
+        try node.submit(1, [.init(note: 1)])
+        node.turn()
+        try node.write()
+        var erasure = Erasure(
+            request: Identifier(high: 3, low: 9), author: TokenID(1),
+            closedMark: node.replica.ledger.mark(of: [0x61]), uniqueID: [0x61], reason: "r")
+        (erasure.events, erasure.owner) = ([.zero], owner)
+        var body: [UInt8] = []
+        RecordEncoder.appendAdministration(
+            action: "erase", subject: "s", details: Array("{}".utf8), application: "",
+            writtenBy: "w", to: &body)
+        RecordEncoder.decide(revision: Revision(1), salts: node.replica.log.salts, at: 0, in: &body)
+        ControlPayload.erase(erasure).append(to: &body)
+        _ = node.replica.log.propose(.erase, records: 1, body: body, &node.current)
+        node.turn()
+        try node.write()
+        let shop = EventReach(
+            auditEvents: .own, administration: .own, application: Array("shop".utf8), number: 9)
+        let expected =
+            owner == "other" ? [] : [#""removal":{"reason":"erased","sequences":[[0,0]]}}"#]
+        #expect(try rows(&node, reach: shop) == expected)
+    }
+
+    @Test(arguments: [LogRules.v5, .v6])
+    func `from rules 6 on a released hold restarts a run by age`(rules: LogRules) throws {
+        var node = try ScriptedNode(members: 3, rules: rules)
+        try node.lead()
+        node.acknowledge()
+        try node.submit(1, [.init(note: 1)])
+        node.turn()
+        try node.settle()
+        let hold = CaseHold(name: [0x61], scope: HoldScope(scriptName: [0x61]), reason: "r")
+        // No peer reports outputs, so the run stays under way.
+        let changes = [.addCaseHold(hold), Self.byAge, .removeCaseHold(name: hold.name)]
+        for (id, change) in zip(UInt64(1)..., changes) {
+            try run(id, change, on: &node)
+            for _ in 0..<2 { try node.settle() }
+        }
+        let ledger = node.replica.ledger
+        let running = try #require(ledger.retention.run)
+        #expect((running.restartedAt > running.index) == (rules == .v6))
+        guard rules == .v6 else { return }
+        var state: [UInt8] = []
+        ledger.appendState(to: &state)
+        var cursor = ByteCursor(0..<state.count)
+        let read = try Ledger(
+            state: &cursor, state.span, seed: node.replica.log.index.seed, archive: nil)
+        #expect(read.retention.run == running)
     }
 
     @Test func `older rules list nothing`() throws {

@@ -32,7 +32,7 @@ package struct CompactionRun: Equatable, Sendable {
     package let timeBound: Timestamp
     /// Only with the policy `expire`.
     package internal(set) var applications: [ApplicationBound] = []
-    /// The newest entry at which an expiry began again with the first segment; zero if none.
+    /// The newest entry at which it began again with the first segment; zero if none.
     package internal(set) var restartedAt: LogIndex = .zero
     /// Segments that it goes over, counted from the log's first as they were sealed.
     package let segmentCount: UInt64
@@ -40,6 +40,8 @@ package struct CompactionRun: Equatable, Sendable {
     package internal(set) var doneCount: UInt64 = 0
     /// Whether the newest segment it goes over is the newest there is, until another is sealed.
     package let needsSeal: Bool
+    /// Whether the release of a hold makes it begin again.
+    var restartsOnRelease: Bool = false
 }
 
 /// A compaction between its COMPACT entry and its last.
@@ -216,7 +218,8 @@ package struct Retention: Equatable, Sendable {
             index: index, startedAt: time, policy: order.policy, cut: sealedSequence,
             timeBound: order.timeBound(at: time),
             applications: order.applications.map { $0.bound(at: time) }, segmentCount: count,
-            needsSeal: needsSeal)
+            needsSeal: needsSeal,
+            restartsOnRelease: order.policy == .expire || order.restartsOnRelease)
     }
 
     mutating func addHold(
@@ -240,11 +243,11 @@ package struct Retention: Equatable, Sendable {
         releasedHold(at: header.index)
     }
 
-    /// An expiry that is under way begins again. Otherwise it would keep an event's first revisions,
+    /// A run by age that is under way begins again. Otherwise it would keep an event's first revisions,
     /// which it has passed, and remove the later ones.
     mutating func releasedHold(at index: LogIndex) {
         change()
-        guard run?.policy == .expire else { return }
+        guard run?.restartsOnRelease == true else { return }
         run?.doneCount = 0
         run?.restartedAt = index
     }

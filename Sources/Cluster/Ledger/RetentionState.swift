@@ -169,7 +169,13 @@ extension CompactionRun {
         }
         segmentCount = try cursor.integer(bytes)
         doneCount = try cursor.integer(bytes)
-        needsSeal = try cursor.flag(bytes)
+        let flags = try cursor.integer(bytes, as: UInt8.self)
+        guard flags < (policy == .expire ? 2 : 4) else {
+            throw ByteDefect(offset: cursor.offset - 1)
+        }
+        needsSeal = flags & 1 != 0
+        restartsOnRelease = policy == .expire || flags & 2 != 0
+        if flags & 2 != 0 { restartedAt = LogIndex(try cursor.counter(bytes)) }
         guard doneCount < segmentCount else { throw ByteDefect(offset: cursor.offset) }
     }
 
@@ -185,7 +191,9 @@ extension CompactionRun {
         }
         bytes.append(littleEndian: segmentCount)
         bytes.append(littleEndian: doneCount)
-        bytes.append(needsSeal ? 1 : 0)
+        let endsWithRestart = restartsOnRelease && policy != .expire
+        bytes.append((needsSeal ? 1 : 0) | (endsWithRestart ? 2 : 0))
+        if endsWithRestart { bytes.append(littleEndian: restartedAt.value) }
     }
 }
 

@@ -38,6 +38,9 @@ package struct CompactionOrder: Equatable, Sendable {
     package let sealsFirst: Bool
     /// Only with the policy `expire`.
     package let applications: [ApplicationPeriod]
+    /// Whether a released hold makes a run of `newer-than` begin again, like every expiry. The leader
+    /// sets it from `LogRules.v6` on. Some logs have runs without it under those rules.
+    package var restartsOnRelease: Bool = false
 
     package init(
         policy: CompactionPolicy, keptMicroseconds: UInt64 = 0, sealsFirst: Bool,
@@ -81,14 +84,16 @@ package struct CompactionOrder: Equatable, Sendable {
         self.policy = policy
         keptMicroseconds = try cursor.integer(bytes)
         guard keptMicroseconds < 1 << 62 else { throw ByteDefect(offset: place + 4) }
-        sealsFirst = try cursor.integer(bytes, as: UInt8.self) != 0
+        let flags = try cursor.integer(bytes, as: UInt8.self)
+        sealsFirst = flags & 1 != 0
+        restartsOnRelease = flags & 2 != 0
         applications = policy == .expire ? try ApplicationPeriod.list(&cursor, bytes) : []
     }
 
     package func append(to bytes: inout [UInt8]) {
         bytes.append(littleEndian: policy.rawValue)
         bytes.append(littleEndian: keptMicroseconds)
-        bytes.append(sealsFirst ? 1 : 0)
+        bytes.append((sealsFirst ? 1 : 0) | (restartsOnRelease ? 2 : 0))
         if policy == .expire { ApplicationPeriod.append(applications, to: &bytes) }
     }
 }

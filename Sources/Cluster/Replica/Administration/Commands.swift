@@ -220,9 +220,13 @@ extension ReplicatedLog {
         var body = request.record
         var payload: [UInt8] = []
         switch command.change {
-        case .createToken, .revokeToken, .compact, .directory, .setRetention, .addCaseHold,
-            .removeCaseHold:
+        case .createToken, .revokeToken, .directory, .setRetention, .addCaseHold, .removeCaseHold:
             command.append(to: &payload)
+        case .compact(var order):
+            order.restartsOnRelease = order.policy == .newerThan && ledger.rules.version >= .v6
+            DirectoryCommand(
+                request: command.request, author: command.author, change: .compact(order)
+            ).append(to: &payload)
         case .addHold(let id, let reason):
             let named = NamedID(mark: ledger.mark(of: id.uniqueID), uniqueID: id.uniqueID)
             body = Self.record(request.record, about: ledger.subject(of: named.mark))

@@ -18,8 +18,9 @@ package struct RetentionModel {
         let cut: Sequence
         let timeBound: Timestamp
         let segmentCount: Int
+        let restartsOnRelease: Bool
         var doneCount = 0
-        /// The step that was open when a released hold made an expiry begin again.
+        /// The step that was open when a released hold made the run begin again.
         var uncounted: LogIndex?
     }
 
@@ -213,7 +214,7 @@ package struct RetentionModel {
 
     private mutating func release() {
         change()
-        guard run?.policy == .expire else { return }
+        guard run?.restartsOnRelease == true else { return }
         let step: LogIndex? = open?.index
         run?.doneCount = 0
         run?.uncounted = step
@@ -254,7 +255,8 @@ package struct RetentionModel {
             timeBound: order.policy.isByAge
                 ? header.timestamp.advanced(byMicroseconds: -Int(bound))
                 : Timestamp(microseconds: .max),
-            segmentCount: count)
+            segmentCount: count,
+            restartsOnRelease: order.policy == .expire || order.restartsOnRelease)
     }
 
     private mutating func begin(
