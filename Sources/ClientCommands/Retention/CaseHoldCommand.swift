@@ -77,11 +77,12 @@ enum CaseHoldCommand {
             members.append((member, isTime ? Arguments.firstDay(ifMonth: value) : value))
         }
         let client = try HTTPClient(arguments)
-        _ = try client.answer(to: IdempotentRequest.post("/v1/case-holds", members))
+        let hasStartTimes = arguments.value("since") != nil || arguments.value("before") != nil
+        // An older gateway would ignore the period, and hold the events of all dates.
+        let target = "/v1/case-holds" + (hasStartTimes ? "?strict=true" : "")
+        _ = try client.answer(to: IdempotentRequest.post(target, members))
         StandardStream.output.write(Printable.text("held for case \(name)") + "\n")
-        if arguments.value("since") != nil || arguments.value("before") != nil {
-            try reportStartTimes(name, client)
-        }
+        if hasStartTimes { reportStartTimes(name, client) }
         // The hold is in force, whatever becomes of the count.
         do {
             report(try coveredCount(name, client))
@@ -94,7 +95,7 @@ enum CaseHoldCommand {
     }
 
     /// Shows the period as the gateway has read it, so that a wrong time zone is seen.
-    private static func reportStartTimes(_ name: String, _ client: HTTPClient) throws {
+    private static func reportStartTimes(_ name: String, _ client: HTTPClient) {
         guard let (list, rows) = try? holds(client),
             let row = rows.first(where: { list.text("name", $0).utf8.elementsEqual(name.utf8) })
         else { return }
@@ -102,12 +103,7 @@ enum CaseHoldCommand {
             list.optionalText("started_since", row).map { "at or after \($0)" },
             list.optionalText("started_before", row).map { "before \($0)" },
         ].compactMap(\.self)
-        guard !bounds.isEmpty else {
-            throw CommandFailure(
-                .refused,
-                "the gateway is too old for --since and --before, so this hold covers events of all "
-                    + "dates. Upgrade, add the hold under another name, and then release this one")
-        }
+        guard !bounds.isEmpty else { return }
         let period = bounds.joined(separator: " and ")
         StandardStream.output.write(Printable.text("events that started \(period) (UTC)") + "\n")
     }

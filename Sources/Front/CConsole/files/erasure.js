@@ -37,9 +37,9 @@ import { whole } from "./time.js";
 /** Even if JSON escapes every byte, the body of a batch stays under 1 MiB. */
 const BATCH_IDS = 500;
 /** Lines of one list in the dialog. The rest is in the download. */
-const NOT_SEARCHED = "Versions that a clean-up has removed could not be searched. An event that matched only in such a version stays: erase it by its ID, or by a text that it still has.";
 const SHOWN_LINES = 100;
 
+const NOT_SEARCHED = "Versions that a clean-up has removed could not be searched. An event that matched only in such a version stays: erase it by its ID, or by a text that it still has.";
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
 const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
 const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems.";
