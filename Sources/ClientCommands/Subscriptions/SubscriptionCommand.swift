@@ -30,10 +30,23 @@ package enum SubscriptionCommand {
         if let application = row.name("application") {
             // An older gateway would ignore the application, and delete the token's own of that name.
             target += "?strict=true&application=\(PercentEncoding.encode(application))"
+        } else {
+            try requireNoApplication(try HTTPClient(arguments))
         }
         let request = HTTPRequest(
             method: "DELETE", target: target, headers: [IdempotentRequest.key])
         return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+    }
+
+    /// A request that names no application deletes the subscription of the token's own.
+    private static func requireNoApplication(_ client: HTTPClient) throws {
+        let caller = try JSONAnswer(try client.answer(to: HTTPRequest(target: "/v1/self")))
+        guard (caller.optionalText("application", caller.document.root) ?? "").isEmpty else {
+            throw CommandFailure(
+                .refused,
+                "this subscription has no application: delete it with a token that has none, "
+                    + "such as the file admin-token")
+        }
     }
 
     private static func list(_ arguments: Arguments) throws -> ExitCode {

@@ -280,6 +280,8 @@ class TestCopies:
         server = copies.server
         other = server.run("token", "create", "--application", "planoorder", "--json").json["token"]
         assert server.ask("DELETE", f"{SUBSCRIPTIONS}/plain?application=planox2", token=other).status == 403
+        own = server.run("token", "create", "--kind", "admin", "--application", "planox2", "--json").json["token"]
+        assert "has no application" in server.run("subscription", "delete", "/plain", token=own, code=1).stderr
         server.run("subscription", "delete", "planox2/plain")
         assert "plain" not in [row["name"] for row in copies.call("GET")["subscriptions"]]
         server.run("subscription", "delete", "plain")
