@@ -1,3 +1,4 @@
+import Linux
 import Queries
 import Records
 import Times
@@ -52,7 +53,12 @@ struct HistoryHints {
             default: false
             }
         }
-        guard isOfCurrentRevisions, hasText || !arguments.positional.isEmpty else { return }
+        // A scheduled check finds nothing on good days, and cron would mail the hint.
+        let isWatched =
+            StandardStream.error.isTerminal || !arguments.isSet("count") && !arguments.isSet("json")
+        guard isWatched, isOfCurrentRevisions, !selectsState,
+            hasText || !arguments.positional.isEmpty
+        else { return }
         Warnings.print(
             "hint: earlier versions of events were not searched; to include them, add "
                 + "--revisions any")
@@ -60,6 +66,11 @@ struct HistoryHints {
 
     private var terms: [QueryTerm] { query?.expression.terms ?? [] }
     private var isOfCurrentRevisions: Bool { arguments.value("revisions") != "any" }
+
+    private var selectsState: Bool {
+        arguments.all("filter").contains { $0 == "running" || $0.hasPrefix("outcome:") }
+            || terms.contains { if case .outcome = $0 { true } else { $0 == .finished } }
+    }
 
     private var hasRelativeTime: Bool {
         query?.hasRelativeTime == true

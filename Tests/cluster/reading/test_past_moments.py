@@ -74,6 +74,8 @@ class TestPastMoments:
         assert pages(server, every | {"as_of": sequences[3]}) == sequences[:4]
         assert pages(server, every | {"filters": ["unique_id:gone"]}) == []
         assert "--revisions any" in server.run("search", "48213").stderr
+        for flags in (["--count"], ["--json"], ["-q", "outcome:running"], ["--filter", "running"]):
+            assert "--revisions" not in server.run("search", "48213", *flags).stderr
         assert server.run("search", "48213", "--revisions", "any", "--json").json["revision"] == 1
 
     def test_a_cursor_belongs_to_its_moment_and_its_revisions(self, server, rows):
@@ -136,6 +138,8 @@ def test_an_older_leader_answers_and_an_older_gateway_is_noticed(start_cluster):
     for words in (("search", *past), ("report", *past), ("export", *past), ("search", *every)):
         done = cluster.run(*words, code=1)
         assert (done.stdout, f"does not support {words[1]}" in done.stderr) == ("", True)
+    cluster.run("hold", "add", "--case", "tax", "--reason", "audit", "--since", "2020-03", code=1)
+    assert cluster.call("GET", "/v1/case-holds")["case_holds"] == []
     cluster.binaries[GATEWAY] = BINARY
     cluster.restart(GATEWAY)
     cluster.until_ready()
