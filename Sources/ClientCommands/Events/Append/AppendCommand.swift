@@ -32,10 +32,11 @@ package enum AppendCommand {
                 .toggle(
                     "copy",
                     "give events the current revisions and times of an export, also over newer revisions"
-                ),
+                ).withoutVariable,
                 .value(
                     "anew", "LABEL",
-                    "record erased or compacted events again, with ~LABEL added to their ids"),
+                    "record erased or compacted events again, with ~LABEL added to their ids"
+                ).withoutVariable,
                 .json,
             ] + ImportFlags.all,
             examples: [

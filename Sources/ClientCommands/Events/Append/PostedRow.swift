@@ -10,8 +10,8 @@ struct PostedRow {
     private var isSuperseded: Bool = false
     /// Whether it is a start that was recorded after the current revision, which has its stop.
     private(set) var isLateStart: Bool = false
-    /// The highest revision that the receipt names. Late starts may follow it.
-    private(set) var highestRevision: UInt64 = 0
+    /// The `expected_revision` with which the row becomes current.
+    private(set) var revisionToReplace: UInt32 = 0
 
     /// Older servers say nothing about a revision, which then counts as current and readable.
     init(_ answer: LineAnswer, text: [UInt8] = []) {
@@ -27,7 +27,7 @@ struct PostedRow {
         let own = UInt32(response.text("revision", data)) ?? 0
         let current = UInt32(response.text("current_revision", data)) ?? 0
         isLateStart = own > current
-        highestRevision = UInt64(max(own, current))
+        revisionToReplace = isSuperseded ? current : own
     }
 
     var isRecorded: Bool { if case .recorded = answer { true } else { false } }

@@ -5,7 +5,7 @@ import Records
 /// Posts the rows of an import, and makes the further posts that `--copy` and `--anew` need.
 struct RowPoster {
     /// Posts of a row that is to become current. After them the copy fails.
-    private static let attemptLimit: Int = 256
+    private static let attemptLimit: Int = 8
 
     let poster: EventPoster
     private var warnings: Warnings = .init()
@@ -101,9 +101,9 @@ struct RowPoster {
             var open = rest.prefix(AppendRun.eventLimit).prefix {
                 byteCount += $0.byteCount
                 return $0.order == first.order && byteCount <= AppendRun.byteLimit / 2
-            }.map { (line: $0.line, content: $0.content, expected: UInt64(0)) }
+            }.map { (line: $0.line, content: $0.content) }
             rest = rest.dropFirst(open.count)
-            // The first post learns the current revision. Each late start after that costs another post.
+            // The first post learns the current revision. More than two are needed only if others write too.
             for _ in 0..<Self.attemptLimit where !open.isEmpty {
                 let posted = try results(
                     of: open.map(\.content), order: first.order, &plan, &progress)
@@ -113,12 +113,13 @@ struct RowPoster {
                         failures.append((row.line, refusal.description))
                     }
                     guard !result.isCurrent, members.read(row.content) else { return nil }
-                    let expected = max(result.highestRevision, row.expected + 1)
-                    members.set("expected_revision", to: Array("\(expected)".utf8))
-                    return (row.line, members.bytes, expected)
+                    members.set("expected_revision", to: Array("\(result.revisionToReplace)".utf8))
+                    return (row.line, members.bytes)
                 }
             }
-            failures += open.map { ($0.line, "its event has too many later revisions") }
+            failures += open.map {
+                ($0.line, "its event keeps changing, or has only late starts left")
+            }
         }
         return failures
     }
