@@ -360,18 +360,19 @@ struct CompactionTests {
         #expect(lines.filter { $0.contains("\"schedule\":true") }.count == 2)
     }
 
-    @Test func `a run that took longer than the period is followed by as long a rest`() throws {
+    @Test(arguments: [(10_000, 10_000), (86_400_000, 3_600_000)])
+    func `a long run is followed by as long a rest, up to an hour`(took: Int, rest: Int) throws {
         var node = try leader(events: [("a", 1), ("a", 2)])
         node.command(1, Self.latest)
         node.turn()
-        node.pass(10_000)
+        node.pass(took)
         try node.write()
         let long = try #require(node.replica.ledger.retention.lastResult)
-        #expect(long.endedAt == long.startedAt.advanced(byMicroseconds: 10_000_000))
+        #expect(long.endedAt == long.startedAt.advanced(byMicroseconds: took * 1_000))
         node.replica.log.settings.compactionSchedule = CompactionSchedule(
             periodMicroseconds: 1_000_000,
             order: CompactionOrder(policy: .latest, sealsFirst: false))
-        node.pass(9_000)
+        node.pass(rest - 1_000)
         node.turn()
         try node.write()
         #expect(node.replica.ledger.retention.lastResult == long)

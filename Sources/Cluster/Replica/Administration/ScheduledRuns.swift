@@ -15,6 +15,8 @@ struct ScheduledRuns {
     /// No other clock confirms that of a single node, so a jump forward must not delete history.
     /// Two periods let the bound catch up after a downtime.
     static let catchUpPeriods: Int = 2
+    /// Limits the pause after a run, whose duration includes any time that the cluster was down.
+    private static let longestRestMicroseconds: Int = 3_600_000_000
 
     private var history: RunHistory = .init()
     /// Searches the spared segments for a run that is due, up to the log's end at that moment.
@@ -64,12 +66,13 @@ struct ScheduledRuns {
     }
 
     /// One period after the schedule's previous run began, and not before the last run of any kind
-    /// has been over for as long as it took. nil: at once.
+    /// has been over for as long as it took, or an hour. nil: at once.
     private func nextRun(_ schedule: ActiveSchedule, _ log: ReplicatedLog) -> Timestamp? {
         guard let last = log.ledger.retention.lastResult else { return nil }
         // Each run writes entries, which the next one has to read.
-        let rested: Timestamp = last.endedAt.advanced(
-            byMicroseconds: Int(last.endedAt.microseconds - last.startedAt.microseconds))
+        let duration = Int(last.endedAt.microseconds - last.startedAt.microseconds)
+        let rested = last.endedAt.advanced(
+            byMicroseconds: min(duration, Self.longestRestMicroseconds))
         let due: Timestamp? = history.previous?.startedAt.advanced(
             byMicroseconds: Int(clamping: schedule.periodMicroseconds))
         return max(due ?? rested, rested)
