@@ -147,8 +147,9 @@ def expected_rows(model, read, query, resource) -> tuple[list[int], list[int]]:
     """The sequences that an export must have, and those that it may have."""
     given = read.given
     start, revisions = given.get("from", 0), given.get("revisions", "all")
-    # A stop before `from` can have late starts after it.
-    entries = candidates(model, given, 0 if revisions == "history" else start)
+    # A stop in an earlier part of the export can have late starts in this one.
+    first = min(given.get("count_from", start), start) if revisions == "history" else start
+    entries = candidates(model, given, first)
     if given.get("include_removed"):
         required, optional = select_with_removed(entries, read.reader, query, resource)
     else:

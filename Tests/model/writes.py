@@ -139,8 +139,9 @@ def new_event(world, writer):
 
 def with_expected_revision(world, event):
     if world.random.random() < 0.4:
-        current = len(world.model.events.get(event["unique_id"], []))
-        return event | {"expected_revision": world.random.choice((current, current, 0, current + 1))}
+        revisions = world.model.events.get(event["unique_id"], [])
+        current = current_of(revisions).row["revision"] if revisions else 0
+        return event | {"expected_revision": world.random.choice((current, len(revisions), 0, len(revisions) + 1))}
     return event
 
 
