@@ -19,6 +19,8 @@ package struct LaterErasures {
     private var events: [Digest: MarkedEvents] = [:]
     /// The clusters whose newest backup was read.
     private var clusters: Set<Identifier> = []
+    /// The holds and retention setting of the newest state that was read.
+    package private(set) var retention: LaterRetention?
 
     private struct State {
         let manifest: Manifest
@@ -56,6 +58,7 @@ package struct LaterErasures {
         // A node may have been rolled back, so its backups still count.
         if !isNode { clusters.insert(newer.manifest.clusterID) }
         guard newer.ledger.origin == base.ledger.origin else { return true }
+        if retention == nil { retention = LaterRetention(newer.ledger, after: base.ledger) }
         let end = sharedEnd(with: newer.manifest)
         for row in newer.ledger.retention.erased where !base.ledger.retention.isClosed(row.mark) {
             if events[row.mark] == nil { rows.append(row) }

@@ -15,6 +15,9 @@ struct ErasureOffer {
     /// nil unless there are erasures to repeat.
     private(set) var accepted: LaterErasures?
     private(set) var checklist: [String] = []
+    private(set) var laterRetention: LaterRetention?
+    /// Whether the replaced store was read, which knows the erasures after the newest backup.
+    private(set) var hasReadStore: Bool = false
 
     /// Asks at a terminal, unless the command line decides.
     init(_ backup: OpenedBackup, replacing oldLog: String?, _ arguments: Arguments) throws {
@@ -29,10 +32,12 @@ struct ErasureOffer {
             if let disk = try? DirectoryDisk(path: path, isReadOnly: true),
                 erasures.add(disk, isNode: path == oldLog)
             {
+                if path == oldLog { hasReadStore = erasures.retention != nil }
                 continue
             }
             checklist.append("The erasures in \(path), which cannot be read.")
         }
+        laterRetention = erasures.retention
         guard case let times = erasures.times, !times.isEmpty else { return }
         let found =
             "The backup was followed by \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"

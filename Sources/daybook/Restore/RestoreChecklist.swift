@@ -9,6 +9,8 @@ struct RestoreChecklist {
     private static let columns: Int = 100
     /// Further ranges of lost sequences are only counted.
     private static let shownGaps: Int = 10
+    /// Further holds are only counted.
+    private static let shownHolds: Int = 100
 
     private(set) var items: [String] = []
 
@@ -19,6 +21,7 @@ struct RestoreChecklist {
     ) {
         addDamage(of: restored)
         addHistory(of: restored, source.lostNode, source.erasures)
+        if let later = source.erasures.laterRetention { add(later) }
         addReaders(of: restored)
         addSecrets(of: restored, targetKey: targetKey, keyPlace: keyPlace)
         addSettings(of: restored, hasNewTLS: hasNewTLS)
@@ -96,10 +99,28 @@ struct RestoreChecklist {
             )
         }
         items += offer.checklist
+        let known =
+            offer.hasReadStore ? "the end of the replaced store, if any" : "the newest backup"
         items.append(
-            "Erasures after \(offer.accepted == nil ? end : "the newest backup"): those events are "
+            "Erasures after \(offer.accepted == nil ? end : known): those events are "
                 + "readable again. Erase them again. Also repeat the legal holds, token revocations, "
                 + "and changes or deletions of users since the restored state.")
+    }
+
+    private mutating func add(_ later: LaterRetention) {
+        let holds = later.cases.map { "case \($0)" } + later.heldIDs.map { "event \($0)" }
+        if !holds.isEmpty {
+            items.append(
+                "Warning: \(Counted.text(holds.count, "legal hold")) added after the backup: "
+                    + holds.prefix(Self.shownHolds).joined(separator: ", ")
+                    + (holds.count > Self.shownHolds ? " and others" : "")
+                    + ". Their events are unprotected until you repeat `daybook hold add`.")
+        }
+        if let policy = later.policy {
+            items.append(
+                "The retention setting made after the backup (\(policy)). Once the holds are in "
+                    + "place, repeat `daybook retention set`.")
+        }
     }
 
     private mutating func addReaders(of restored: Restored) {

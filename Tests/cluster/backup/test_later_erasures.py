@@ -106,8 +106,12 @@ def test_the_erasures_of_the_replaced_store_are_applied(box):
         assert record(box, "kept") == record(box, "lovelace") == 200
         backup = back_up(box)
         box.run("erase", "lovelace", "--reason", "asked").expect(0)
+        for held in (("kept",), ("--case", "tax")):
+            box.run("hold", "add", *held, "--reason", "audit").expect(0)
+        box.run("retention", "set", "--policy", "expire:30", "--every", "24h", "--confirm").expect(0)
     done = box.run("restore", backup, "--data", data, "--replace", "--apply-erasures").expect(0)
-    assert "followed by 1 erasure" in " ".join(done.stdout.split())
+    for text in ("followed by 1 erasure", "case tax, event kept", "backup (expire:30)", "end of the replaced store"):
+        assert text in " ".join(done.stdout.split())
     with box.serving(data):
         assert [row["unique_id"] for row in rows(box) if row.get("script_name")] == ["kept"]
 
