@@ -47,11 +47,13 @@ def there_and_back(script):
 
 def assert_copies(stores, script, path, *flags):
     source, target = stores
-    assert not re.search("warning: (?!rows of erased)", target.run("append", path, "--copy", *flags).stderr)
+    said = target.run("append", path, "--copy", *flags).stderr
+    assert not re.search("warning: (?!rows of erased)", said)
     assert current(target, script) == current(source, script) != {}
     before = target.replay()
     target.run("append", "-", "--copy", input=path.read_bytes(), text=False)
     assert target.replay() == before
+    return said
 
 
 @pytest.mark.parametrize("form", ["ndjson", "csv"])
@@ -104,7 +106,8 @@ def test_a_killed_copy_resumes_before_the_row_that_is_not_current_yet(stores, tm
 def test_a_compacted_export_brings_an_earlier_copy_up_to_date(stores):
     source, posts = stores[0], there_and_back("compacted")
     source.append(posts[:2])
-    assert_copies(stores, "compacted", export(source, "compacted"))
+    said = assert_copies(stores, "compacted", export(source, "compacted"))
+    assert "set both as in the source" in said and "Legal holds and settings are not copied" in said
     source.append(posts[2:])
     source.run("compact", "--wait")
     path = export(source, "compacted", "ndjson", "--include-removed")

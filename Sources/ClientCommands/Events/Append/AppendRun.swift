@@ -80,6 +80,12 @@ struct AppendRun: ~Copyable {
         if failure == nil {
             totals.notCurrent += outdated.count
             outdated.printWarnings()
+            if plan.isCopy, plan.hasExportedRows, totals.recorded > 0 {
+                tell(
+                    "note: a copy has only events. Legal holds and settings are not copied, and ids that "
+                        + "were erased in the source are open here. To move a store, use `daybook backup`"
+                )
+            }
         }
         explainDuplicates(isResumed: start.nextLine > 1)
         if start.nextLine <= 1, failure == nil {

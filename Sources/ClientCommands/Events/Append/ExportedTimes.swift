@@ -113,6 +113,11 @@ struct TimeComparison {
         return ranges
     }
 
+    static let conversionNote: String =
+        "note: the time zone or date order here may differ from the source's, so such times are copied "
+        + "in UTC. Before programs post to this cluster, set both as in the source with `daybook "
+        + "application update`. Otherwise their times shift, and a repeated start reopens its run"
+
     static func warning(line: UInt64) -> String {
         "warning: rows such as line \(line) get other times here than the export states, because the time "
             + "zone or date order differs. To keep the export's times, run the command with --copy"

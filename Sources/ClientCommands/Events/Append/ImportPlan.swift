@@ -32,6 +32,7 @@ struct ImportPlan {
     let renewalLabel: String?
     /// Whether any row so far came from an export of Daybook.
     private(set) var hasExportedRows: Bool = false
+    private var hasConvertedTimes: Bool = false
     /// Empty without `--copy`.
     private(set) var lateStarts: LateStarts = .init()
     let application: String?
@@ -200,12 +201,16 @@ struct ImportPlan {
     }
 
     /// Gives a copy's rows the times of their source. Without `--copy`, returns the positions of those that differ.
-    func compareTimes(of events: inout [FileEvent]) throws -> [Int] {
+    mutating func compareTimes(of events: inout [FileEvent]) throws -> [Int] {
         guard hasExportedRows else { return [] }
         let comparison = TimeComparison(preview: preview)
         do {
             let misread = try comparison.misread(events, order: requestOrder)
             guard isCopy else { return misread.keys.sorted() }
+            if !misread.isEmpty, !hasConvertedTimes {
+                hasConvertedTimes = true
+                Warnings.print(TimeComparison.conversionNote)
+            }
             for (position, content) in misread {
                 events[position] = events[position].with(.event(content))
             }
