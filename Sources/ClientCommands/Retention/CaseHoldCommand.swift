@@ -85,7 +85,13 @@ enum CaseHoldCommand {
         if hasStartTimes { reportStartTimes(name, client) }
         // The hold is in force, whatever becomes of the count.
         do {
-            report(try coveredCount(name, client))
+            let count = try coveredCount(name, client)
+            report(count)
+            if count > 1 {
+                Warnings.print(
+                    "note: this counts each matching revision, also one that was corrected later, so a "
+                        + "search may show fewer. `daybook search --revisions any` shows those too")
+            }
         } catch {
             let warning: String =
                 "warning: its events could not be counted (`daybook hold count` tries again): \(error)"

@@ -300,8 +300,11 @@ package enum EraseCommand {
         if isTrial {
             let quotes: ErasedQuotes = try search.quotes(erasingFor: nil, retries: false)
             let holds = HeldMatches(among: matched.ids, client)
-            // It comes last, so that a long list does not hide it.
-            defer { if let caution = matched.caution { Warnings.print("warning: \(caution)") } }
+            // These come last, so that a long list does not hide them.
+            defer {
+                if let caution = matched.caution { Warnings.print("warning: \(caution)") }
+                if !arguments.isSet("json") { search.warnOfCorrectedDates(among: matched) }
+            }
             if StandardStream.output.isTerminal, !arguments.isSet("json") {
                 let preview = ErasurePreviewText(matched, holds, client)
                 StandardStream.output.write(preview.text(quotes, texts: search.allTexts))

@@ -13,6 +13,7 @@ struct ErasureSelection {
     /// The search term, or else the values of the filters.
     private let texts: [String]
     private let client: HTTPClient
+    private let period: ErasurePeriod
     /// All conditions as the gateway has read them.
     let understood: String
     /// Why an exclusion spares no event.
@@ -33,6 +34,8 @@ struct ErasureSelection {
         idleExclusions =
             try arguments.all("filter").compactMap { try Self.idleExclusion(filter: $0, client) }
             + (matches?.warnings ?? [])
+        period = ErasurePeriod(
+            filters.filter { $0.hasPrefix("started:") } + [matches?.understood].compactMap(\.self))
         let place = arguments.value("attribute").map { " in \($0)" } ?? ""
         let text = term.map { "the text \(EventQuery.quote($0))\(place)" }
         let conditions = ([text] + filters + [matches?.understood]).compactMap(\.self)
@@ -132,6 +135,10 @@ struct ErasureSelection {
         if term == "" {
             StandardStream.error.write("warning: --search is empty, and matches every event\n")
         }
+    }
+
+    func warnOfCorrectedDates(among matched: MatchedEvents) {
+        period.warnOfCorrected(among: matched, query: matches?.query, client)
     }
 
     func events() throws -> MatchedEvents {

@@ -2,6 +2,7 @@
 
 import os
 import pty
+import shlex
 
 import pytest
 from support.expiry import event_ids, expiring, record
@@ -49,7 +50,7 @@ class TestImportedMonth:
         record(cluster, STARTS[-1][0], *OTHERS, start_time=STARTS[-1][1])
         done = cluster.run("hold", "add", "--case", "tax", "--reason", "audit", "--application", "planox2", *MARCH)
         assert "at or after 2020-03-01T05:00:00.000000Z and before 2020-04-01T04:00:00.000000Z" in done.stdout
-        assert "covers 4 stored events" in done.stdout
+        assert "covers 4 stored events" in done.stdout and "each matching revision" in done.stderr
         set_zone(cluster, "Asia/Tokyo")
         return receipts
 
@@ -74,6 +75,20 @@ class TestImportedMonth:
         assert "stay closed for good" in done.stderr
         found = cluster.run(*words, "--json").json
         assert (found["unique_ids"], found["held"], found["holds_checked"]) == (["first", "april"], ["first"], True)
+
+    def test_a_preview_names_events_whose_date_was_corrected_and_its_advice_keeps_them(self, cluster):
+        for period, query, corrected in (
+            (MARCH, (), "moved-out"),
+            (("--before", "2020-04"), ("-q", "id:moved* OR id:first"), "moved-out"),
+            (("--filter", "since:2020-05-01"), (), "moved-in"),
+            ((), ("-q", "started:2020-05"), "moved-in"),
+        ):
+            said = cluster.run("erase", *period, *query, "--dry-run").stderr
+            advice = shlex.split(said.split(f"changed later: {corrected}. To keep such events, use ")[1])
+            done = cluster.run("erase", *period, *advice, "--dry-run")
+            found = cluster.run("search", *period, *query, "--limit", "0", "--json").rows
+            assert set(done.stdout.splitlines()[:-1]) == {row["unique_id"] for row in found}
+            assert "changed later" not in done.stderr
 
     def test_a_query_of_nearly_everything_is_called_out(self, cluster):
         def warnings(query, *flags):

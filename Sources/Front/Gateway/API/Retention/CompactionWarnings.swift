@@ -18,6 +18,8 @@ struct CompactionWarnings: BufferedReader {
     private static let ageNote: String =
         "an event's age counts from when Daybook recorded it, not from when it started. So imported "
         + "history stays for the whole period after its import. To delete it sooner, erase it by date"
+    private static let pastNote: String =
+        "a search as of a past moment cannot show the earlier versions that this removes"
 
     private let policy: CompactionPolicy
     /// nil if the caller may not list them.
@@ -77,7 +79,8 @@ struct CompactionWarnings: BufferedReader {
                 to: &body)
             object.member("lagging_readers", readers, to: &body)
             let isByAge = policy == .expire || policy == .newerThan
-            object.member("notes", isByAge ? [Self.ageNote] : [], to: &body)
+            let notes = isByAge ? [Self.ageNote] : policy == .latest ? [Self.pastNote] : []
+            object.member("notes", notes, to: &body)
             object.close(to: &body)
             return .json(body)
         }
