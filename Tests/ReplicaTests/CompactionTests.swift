@@ -365,14 +365,14 @@ struct CompactionTests {
         var node = try leader(events: [("a", 1), ("a", 2)])
         node.command(1, Self.latest)
         node.turn()
-        node.pass(took)
+        node.pass(UInt64(took))
         try node.write()
         let long = try #require(node.replica.ledger.retention.lastResult)
         #expect(long.endedAt == long.startedAt.advanced(byMicroseconds: took * 1_000))
         node.replica.log.settings.compactionSchedule = CompactionSchedule(
             periodMicroseconds: 1_000_000,
             order: CompactionOrder(policy: .latest, sealsFirst: false))
-        node.pass(rest - 1_000)
+        node.pass(UInt64(rest - 1_000))
         node.turn()
         try node.write()
         #expect(node.replica.ledger.retention.lastResult == long)
