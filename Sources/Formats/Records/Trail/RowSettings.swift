@@ -135,8 +135,7 @@ extension QuietTime {
             Setting("host_name", hostName), Setting("script_name", scriptName),
             Setting("from", time: from), Setting("until", time: until),
             Setting("cron", repetition?.cron ?? ""), Setting("time_zone", repetition?.zone ?? ""),
-            Setting("duration_seconds", number: repetition?.seconds ?? 0),
-        ]
+        ] + (repetition.map { [Setting("duration_seconds", number: $0.seconds)] } ?? [])
     }
 }
 

@@ -68,6 +68,7 @@ enum MuteRoutes {
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try requireQuietTimes(state)
+        try QuietTimeRequest.validateLength(of: quiet, now: request.time.wall)
         let names = [
             quiet.scriptName.isEmpty ? "" : " of the script \"\(quiet.scriptName)\"",
             quiet.hostName.isEmpty ? "" : " on the host \"\(quiet.hostName)\"",

@@ -48,6 +48,16 @@ enum QuietTimeRequest {
         return quiet
     }
 
+    /// Refuses a single quiet time that is too long. One that repeats may do so for ever.
+    static func validateLength(of quiet: QuietTime, now: Timestamp) throws(Refusal) {
+        let longest = MonitorRequest.longestSeconds
+        guard quiet.repetition == nil, let until = quiet.until,
+            until.microseconds - max(quiet.from ?? now, now).microseconds > longest * 1_000_000
+        else { return }
+        let detail = "a quiet time lasts \(longest / 86_400) days at most"
+        throw Refusal.judging([ParameterFault("until", .notAllowed, detail)])
+    }
+
     private static func time(_ name: ParameterName, _ reader: inout ParameterReader) -> Timestamp? {
         guard let text = reader.text(name) else { return nil }
         if let time = RequestedQuery.parse(text) { return time }
