@@ -101,7 +101,7 @@ struct OpenAPITests {
     @Test func `one declaration is enough to serve, guard and document a route`() throws {
         let route = Route(
             [.get], "/v1/greetings/{name}", summary: "Greet", permission: ("greetings", "read"),
-            query: [.path("name", "whom to greet")],
+            query: [.path("name", of: .unowned, "whom to greet")],
             response: .json(.named("Greeting", .object([.required("hello", .text())])))
         ) { request, bytes, _, _ throws(Refusal) in
             .respond(.json(try request.pathParameter(bytes)))

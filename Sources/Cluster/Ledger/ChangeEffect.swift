@@ -82,7 +82,7 @@ package struct ChangeEffect {
         case .deployRoute(let name, _):
             self = updating("") { [Setting("deployed", !$0.withdrawnRoutes.contains(name))] }
         case .target(let change):
-            self = updating("") { $0.targets.row(named: change.name)?.settings }
+            self.init(ofTarget: change.name, from: directory, to: changed)
         case .setMailServer: self = updating("") { $0.mailServer?.settings }
         case .setProvider: self.init(providerOf: directory, to: changed)
         case .signIn(let signIn): self.init(of: signIn, in: directory)
@@ -113,6 +113,14 @@ package struct ChangeEffect {
         case .mail, .useSessions, .useSubscriptions, .leases, .knowOwners, .backup, .invitation:
             self.init("")
         }
+    }
+
+    /// A target concerns an application if only that application's monitors use it.
+    private init(ofTarget name: String, from old: Directory, to new: Directory) {
+        let owners = Set(old.targetUses[name, default: []].map { $0.owner ?? "" })
+        self.init(
+            owners.count == 1 ? owners.first : "", from: old.targets.row(named: name)?.settings,
+            to: new.targets.row(named: name)?.settings)
     }
 
     private init(of change: MonitorChange, in book: MonitorBook) {

@@ -206,10 +206,10 @@ extension GatewayServer {
             respond(clusterAnswer(showsAddresses, tellsAccess, warnings), on: connection, now: now)
         case .withStatus(let showsAddresses, let response):
             respond(response(status(showsAddresses)), on: connection, now: now)
-        case .targets(let mayCreate):
+        case .targets(let reader):
             features.targets.refresh(self, now: now)
             let response = TargetList.response(
-                mayCreate: mayCreate, requestID: connection.requestID, core.state)
+                for: reader, requestID: connection.requestID, core.state)
             respond(response, on: connection, now: now)
         case .mail(let plan): features.trials.carryOut(plan, for: connection, self, now: now)
         case .awaitTrial(let trial): features.trials.follow(trial, for: connection, self, now: now)

@@ -141,18 +141,6 @@ extension Directory {
             isOfCluster: !knowsOwners)
     }
 
-    /// Whether `author` may do `action` on what belongs to the application `owner`; nil: to all or to none. A
-    /// session may wherever its user has the permission.
-    package func reaches(
-        _ author: Authority, _ permission: (resource: String, action: String), of owner: String?
-    ) -> Bool {
-        let (resource, action) = permission
-        guard knowsOwners, author.reach(resource, action) != .all else { return true }
-        guard let owner, !owner.isEmpty else { return false }
-        let there = author.kind == .session ? authority(of: author.id, application: owner) : author
-        return there?.application == owner && there?.permits(resource, action) == true
-    }
-
     /// The user who made the token, or the token that made it, and so on; nil if that user is deleted.
     package func user(behind id: TokenID) -> UserID? { maker(behind: id).flatMap { user($0)?.id } }
 

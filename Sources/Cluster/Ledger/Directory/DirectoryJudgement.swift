@@ -76,11 +76,7 @@ extension Directory {
             guard authority.user.flatMap(user)?.link == nil else { throw .noPassword }
             return
         }
-        if !isOwn(change, of: authority), let (resource, action) = change.permission(of: author) {
-            guard authority.mayAdminister, authority.permits(resource, action) else {
-                throw .permission
-            }
-        }
+        try authorize(change, authority)
         switch change {
         case .createToken(let row):
             guard hasRoom(forTokenOf: row.application) else { throw .full }
@@ -96,17 +92,31 @@ extension Directory {
         case .directory(let change): try judge(change, authority)
         case .revokeToken(let id):
             guard id != author else { throw .permission }
-            guard let row = token(id) else { break }
-            if row.kind == .administrator {
-                try grant(row, authority)
-                return try judgeLast(without: id)
-            }
-            let there = self.authority(of: author, application: row.application)
-            guard there?.permits("tokens", "revoke") ?? false else { throw .beyondAuthor }
+            guard let row = token(id), row.kind == .administrator else { break }
+            try grant(row, authority)
+            try judgeLast(without: id)
         case .look: guard knowsOwners else { throw .permission }
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .setRetention,
             .addCaseHold, .removeCaseHold:
             break
+        }
+    }
+
+    /// Checks the change's permission, and that the author reaches every object that it touches.
+    private func authorize(
+        _ change: DirectoryCommand.Change, _ author: Authority
+    ) throws(DirectoryObjection) {
+        var needed = change.permission(of: author.id)
+        if case .directory(.deleteSubscription(let id)) = change, subscription(id)?.sink != nil {
+            needed = ("sinks", "delete")
+        }
+        guard !isOwn(change, of: author), let (resource, action) = needed else { return }
+        guard author.mayAdminister || Permission.isOfEvents(resource, action),
+            author.permits(resource, action)
+        else { throw .permission }
+        let reach = ObjectReach(of: author, to: (resource, action), in: self)
+        for object in ChangedObjects(directory: self).objects(of: change) {
+            guard reach.covers(object) else { throw .beyondAuthor }
         }
     }
 
@@ -200,8 +210,7 @@ extension Directory {
         case .createSubscription(let row): try judge(row, author)
         case .deleteSubscription(let id): try judge(deletionOf: id, author)
         case .changeSink(let id, let change): try validate(change, of: id)
-        case .monitor(let change):
-            try monitors.validate(change) { reaches(author, change.permission, of: $0) }
+        case .monitor(let change): try monitors.validate(change)
         case .pauseSink(let id, _):
             guard subscription(id)?.sink != nil else { throw .unknownSubscription }
         case .mail, .knowOwners, .useSubscriptions, .leases, .invitation: throw .permission
@@ -329,8 +338,8 @@ extension DirectoryChange {
         case .createSubscription(let row) where row.sink != nil: ("sinks", "create")
         case .pauseSink, .changeSink: ("sinks", "update")
         case .monitor(let change): change.permission
-        // Applications' tokens may have them, too: judged by itself.
-        case .createSubscription, .deleteSubscription, .useSubscriptions, .leases: nil
+        case .createSubscription, .deleteSubscription: ("events", "subscribe")
+        case .useSubscriptions, .leases: nil
         }
     }
 }

@@ -13,10 +13,7 @@ extension Directory {
 
     func judge(_ row: SubscriptionRow, _ author: Authority) throws(DirectoryObjection) {
         if row.sink != nil { return try judge(sink: row) }
-        guard knowsOwners, row.application == author.application,
-            let reach = author.reach("events", "subscribe")
-        else { throw .permission }
-        guard reach == .all || row.reach == .own else { throw .beyondAuthor }
+        guard knowsOwners, row.application == author.application else { throw .permission }
         guard subscription(row.id) == nil else { throw .exists }
         guard hasRoom(for: row) else { throw .full }
     }
@@ -28,13 +25,8 @@ extension Directory {
     }
 
     func judge(deletionOf id: SubscriptionID, _ author: Authority) throws(DirectoryObjection) {
-        let row = subscription(id)
-        if row?.sink != nil {
-            guard author.mayAdminister, author.permits("sinks", "delete") else { throw .permission }
-            return
-        }
-        guard author.permits("events", "subscribe") else { throw .permission }
-        guard let row, row.application == author.application else { throw .unknownSubscription }
+        guard let row = subscription(id), row.sink != nil || row.application == author.application
+        else { throw .unknownSubscription }
     }
 
     mutating func create(_ subscription: SubscriptionRow, at time: Timestamp) -> Bool {

@@ -1,6 +1,19 @@
 import Bytes
 package import Records
 
+/// Something that sends to a target.
+package struct TargetUse: Equatable, Sendable {
+    /// Such as "monitor NAME", "sink NAME" or "alert rules".
+    package let label: String
+    /// The application that its messages are about; nil for all.
+    package let owner: String?
+
+    package init(_ label: String, owner: String? = nil) {
+        self.label = label
+        self.owner = owner
+    }
+}
+
 /// The stored targets, and the last delivery to each target, whether stored or a file.
 package struct TargetBook: Equatable, Sendable {
     /// Stored targets of a cluster. One more is refused.
@@ -97,21 +110,23 @@ extension Directory {
         }
     }
 
-    /// What sends to each target, by the target's name: "monitor NAME", "sink NAME", "alert rules".
-    package var targetUses: [String: [String]] {
-        var uses: [String: [String]] = [:]
-        func add(_ use: String, to recipients: [String]) {
+    /// The uses of each target, by the target's name.
+    package var targetUses: [String: [TargetUse]] {
+        var uses: [String: [TargetUse]] = [:]
+        func add(_ label: String, of owner: String? = nil, to recipients: [String]) {
             for name in Set(recipients.compactMap { ChatTarget($0)?.name }) {
-                uses[name, default: []].append(use)
+                uses[name, default: []].append(TargetUse(label, owner: owner))
             }
         }
         for row in monitors.monitors {
-            add("monitor \(row.name)", to: row.definition.delivery.targets)
+            add(
+                "monitor \(row.name)", of: row.definition.rule.owner,
+                to: row.definition.delivery.targets)
         }
         add("the setting notify", to: findings.notify ?? [])
         add("alert rules", to: mail.rules.alerts.flatMap(\.recipients))
         for row in sinks where row.sink?.kind.hasSecretURL == true {
-            uses[row.name, default: []].append("sink \(row.name)")
+            uses[row.name, default: []].append(TargetUse("sink \(row.name)"))
         }
         return uses
     }

@@ -137,6 +137,11 @@ package struct Notification: Equatable, Identifiable, Sendable {
     /// Why the newest attempt failed.
     package internal(set) var reason: String
     package internal(set) var readAt: Timestamp?
+
+    /// The monitor whose message it is about. No alert rule begins with this word.
+    package var monitorName: String? {
+        rule.hasPrefix("monitor ") ? String(rule.dropFirst("monitor ".count)) : nil
+    }
 }
 
 /// Mail that is owed, who delivers it, and what developers are told of it.

@@ -97,8 +97,7 @@ package struct MonitorBook: Equatable, Sendable {
 
     // MARK: Commands
 
-    /// `reaches`: whether its author may do this with a monitor of that application.
-    func validate(_ change: MonitorChange, reaches: (String?) -> Bool) throws(DirectoryObjection) {
+    func validate(_ change: MonitorChange) throws(DirectoryObjection) {
         let rule: MonitorRule?
         switch change {
         case .create(let definition):
@@ -113,11 +112,9 @@ package struct MonitorBook: Equatable, Sendable {
         case .delete(let name), .mute(let name, _), .test(let name), .addQuietTime(let name, _),
             .removeQuietTime(let name, _), .unmute(let name, _):
             rule = monitor(named: name)?.definition.rule
-        // Only the gateway knows which script a mark stands for.
         case .dismiss, .undismiss: return
         }
         guard let rule else { throw .unknownMonitor }
-        guard reaches(rule.owner) else { throw .beyondAuthor }
         if case .removeQuietTime(let name, let id) = change {
             guard quietTimes.rows.contains(where: { $0.id == id && namesByID[$0.monitor] == name })
             else { throw .unknownQuietTime }

@@ -226,7 +226,7 @@ struct Administration {
             return handOver(to: node, &stage, &log, &turn)
         }
         guard log.serves else { return ClusterReply.Outcome.none }
-        let reader = HoldReach(of: command.author, to: "index", log.ledger.directory)
+        let reader = log.holdReach(of: command.author, to: "index")
         switch command.action {
         case .transfer: return nil
         case .seal:
@@ -243,7 +243,9 @@ struct Administration {
         case .holds(let uniqueID): return log.holds(after: uniqueID, for: reader, &turn)
         case .caseHolds:
             return .caseHolds(
-                log.ledger.retention.cases.rows.filter { reader.covers($0.hold.scope.owner) })
+                log.ledger.retention.cases.rows.filter {
+                    reader.covers(.hold(application: $0.hold.scope.owner))
+                })
         case .coverage(let name, let from):
             return beginCount(ofCase: name, from: from, for: reader, &stage, log, &turn)
         case .heldEvents(let ids):

@@ -10,9 +10,11 @@ import SegmentLog
 extension ReplicatedLog {
     /// Why the hold is not proposed. The same name with another scope would be reported as held,
     /// and hold nothing new.
-    func refusal(ofAdding hold: CaseHold, by author: HoldReach) -> CommandReply.Outcome? {
+    func refusal(ofAdding hold: CaseHold, by author: ObjectReach) -> CommandReply.Outcome? {
         guard ledger.rules.version >= hold.scope.rules else { return .refused }
-        guard author.covers(hold.scope.owner) else { return .objected(.beyondAuthor) }
+        guard author.covers(.hold(application: hold.scope.owner)) else {
+            return .objected(.beyondAuthor)
+        }
         let cases: CaseHolds = ledger.retention.cases
         if let known = cases[hold.name] {
             return known.scope == hold.scope ? nil : .objected(.exists)
@@ -27,22 +29,22 @@ extension ReplicatedLog {
         return SharedRoom.admits(used: cases.rows.count, of: CaseHold.limit, own: own) ? nil : .full
     }
 
-    func refusal(ofReleasingCase name: [UInt8], by author: HoldReach) -> CommandReply.Outcome? {
+    func refusal(ofReleasingCase name: [UInt8], by author: ObjectReach) -> CommandReply.Outcome? {
         guard let hold = ledger.retention.cases[name] else { return .unknownID }
-        return author.covers(hold.scope.owner) ? nil : .objected(.beyondAuthor)
+        return author.covers(.hold(application: hold.scope.owner)) ? nil : .objected(.beyondAuthor)
     }
 }
 
 extension Administration {
     /// Has the maintainer count one page of what a hold covers. One page after the other.
     mutating func beginCount(
-        ofCase name: [UInt8], from: Sequence, for reader: HoldReach, _ stage: inout Request.Stage,
+        ofCase name: [UInt8], from: Sequence, for reader: ObjectReach, _ stage: inout Request.Stage,
         _ log: ReplicatedLog,
         _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         let retention: Retention = log.ledger.retention
         guard let hold = retention.cases[name] else { return .coverage(nil) }
-        guard reader.covers(hold.scope.owner) else {
+        guard reader.covers(.hold(application: hold.scope.owner)) else {
             return .refused(
                 .notAllowed, detail: "You reach only the holds of your own application.")
         }

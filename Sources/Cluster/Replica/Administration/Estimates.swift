@@ -24,13 +24,13 @@ struct RunningEstimate {
     var found = CompactionEstimate()
     var dropped: DroppedEvents = .init()
     /// Whose holds the requester may see.
-    let reader: HoldReach
+    let reader: ObjectReach
 }
 
 extension Administration {
     /// Has the segments from `place` on looked at, as many as one page takes. One estimate after the other.
     mutating func beginEstimate(
-        _ order: CompactionOrder, from place: UInt64, for reader: HoldReach,
+        _ order: CompactionOrder, from place: UInt64, for reader: ObjectReach,
         _ stage: inout Request.Stage, _ log: ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
         if order.policy == .expire, log.ledger.rules.version < .v4 {
@@ -146,7 +146,8 @@ extension RunningEstimate {
         preview.heldIDs = held.prefix(reader.coversAll ? DropPreview.heldLimit : 0).map {
             String(decoding: $0, as: UTF8.self)
         }
-        for row in ledger.retention.cases.rows where reader.covers(row.hold.scope.owner) {
+        for row in ledger.retention.cases.rows
+        where reader.covers(.hold(application: row.hold.scope.owner)) {
             preview.caseHolds.append(String(decoding: row.hold.name, as: UTF8.self))
         }
         return preview

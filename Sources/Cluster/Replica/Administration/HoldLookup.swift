@@ -12,12 +12,12 @@ struct HoldLookup {
     /// Events that one turn looks up. The next turn continues after them.
     private static let turnLimit: Int = 64
 
-    private let reader: HoldReach
+    private let reader: ObjectReach
     private var remaining: ArraySlice<[UInt8]>
     private var coverage: CoverageCheck = .init()
     private var result: HeldEvents = .init()
 
-    init(_ uniqueIDs: [[UInt8]], for reader: HoldReach) {
+    init(_ uniqueIDs: [[UInt8]], for reader: ObjectReach) {
         self.reader = reader
         remaining = uniqueIDs[...]
     }
@@ -55,7 +55,8 @@ struct HoldLookup {
         }
         if coverage.takeUnfinished() { return false }
         if case .covered(let name) = found {
-            let isShown = reader.covers(log.ledger.retention.cases[name]?.scope.owner)
+            let isShown = reader.covers(
+                .hold(application: log.ledger.retention.cases[name]?.scope.owner))
             result.held.append(HeldEvents.Row(uniqueID: id, caseName: isShown ? name : []))
         } else if log.ledger.retention.hold(of: id) != nil {
             result.held.append(HeldEvents.Row(uniqueID: id))

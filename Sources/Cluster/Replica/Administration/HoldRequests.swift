@@ -8,9 +8,24 @@ import Records
 struct UnreadOwner: Error {}
 
 extension ReplicatedLog {
+    /// The reach of a credential's `holds/ACTION`. An empty `application` is the credential's own.
+    func holdReach(of id: TokenID, as application: String = "", to action: String) -> ObjectReach {
+        ObjectReach(
+            of: ledger.directory.authority(of: id, application: application), to: ("holds", action),
+            in: ledger.directory)
+    }
+
+    /// The reach of a command that adds or releases a hold.
+    func holdReach(of request: CommandRequest) -> ObjectReach {
+        let author = request.command.author
+        return holdReach(
+            of: author, as: request.application,
+            to: request.command.change.permission(of: author)?.action ?? "")
+    }
+
     /// Why the hold is not proposed.
     mutating func refusal(
-        ofHolding id: [UInt8], by author: HoldReach, _ turn: inout Turn
+        ofHolding id: [UInt8], by author: ObjectReach, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
         do throws(UnreadOwner) {
             guard try covers(id, author, &turn) else { return .objected(.beyondAuthor) }
@@ -33,7 +48,7 @@ extension ReplicatedLog {
 
     /// Why the release is not proposed.
     mutating func refusal(
-        ofReleasing id: [UInt8], by author: HoldReach, _ turn: inout Turn
+        ofReleasing id: [UInt8], by author: ObjectReach, _ turn: inout Turn
     ) -> CommandReply.Outcome? {
         guard let isCovered = try? covers(id, author, &turn) else {
             return CommandReply.Outcome.none
@@ -44,7 +59,7 @@ extension ReplicatedLog {
 
     /// One page of the holds that the reader reaches.
     mutating func holds(
-        after uniqueID: [UInt8], for reader: HoldReach, _ turn: inout Turn
+        after uniqueID: [UInt8], for reader: ObjectReach, _ turn: inout Turn
     ) -> ClusterReply.Outcome {
         let holds = ledger.retention.holds
         let start = holds.partitionPoint { !uniqueID.lexicographicallyPrecedes($0.uniqueID) }
@@ -64,10 +79,10 @@ extension ReplicatedLog {
     }
 
     mutating func covers(
-        _ id: [UInt8], _ reach: HoldReach, _ turn: inout Turn
+        _ id: [UInt8], _ reach: ObjectReach, _ turn: inout Turn
     ) throws(UnreadOwner) -> Bool {
         if reach.coversAll { return true }
-        return reach.covers(try application(ofEvent: id, &turn))
+        return reach.covers(.hold(application: try application(ofEvent: id, &turn)))
     }
 
     /// nil if there is no such event, or it belongs to no application.

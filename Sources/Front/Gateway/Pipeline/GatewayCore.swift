@@ -179,7 +179,7 @@ package struct GatewayCore {
     }
 
     /// The remaining checks in their order: leader, token, rate, session age, record, application,
-    /// permission, parameter names. Then the handler, which checks the values.
+    /// permission, parameter names, reach. Then the handler, which checks the values.
     ///
     /// `raw` is the request as it came; `bytes` is what the parameters were parsed from.
     private mutating func handle(
@@ -235,6 +235,7 @@ package struct GatewayCore {
         if route.body == .sensitive, route.needsToken { _ = request.commandID(raw) }
         swap(&request.parameters.set, &parameters)
         defer { swap(&request.parameters.set, &parameters) }
+        try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
         // Only now: a compatible request that is refused is no use of its session.
         if !isNative, try sessionUses.mustWait(credential, at: time, state) {

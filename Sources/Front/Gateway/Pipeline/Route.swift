@@ -87,6 +87,9 @@ package final class Route: Sendable {
 
     package var needsToken: Bool { access != .open }
 
+    /// The kind of thing that its path names, if it has a parameter.
+    var pathObject: PathObject? { query.first { $0.place == .path }?.object }
+
     /// Whether each success leaves an administrative event. A test walks all such routes.
     var isRecorded: Bool {
         let reads = ["read", "index", "history", "counts"].contains { label.hasSuffix("/" + $0) }

@@ -22,13 +22,14 @@ package struct ReadAudit {
     /// Records a read, then continues with `plan`. `uniqueID` is that of the one event asked for, or
     /// empty. The record holds its mark, which says nothing once the event is erased.
     static func command(
-        _ action: String, uniqueID: [UInt8], details: [UInt8], by credential: Credential,
+        _ action: String, subject: String = "", uniqueID: [UInt8], details: [UInt8],
+        by credential: Credential,
         id: Identifier, on surface: Route.Surface = .native, then plan: RequestPlan
     ) -> CommandPlan {
         CommandPlan(
             command: DirectoryCommand(
                 request: id, author: credential.id, change: .look(at: uniqueID)),
-            record: AuditRecord.encode(action, "", details, by: credential), surface: surface,
+            record: AuditRecord.encode(action, subject, details, by: credential), surface: surface,
             then: plan)
     }
 

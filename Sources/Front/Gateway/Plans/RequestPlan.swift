@@ -38,7 +38,7 @@ package enum RequestPlan: Sendable {
     /// Respond with what this makes of the cluster's status.
     case withStatus(showsAddresses: Bool, @Sendable (ClusterView) -> Response)
     /// Respond with where this gateway can send messages.
-    case targets(mayCreate: Bool)
+    case targets(reader: Authority)
     /// Send a test message to the target, and respond with the outcome.
     case tryTarget(ChatTarget)
     case mail(MailPlan)

@@ -20,9 +20,9 @@ enum DirectoryScope {
             self = .cluster
             return
         }
-        let slugs: [String] = directory.applications.map(\.slug).filter { slug in
-            directory.authority(of: reader.id, application: slug)?.permits(resource, action)
-                ?? false
+        let reach = ObjectReach(of: reader, to: (resource, action), in: directory)
+        let slugs = directory.applications.map(\.slug).filter {
+            reach.covers(.access(application: $0))
         }
         self = .applications(Set(slugs))
     }

@@ -53,11 +53,7 @@ extension Notification {
 
     private var isOfChat: Bool { user == nil && ChatTarget(recipient) != nil }
 
-    /// No alert rule begins with this word.
-    private var isOfMonitor: Bool { rule.hasPrefix("monitor ") }
-
-    /// Of the monitor whose message it is about.
-    var monitorName: String? { isOfMonitor ? String(rule.dropFirst("monitor ".count)) : nil }
+    private var isOfMonitor: Bool { monitorName != nil }
 
     /// Before `MailReport.countRuns` the log has the same notification for the limit of watches as
     /// for a rule's older quota. The rule's text may be cut before its `no stop_time`.

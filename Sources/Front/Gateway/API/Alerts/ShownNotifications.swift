@@ -13,27 +13,12 @@ enum ShownNotifications {
         all(state).first { $0.id == id }
     }
 
-    /// Those within the reach of the reader's `notifications/ACTION`. With the reach `own` these are
-    /// the ones about the cluster, and about the reader's application.
+    /// Those within the reach of the reader's `notifications/ACTION`.
     static func all(for reader: Authority, to action: String, _ state: GatewayState)
         -> [Notification]
     {
-        guard reader.reach("notifications", action) == .own, let directory = state.directory
-        else { return all(state) }
-        return all(state).filter { notification in
-            if let name = notification.monitorName {
-                return directory.monitors.monitor(named: name)?.definition.rule.owner
-                    == reader.application
-            }
-            switch notification.state {
-            case .subscriptionCompacted:
-                return notification.rule.hasPrefix("\(reader.application)/")
-            case .wrongSetting:
-                return directory.doubts.contains {
-                    $0.notification == notification.id && $0.doubt.application == reader.application
-                }
-            default: return true
-            }
-        }
+        let reach = ObjectReach(
+            of: reader, to: ("notifications", action), in: state.directory ?? Directory())
+        return all(state).filter { reach.covers(.notification($0)) }
     }
 }

@@ -24,7 +24,7 @@ package enum AlertingStatus {
         let uses = failures.isEmpty ? [:] : directory.targetUses
         // A sink has findings of its own.
         for outcome in failures
-        where uses[outcome.name]?.contains(where: { !$0.hasPrefix("sink ") }) == true {
+        where uses[outcome.name]?.contains(where: { !$0.label.hasPrefix("sink ") }) == true {
             var target = AlertingView.FailingTarget()
             (target.name, target.error) = (outcome.name, outcome.error ?? "")
             view.failingTargets.append(target)

@@ -145,7 +145,8 @@ enum DismissalRoutes {
     private static func subject(
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> Subject {
-        let caller = try MonitorReach(of: request, state)
+        try MonitorRoutes.requireMonitors(state)
+        let caller = try request.reach(state)
         let access = try EventAccess(request.credential, to: .index, state)
         try request.readKnownMembers(bytes)
         let application: String = request.parameters.text(.application) ?? ""
@@ -155,10 +156,7 @@ enum DismissalRoutes {
             scriptName: Array((request.parameters.text(.scriptName) ?? "").utf8))
         let hostName: [UInt8]? = request.parameters.text(.hostName).map { Array($0.utf8) }
         try request.parameters.validate()
-        guard caller.covers(application) else {
-            throw Refusal(
-                .permissionDenied, "You may dismiss only the problems of your own application.")
-        }
+        try caller.require(.dismissal(application: application))
         return Subject(key: key, hostName: hostName, access: access, rules: state.logRules)
     }
 

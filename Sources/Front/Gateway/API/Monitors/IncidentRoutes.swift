@@ -20,7 +20,8 @@ enum IncidentRoutes {
             .sequence("before", "only those with a smaller id: `next` of the previous page"),
         ], response: .json(IncidentPage.schema)
     ) { request, _, state, _ throws(Refusal) in
-        let caller = try MonitorReach(of: request, state)
+        try MonitorRoutes.requireMonitors(state)
+        let caller = try request.reach(state)
         let book = state.directory?.monitors ?? MonitorBook()
         guard let page = try page(request.query, book, for: caller) else {
             return .respond(MonitorResponse.notFound(request.id))
@@ -36,7 +37,7 @@ enum IncidentRoutes {
     /// nil if `monitor` names neither a monitor nor one that has left incidents behind: a misspelled
     /// name must not look like a monitor without problems.
     private static func page(
-        _ query: NativeQuery, _ book: MonitorBook, for caller: MonitorReach
+        _ query: NativeQuery, _ book: MonitorBook, for caller: ObjectReach
     ) throws(Refusal) -> IncidentPage? {
         var faults: [ParameterFault] = []
         let wanted: String = query.word("state") ?? "open"
@@ -50,12 +51,11 @@ enum IncidentRoutes {
         let before: UInt64 = query.sequence("before", &faults)?.value ?? .max
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         let name: String? = query.word("monitor")
-        if let row = name.flatMap(book.monitor(named:)) { try caller.require(row.definition.rule) }
-        // Nothing says whose a deleted monitor was, so its incidents need the reach `all`.
+        if let row = name.flatMap(book.monitor(named:)) {
+            try caller.require(.monitor(row.definition.rule))
+        }
         func isShown(_ incident: Incident) -> Bool {
-            (name == nil || incident.monitorName == name)
-                && (caller.reach == .all
-                    || caller.covers(book.monitor(incident.key.monitor)?.definition.rule.owner))
+            (name == nil || incident.monitorName == name) && caller.covers(.incident(incident))
         }
         let open: [Incident] = book.incidents.open.filter(isShown)
         let closed: [Incident] = book.incidents.closed.filter(isShown)

@@ -59,12 +59,12 @@ struct MonitorJSON {
         for incident in book.incidents.open { openCounts[incident.key.monitor, default: 0] += 1 }
     }
 
-    func list(for caller: MonitorReach) -> [UInt8] {
+    func list(for caller: ObjectReach) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)
         object.name("monitors", to: &output)
         var array = JSONArrayWriter(to: &output)
-        for row in book.monitors where caller.covers(row.definition.rule.owner) {
+        for row in book.monitors where caller.covers(.monitor(row.definition.rule)) {
             array.element(to: &output)
             append(row, to: &output)
         }

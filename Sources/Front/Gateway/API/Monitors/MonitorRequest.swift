@@ -35,7 +35,8 @@ enum MonitorRequest {
         replacing old: MonitorDefinition?, _ request: inout Request, _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> MonitorDefinition {
-        let caller = try MonitorReach(of: request, state)
+        try MonitorRoutes.requireMonitors(state)
+        let caller = try request.reach(state)
         try request.readKnownMembers(bytes)
         var members = MonitorMembers(
             request.parameters, bytes, isUpdate: old != nil)
@@ -44,7 +45,10 @@ enum MonitorRequest {
             members.reader.fault(.name, .notAllowed, "a monitor cannot be renamed")
         }
         var rule: MonitorRule = old?.rule ?? MonitorRule()
-        if old == nil { (rule.application, rule.reach) = (caller.application, caller.reach) }
+        if old == nil {
+            rule.application = request.credential.application
+            rule.reach = caller.coversAll ? .all : .own
+        }
         try readApplication(into: &rule, isUpdate: old != nil, caller, &members, state)
         readQueries(into: &rule, &members, state)
         validateApplications(of: rule, replacing: old?.rule, &members, state)
@@ -60,7 +64,7 @@ enum MonitorRequest {
 
     /// An update can only narrow the reach, so a monitor never sees more than its maker did.
     private static func readApplication(
-        into rule: inout MonitorRule, isUpdate: Bool, _ caller: MonitorReach,
+        into rule: inout MonitorRule, isUpdate: Bool, _ caller: ObjectReach,
         _ members: inout MonitorMembers, _ state: GatewayState
     ) throws(Refusal) {
         if let slug = members.text(.application) {
@@ -71,7 +75,7 @@ enum MonitorRequest {
             }
             if !slug.isEmpty { (rule.application, rule.reach) = (slug, .own) }
         }
-        try caller.require(rule)
+        try caller.require(.monitor(rule))
         if rule.reach == .own, state.directory?.application(rule.application) == nil {
             members.reader.fault(.application, .unrecognized, "no such application")
         }

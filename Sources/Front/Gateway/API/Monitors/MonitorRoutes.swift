@@ -5,7 +5,7 @@ import Ledger
 import Records
 
 /// Routes of monitors. An application's `*` lacks their permissions, because a monitor sends what it
-/// finds to others. `MonitorReach` says whose monitors they reach.
+/// finds to others.
 enum MonitorRoutes {
     static let all: [Route] =
         [
@@ -30,7 +30,8 @@ enum MonitorRoutes {
         [.get, .head], "/v1/monitors", summary: "List the monitors",
         permission: ("monitors", "index"), response: .json(MonitorJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
-        let caller = try MonitorReach(of: request, state)
+        try requireMonitors(state)
+        let caller = try request.reach(state)
         return .respond(.json(MonitorJSON(at: request.time.wall, state).list(for: caller)))
     }
 
@@ -47,12 +48,9 @@ enum MonitorRoutes {
         permission: ("monitors", "delete"), query: [name], options: .destructive,
         response: .json(SubscriptionResponse.deletedSchema)
     ) { request, bytes, state, _ throws(Refusal) in
-        let caller = try MonitorReach(of: request, state)
+        try requireMonitors(state)
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
         guard ChatTarget.isName(name) else { return .respond(MonitorResponse.notFound(request.id)) }
-        if let row = state.directory?.monitors.monitor(named: name) {
-            try caller.require(row.definition.rule)
-        }
         return .command(
             request.command(
                 .directory(.monitor(.delete(name: name))), auditedAs: "monitors/delete",
@@ -130,22 +128,20 @@ enum MonitorRoutes {
                 "Monitors, incidents and dismissals need `daybook upgrade finish` first.")
     }
 
-    static let name: NativeParameter = .path("name", "the monitor's name")
+    static let name: NativeParameter = .path("name", of: .monitor, "the monitor's name")
 
     typealias MonitorHandler =
         @Sendable (MonitorRow, inout Request, Span<UInt8>, GatewayState) throws(Refusal) ->
         RequestPlan
 
-    /// Calls `handler` with the monitor that the path names, or responds with 404. Refuses one
-    /// beyond the caller's reach.
+    /// Calls `handler` with the monitor that the path names, or responds with 404.
     static func withMonitor(_ handler: @escaping MonitorHandler) -> Route.Handler {
         { request, bytes, state, _ throws(Refusal) in
-            let caller = try MonitorReach(of: request, state)
+            try requireMonitors(state)
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.monitors.monitor(named: name) else {
                 return .respond(MonitorResponse.notFound(request.id))
             }
-            try caller.require(row.definition.rule)
             return try handler(row, &request, bytes, state)
         }
     }

@@ -10,7 +10,9 @@ enum PingRoutes {
         [.get, .head, .post], "/ping/{ping}", summary: "Report a run with a ping key",
         permission: nil, access: .pingKey,
         query: [
-            .path("ping", "KEY/SLUG, and then nothing, /start, /fail, /log or an exit code"),
+            .path(
+                "ping", of: .unowned,
+                "KEY/SLUG, and then nothing, /start, /fail, /log or an exit code"),
             .query("host", .text, "where the job runs; by default the key's name"),
             .query("rid", .text, "joins the pings of one run, and must be new for each run"),
             .query("create", .text, "has no effect: every slug is accepted"),

@@ -51,7 +51,11 @@ enum ProofRoutes {
     static let tile: Route = .init(
         [.get, .head], "/tlog/tile/{tile}", summary: "Get a tile of the tree, or its leaf entries",
         permission: nil,
-        query: [.path("tile", "LEVEL/NUMBER or entries/NUMBER, then .p/WIDTH if it is partial")],
+        query: [
+            .path(
+                "tile", of: .unowned,
+                "LEVEL/NUMBER or entries/NUMBER, then .p/WIDTH if it is partial")
+        ],
         options: [.publishable, .restOfPath], response: .media("application/octet-stream"),
         extraStatuses: [404]
     ) { request, bytes, _, _ in

@@ -10,7 +10,8 @@ import Times
 enum CaseHoldRoutes {
     static let all: [Route] = [list, add, count, remove]
 
-    private static let name: NativeParameter = .path("name", "the hold's, percent-encoded")
+    private static let name: NativeParameter = .path(
+        "name", of: .keptByNodes, "the hold's, percent-encoded")
 
     static let list: Route = .init(
         [.get, .head], "/v1/case-holds", summary: "List the legal holds for cases",

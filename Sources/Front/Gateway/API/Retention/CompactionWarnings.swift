@@ -22,7 +22,7 @@ struct CompactionWarnings: BufferedReader {
         "a search as of a past moment cannot show the earlier versions that this removes"
 
     private let policy: CompactionPolicy
-    /// nil if the caller may not list them.
+    /// nil if the caller may not list them all.
     private let sinks: [SubscriptionRow]?
     private let subscriptions: [SubscriptionRow]?
     /// The sequences that some reader has yet to read, and that may have the newest audit event.
@@ -42,6 +42,7 @@ struct CompactionWarnings: BufferedReader {
         }
         func mayList(_ permission: Route.Permission) -> Bool {
             (try? Authorization.authorize(request.credential.authority, permission)) != nil
+                && (try? request.credential.reach(to: permission, state))?.coversAll == true
         }
         sinks = mayList(("sinks", "index")) ? rows.filter { $0.sink != nil } : nil
         subscriptions = mayList(("cluster", "subscriptions")) ? rows.filter { $0.sink == nil } : nil

@@ -84,7 +84,7 @@ enum SinkRoutes {
 
     // MARK: What the routes share
 
-    private static let name: NativeParameter = .path("name", "the sink's name")
+    private static let name: NativeParameter = .path("name", of: .sink, "the sink's name")
     private static let address: RouteParameter = .optional(.address, .text(2_048, isName: true))
     private static let options: [RouteParameter] = Sink.Options.named.map {
         .optional($0.name, .flag)

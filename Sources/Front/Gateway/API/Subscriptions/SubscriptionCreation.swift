@@ -13,6 +13,7 @@ enum SubscriptionCreation {
         let name: String = name(&request.parameters)
         let existing: SubscriptionRow? = state.directory?.subscription(
             name, of: credential.application)
+        if let existing { try request.reach(state).require(.subscription(existing)) }
         let filter = SubscriptionFilter(
             &request, bytes, application: credential.application, existing: existing, state)
         let from: Sequence? = start(&request.parameters, bytes)

@@ -51,7 +51,6 @@ enum SubscriptionReading {
         _ state: GatewayState,
         _ uses: inout WaitingSubscriptionUses
     ) throws(Refusal) -> RequestPlan {
-        _ = try EventAccess(request.credential, to: .subscription(row.reach), state)
         try request.readBody(bytes)
         let reader: Identifier? = request.parameters.text(.lease).flatMap { Identifier($0) }
         if reader == nil { request.parameters.fault(.lease, .unrecognized, "that of the page") }

@@ -26,7 +26,9 @@ enum SubscriptionRoutes {
         let application: String = request.credential.application
         let rows: [SubscriptionRow] =
             state.directory?.subscriptionTable.rows(in: .application(application)) ?? []
-        return .respond(.json(SubscriptionJSON.list(rows, at: request.time.wall)))
+        let reach = try request.reach(state)
+        let reached = rows.filter { reach.covers(.subscription($0)) }
+        return .respond(.json(SubscriptionJSON.list(reached, at: request.time.wall)))
     }
 
     static let delete: Route = .init(
@@ -69,8 +71,9 @@ enum SubscriptionRoutes {
         summary: "List all subscriptions and how far each is behind",
         permission: ("cluster", "subscriptions"), response: .json(SubscriptionJSON.listSchema)
     ) { request, _, state, _ throws(Refusal) in
+        let reach = try request.reach(state)
         var rows: [SubscriptionRow] = (state.directory?.subscriptions ?? []).filter {
-            $0.sink == nil
+            $0.sink == nil && reach.covers(.subscription($0))
         }
         rows.sort { ($0.application, $0.name) < ($1.application, $1.name) }
         return .respond(
@@ -79,7 +82,20 @@ enum SubscriptionRoutes {
 
     // MARK: What the routes share
 
-    private static let name: NativeParameter = .path("name", "the subscription's name")
+    private static let name: NativeParameter = .path(
+        "name", of: .subscription, "the subscription's name")
+
+    /// Makes the request act for its parameter `application`, which needs `cluster/subscriptions`.
+    static func actForNamedApplication(_ request: inout Request, _ state: GatewayState)
+        throws(Refusal)
+    {
+        guard request.query.knows("application"), let slug = request.query.word("application"),
+            slug != request.credential.application
+        else { return }
+        try Authorization.authorize(request.credential, for: indexAll)
+        request.credential = try Authorization.acting(request.credential, for: slug, state)
+        try Authorization.authorize(request.credential, for: request.route)
+    }
 
     private typealias SubscriptionHandler =
         @Sendable (
@@ -91,13 +107,6 @@ enum SubscriptionRoutes {
     {
         { request, bytes, state, features throws(Refusal) in
             try requireOwners(state)
-            if request.query.knows("application"), let slug = request.query.word("application"),
-                slug != request.credential.application
-            {
-                try Authorization.authorize(request.credential, for: indexAll)
-                request.credential = try Authorization.acting(request.credential, for: slug, state)
-                try Authorization.authorize(request.credential, for: request.route)
-            }
             let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
             guard let row = state.directory?.subscription(name, of: request.credential.application)
             else {

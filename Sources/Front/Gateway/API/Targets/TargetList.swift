@@ -1,6 +1,6 @@
 import Crypto
 import JSON
-import Ledger
+package import Ledger
 import Records
 
 /// The response to `GET /v1/targets`.
@@ -18,9 +18,10 @@ package enum TargetList {
         .optional("last_delivery", LastDeliveryJSON.schema),
     ])
 
-    /// Only who `mayCreate` targets learns what uses them, because others may not see every monitor.
+    /// Every monitor may send to every target, so all are listed. Only a reader who may create targets
+    /// learns what uses them.
     package static func response(
-        mayCreate: Bool, requestID: String, _ state: GatewayState
+        for reader: Authority, requestID: String, _ state: GatewayState
     ) -> Response {
         let site = state.targetSite
         guard let files = site.files?.filter(ChatTarget.isName)
@@ -31,6 +32,9 @@ package enum TargetList {
         }
         let book = state.directory?.targets ?? TargetBook()
         let names = Set(files + book.rows.map(\.name)).sorted()
+        let mayCreate = reader.permits("targets", "create")
+        let reach = ObjectReach(
+            of: reader, to: ("targets", "create"), in: state.directory ?? Directory())
         let uses = mayCreate ? uses(state) : [:]
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -42,7 +46,8 @@ package enum TargetList {
         var array = JSONArrayWriter(to: &body)
         for name in names {
             array.element(to: &body)
-            appendDetail(name, usedBy: uses[name] ?? [], state, to: &body)
+            appendDetail(
+                name, usedBy: labels(of: uses[name] ?? [], within: reach), state, to: &body)
         }
         array.close(to: &body)
         object.member("can_change", mayCreate && state.logRules >= .v5, to: &body)
@@ -52,10 +57,18 @@ package enum TargetList {
     }
 
     /// `Directory.targetUses`, with this gateway's heartbeat.
-    static func uses(_ state: GatewayState) -> [String: [String]] {
+    static func uses(_ state: GatewayState) -> [String: [TargetUse]] {
         var uses = state.directory?.targetUses ?? [:]
-        if let name = state.targetSite.heartbeat { uses[name, default: []].append("the heartbeat") }
+        if let name = state.targetSite.heartbeat {
+            uses[name, default: []].append(TargetUse("the heartbeat"))
+        }
         return uses
+    }
+
+    /// One label stands for all uses beyond the reach, so that the target does not look unused.
+    private static func labels(of uses: [TargetUse], within reach: ObjectReach) -> [String] {
+        let shown = uses.filter { reach.covers(.target(uses: [$0])) }.map(\.label)
+        return shown.count < uses.count ? shown + ["others beyond your reach"] : shown
     }
 
     /// A file hides a stored target of its name, as it does for deliveries.

@@ -52,7 +52,7 @@ package enum TargetResponse {
     }
 
     static func inUse(_ name: String, _ requestID: String, _ state: GatewayState) -> Response {
-        let uses = TargetList.uses(state)[name] ?? ["a monitor, rule or sink"]
+        let uses = TargetList.uses(state)[name]?.map(\.label) ?? ["a monitor, rule or sink"]
         let listed = uses.prefix(10).joined(separator: ", ") + (uses.count > 10 ? " and more" : "")
         return .problem(
             409, "target-in-use", "It is used by \(listed). Remove it there first.", requestID)

@@ -16,7 +16,7 @@ enum TargetRoutes {
         guard state.logRules >= .v4 else {
             throw Refusal(unfinishedUpgrade: "Targets need `daybook upgrade finish` first.")
         }
-        return .targets(mayCreate: request.credential.authority.permits("targets", "create"))
+        return .targets(reader: request.credential.authority)
     }
 
     static let create: Route = .init(
@@ -31,6 +31,8 @@ enum TargetRoutes {
         let kind = readKind(&request.parameters)
         let text = readSecret(&request.parameters, kind: kind)
         try request.parameters.validateInDeclaredOrder()
+        // Monitors, rules and the heartbeat can name a target before it exists.
+        try request.reach(state).require(.target(uses: TargetList.uses(state)[name] ?? []))
         guard !state.targetSite.hasFile(name) else {
             return .respond(TargetResponse.isFile(request.id))
         }
@@ -55,6 +57,8 @@ enum TargetRoutes {
         let text = readSecret(&request.parameters, kind: row.kind)
         let isNewKey = request.parameters.flag(.newKey) ?? false
         try request.parameters.validateInDeclaredOrder()
+        // The gateway would make the key before the leader could refuse.
+        if isNewKey { try request.reach(state).require(.clusterWide) }
         return store(text, name, row.kind, isNewKey: isNewKey, &request, bytes, state) {
             .update($0, isNewKey: isNewKey)
         }
@@ -87,7 +91,7 @@ enum TargetRoutes {
         [.post], "/v1/targets/{name}/test",
         summary: "Send a test message to a target, and wait for its receiver",
         permission: ("targets", "test"), query: [name], body: .parameters,
-        parameters: [.optional(.kind, .slug)], options: .unrecorded,
+        parameters: [.optional(.kind, .slug)],
         response: .json(TargetResponse.testSchema), extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
         let name = String(decoding: try request.pathParameter(bytes), as: UTF8.self)
@@ -109,12 +113,17 @@ enum TargetRoutes {
         guard let target = kind.flatMap({ ChatTarget("\($0.slug):\(name)") }) else {
             throw Refusal.judging([ParameterFault("kind", .missing, "it is required for a file")])
         }
-        return .tryTarget(target)
+        guard state.knowsOwners else { return .tryTarget(target) }
+        // The id is random, because a repeated request sends another message.
+        return .command(
+            ReadAudit.command(
+                "targets/test", subject: name, uniqueID: [], details: AuditRecord.noDetails,
+                by: request.credential, id: request.entropy().request, then: .tryTarget(target)))
     }
 
     // MARK: What the routes share
 
-    private static let name: NativeParameter = .path("name", "the target's name")
+    private static let name: NativeParameter = .path("name", of: .target, "the target's name")
     private static let secret: RouteParameter = .required(.secret, .text(EncryptedSecret.textBytes))
 
     private static func requireRules(_ state: GatewayState) throws(Refusal) {

@@ -114,6 +114,14 @@ package enum Authorization {
                 .permissionDenied,
                 "The token does not hold \(permission.resource)/\(permission.action).")
         }
+        if ObjectReach.needsAll(permission.resource),
+            authority.reach(permission.resource, permission.action) != .all
+        {
+            throw Refusal(
+                .permissionDenied,
+                "\(permission.resource)/\(permission.action) concerns the events of all "
+                    + "applications, so the role needs the reach `all`.")
+        }
         // An application's administrator can give a token `*`, but must not silence the cluster.
         guard permission == suppressAlerts, !authority.mayAdminister,
             !authority.permissions.contains("events/suppress_alerts")

@@ -102,12 +102,8 @@ extension EventAccess {
                 "This search shows earlier revisions of all applications' events, so "
                     + "audit_events_fmp/history needs the reach `all`.")
         }
-        if use == .subscription(.all), reaches.contains(.own) {
-            throw Refusal(
-                .permissionDenied,
-                "This subscription has the events of all applications, so its readers need the "
-                    + "reach `all`. With the reach `own` they would skip events unseen.")
-        }
+        // The reach may shrink while a page waits for events.
+        if use == .subscription(.all), reaches.contains(.own) { throw .subscriptionOfAll }
         let isBounded = use == .subscription(.own)
         return EventReach(
             auditEvents: isBounded ? .own : reaches[0], administration: reaches[reaches.count - 1],

@@ -17,13 +17,15 @@ package struct NativeParameter: Sendable {
     package let place: Place
     package let kind: Kind
     package let summary: StaticString
+    /// nil for a parameter of the query.
+    let object: PathObject?
 
     static func query(_ name: StaticString, _ kind: Kind, _ summary: StaticString) -> Self {
-        Self(name: name, place: .query, kind: kind, summary: summary)
+        Self(name: name, place: .query, kind: kind, summary: summary, object: nil)
     }
 
-    static func path(_ name: StaticString, _ summary: StaticString) -> Self {
-        Self(name: name, place: .path, kind: .text, summary: summary)
+    static func path(_ name: StaticString, of object: PathObject, _ summary: StaticString) -> Self {
+        Self(name: name, place: .path, kind: .text, summary: summary, object: object)
     }
 
     /// Every route takes it, also a compatible one.
@@ -41,5 +43,6 @@ package struct NativeParameter: Sendable {
         "after", "the response holds everything recorded through this sequence")
     static let stale: NativeParameter = .query(
         "stale", .flag, "what one node knows, without a majority; not together with after")
-    static let uniqueID: NativeParameter = .path("unique_id", "the event's, percent-encoded")
+    static let uniqueID: NativeParameter = .path(
+        "unique_id", of: .keptByNodes, "the event's, percent-encoded")
 }

@@ -34,9 +34,11 @@ enum PermittedReach: String {
             guard !operation.routes.isEmpty, credential.session != nil else { throw error }
             return .oneself
         }
-        if ["monitors", "scripts"].contains(permission.resource) {
-            return try MonitorReach(of: credential, to: permission, state).reach == .all
-                ? .all : .own
+        if ["monitors", "scripts", "targets", "holds", "notifications"].contains(
+            permission.resource)
+            || permission == ("cluster", "subscriptions")
+        {
+            return try credential.reach(to: permission, state).coversAll ? .all : .own
         }
         return ofHeld(permission, by: credential.authority)
     }
@@ -54,9 +56,7 @@ enum PermittedReach: String {
         _ permission: Route.Permission, by authority: Authority
     ) -> PermittedReach {
         let (resource, action) = permission
-        if ["audit_events_fmp", "events", "administration", "holds", "notifications"].contains(
-            resource)
-        {
+        if ["audit_events_fmp", "events", "administration"].contains(resource) {
             return authority.reach(resource, action) == .all ? .all : .own
         }
         return authority.isOfCluster || Permission.isOfCluster(resource, action) ? .all : .own
