@@ -12,6 +12,7 @@ struct SignInBench {
     static let owner: RoleAssignment = .init(application: "planoauth", role: "administrator")
 
     var directory: Directory = .init()
+    var rules: LogRules = .v5
     var hour: Int64 = 1
     var author: TokenID = DirectoryTests.administrator
     private var lastID: UInt64 = 1_000
@@ -60,7 +61,8 @@ struct SignInBench {
         do { try directory.judge(change, author: author, application: "planox2", at: now) } catch {
             return error
         }
-        let fits = directory.apply(change, at: now)
+        let ends = rules >= .v6 && directory.leavesLostAccess(change, at: now)
+        let fits = directory.apply(change, at: now, endingLostAccess: ends)
         #expect(fits, "\(change)")
         return nil
     }
@@ -94,7 +96,8 @@ struct SignInBench {
             secretDigest: DirectoryTests.digest, remembersMe: true)
         return try directory.signIn(
             ProviderPerson(identity: identity, email: email), values: groups, session: session,
-            proven: knowsPassword ? directory.user(email: email)?.password : nil)
+            proven: knowsPassword ? directory.user(email: email)?.password : nil, rules: rules,
+            at: now)
     }
 
     mutating func signIn(

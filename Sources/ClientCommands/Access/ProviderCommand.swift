@@ -57,6 +57,8 @@ package enum ProviderCommand {
         .value("label", "TEXT", "the provider's name on the login page"),
         .value("record", "KIND", "client, employee or liaison, for new users (at first: employee)"),
         .value("session-hours", "N", "how long a sign-in lasts, up to 168 (at first: 12)"),
+        .toggle("accept-unverified-addresses", "let in people whose address is not verified"),
+        .toggle("carry-links", "let new accounts take over the linked users with their addresses"),
         .toggle("passwords", "=false turns passwords off, except for cluster administrators"),
         .toggle("confirm", "turn passwords off although that locks users out"),
         .toggle("new-secret", "replace the client secret"), .json,
@@ -93,6 +95,7 @@ package enum ProviderCommand {
             let changed = try JSONAnswer(body)
             return text(changed) + removedMapping(from: stored, to: changed)
                 + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
+                + CarriedLinkLines.newClient(from: stored, to: changed)
         }
     }
 
@@ -136,8 +139,12 @@ package enum ProviderCommand {
         if let hours = try arguments.number("session-hours", in: 1...168) {
             object.member("session_hours", hours, to: &body)
         }
-        if arguments.value("passwords") != nil {
-            object.member("passwords", arguments.isSet("passwords"), to: &body)
+        let toggles: [(flag: String, member: StaticString)] = [
+            ("passwords", "passwords"), ("carry-links", "carry_links"),
+            ("accept-unverified-addresses", "accept_unverified_addresses"),
+        ]
+        for (flag, member) in toggles where arguments.value(flag) != nil {
+            object.member(member, arguments.isSet(flag), to: &body)
         }
         guard !arguments.all("map").isEmpty else { return }
         object.name("mapping", to: &body)
@@ -209,10 +216,12 @@ package enum ProviderCommand {
             "record of new users: \(answer.text("record", root))",
             "session hours: \(answer.text("session_hours", root))",
             "passwords: \(answer.isTrue("passwords", root) ? "on" : "only for cluster administrators")",
+            "unverified addresses: \(answer.isTrue("accept_unverified_addresses", root) ? "accepted" : "refused")",
             "claim: \(answer.text("claim", root))",
         ]
         return (lines + (rows.isEmpty ? ["map: none, so nobody can sign in"] : rows))
             .map { Printable.text($0) + "\n" }.joined() + keptRights(answer)
+            + CarriedLinkLines.text(answer)
     }
 
     /// Who holds what the provider does not control, and how to take it away; empty if nobody does.

@@ -45,6 +45,8 @@ package enum UserCommand {
                 .value("email", "ADDRESS", "new e-mail address"), RemainingTokens.flag,
                 .toggle(
                     "assigned-roles-only", "the user's records give no roles; =false undoes this"),
+                .value(
+                    "sso-subject", "SUB", "move the user's link to this account at the provider"),
             ] + userFlags,
             examples: [
                 "daybook user update ada@example.com --password-file new-password",
@@ -262,7 +264,7 @@ package enum UserCommand {
         JSONWriter.append(subject.value, to: &body)
         for (flag, member) in [
             ("email", "email"), ("first-name", "first_name"), ("last-name", "last_name"),
-            ("phone", "phone"), ("company", "company_name"),
+            ("phone", "phone"), ("company", "company_name"), ("sso-subject", "sso_subject"),
         ] {
             guard let value = arguments.value(flag) else { continue }
             object.name(member, to: &body)

@@ -45,16 +45,15 @@ package struct ChangeEffect {
         case .erase: self.init(owner)
         case .compact, .eraseRecords, .eraseBatch: self.init("")
         case .look: self.init(nil)
-        case .directory(let change): self.init(of: change, in: ledger.directory)
+        case .directory(let change):
+            self.init(of: change, in: ledger.directory, ledger.rules.version)
         }
     }
 
     /// Only an update is tried on a copy: making and deleting must stay cheap in large tables.
-    private init(of change: DirectoryChange, in directory: Directory) {
+    private init(of change: DirectoryChange, in directory: Directory, _ rules: LogRules) {
         var changed: Directory {
-            var copy = directory
-            _ = copy.apply(.directory(change), at: .absent)
-            return copy
+            directory.after(.directory(change), rules: rules, at: .absent) ?? directory
         }
         func updating(_ application: String?, _ read: (Directory) -> [Setting]?) -> ChangeEffect {
             ChangeEffect(application, from: read(directory), to: read(changed))
@@ -84,7 +83,7 @@ package struct ChangeEffect {
         case .target(let change):
             self.init(ofTarget: change.name, from: directory, to: changed)
         case .setMailServer: self = updating("") { $0.mailServer?.settings }
-        case .setProvider: self.init(providerOf: directory, to: changed)
+        case .setProvider(let provider, _): self.init(provider, from: directory, to: changed)
         case .signIn(let signIn): self.init(of: signIn, in: directory)
         case .notify:
             self = updating("") {
@@ -193,10 +192,10 @@ package struct ChangeEffect {
         parts = (rest.isEmpty ? [] : [("", rest)]) + Self.roleParts(from: old, to: new)
     }
 
-    private init(providerOf old: Directory, to new: Directory) {
+    private init(_ provider: IdentityProvider?, from old: Directory, to new: Directory) {
         let losing = old.linkedUsers.count { $0.mappedRoles != new.user($0.id)?.mappedRoles }
         let lost = losing == 0 ? [] : [Setting("users_losing_roles", number: losing)]
-        self.init("", from: old.provider?.settings, to: (new.provider?.settings ?? []) + lost)
+        self.init("", from: old.provider?.settings, to: (provider?.settings ?? []) + lost)
     }
 
     /// The assigned and mapped roles in each application in which they change.

@@ -14,11 +14,16 @@ package struct AppliedChange: Equatable, Sendable {
     package let version: UInt64
     package let time: Timestamp
     package let change: DirectoryCommand.Change
+    package let endsLostAccess: Bool
 
-    package init(version: UInt64, time: Timestamp, change: DirectoryCommand.Change) {
+    package init(
+        version: UInt64, time: Timestamp, change: DirectoryCommand.Change,
+        endsLostAccess: Bool = false
+    ) {
         self.version = version
         self.time = time
         self.change = change
+        self.endsLostAccess = endsLostAccess
     }
 }
 
@@ -355,11 +360,15 @@ package struct Ledger {
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }
         let alertRules: MailRules = directory.mail.rules
-        guard directory.apply(change, at: header.timestamp) else {
+        guard !command.endsLostAccess || rules.version >= .v6,
+            directory.apply(change, at: header.timestamp, endingLostAccess: command.endsLostAccess)
+        else {
             throw .malformed(header.index, offset: start)
         }
         changes.append(
-            AppliedChange(version: directory.version, time: header.timestamp, change: change))
+            AppliedChange(
+                version: directory.version, time: header.timestamp, change: change,
+                endsLostAccess: command.endsLostAccess))
         if case .directory(.mail(.rules)) = command.change {
             replacedAlertRules(alertRules, at: header.timestamp)
         }

@@ -21,6 +21,7 @@ enum StateSection: UInt8 {
     case targets = 90
     case notices = 130
     case signIn = 120
+    case linkClaims = 121
     case mailServer = 140
     case findings = 150
     case backups = 162

@@ -26,11 +26,12 @@ extension AppliedChange {
         var cursor = ByteCursor(payload)
         let version: UInt64 = try cursor.integer(bytes)
         let time = Timestamp(microseconds: try cursor.integer(bytes))
+        let endsLostAccess = LostAccessMark.read(&cursor, bytes)
         let change = try DirectoryCommand.Change(&cursor, bytes)
         try cursor.finish()
         switch change {
         case .createToken, .revokeToken, .directory:
-            self.init(version: version, time: time, change: change)
+            self.init(version: version, time: time, change: change, endsLostAccess: endsLostAccess)
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
             .setRetention, .addCaseHold, .removeCaseHold:
             throw ByteDefect(offset: payload.lowerBound)
@@ -40,6 +41,7 @@ extension AppliedChange {
     package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: version)
         payload.append(littleEndian: time.microseconds)
+        if endsLostAccess { payload.append(LostAccessMark.byte) }
         change.append(to: &payload)
     }
 }

@@ -5,10 +5,12 @@ package import Bytes
 // of the kind is written as ever.
 
 extension UserChange {
-    /// `administersCluster` as 0, 1 or 2 (stays), plus 4 to set `hasAssignedRolesOnly` or 8 to clear it.
+    /// `administersCluster` as 0, 1 or 2 (stays), plus 4 to set `hasAssignedRolesOnly` or 8 to clear it,
+    /// plus 16 if `identity` follows.
     fileprivate var standingByte: UInt8 {
         let administers: UInt8 = administersCluster.map { $0 ? 1 : 0 } ?? 2
-        return administers + (hasAssignedRolesOnly.map { $0 ? 4 : 8 } ?? 0)
+        let assigned: UInt8 = hasAssignedRolesOnly.map { $0 ? 4 : 8 } ?? 0
+        return administers + assigned + (identity == nil ? 0 : 16)
     }
 
     fileprivate mutating func readStanding(
@@ -16,7 +18,8 @@ extension UserChange {
     ) throws(ByteDefect) {
         let byte: UInt8 = try cursor.integer(bytes)
         administersCluster = byte & 2 == 0 ? byte & 1 == 1 : nil
-        hasAssignedRolesOnly = byte < 4 ? nil : byte < 8
+        hasAssignedRolesOnly = byte & 12 == 0 ? nil : byte & 4 != 0
+        if byte & 16 != 0 { identity = try ProviderIdentity(&cursor, bytes) }
         guard byte == standingByte, byte != 2 else { throw ByteDefect(offset: cursor.offset - 1) }
     }
 }
@@ -32,6 +35,7 @@ extension DirectoryCommand.Change {
         case .directory(.createUser(let row)): !row.standing.isEmpty
         case .directory(.updateUser(let change)):
             change.administersCluster != nil || change.hasAssignedRolesOnly != nil
+                || change.identity != nil
         case .directory(.createApplication(_, _, let roles, _)): roles != nil
         case .directory(.createRole(let row)): row.reach != .all
         case .directory(.updateRole(_, _, _, let reach)): reach != nil
@@ -81,6 +85,7 @@ extension DirectoryCommand.Change {
         case .directory(.createUser(let row)): bytes.append(row.standing.rawValue)
         case .directory(.updateUser(let change)):
             bytes.append(change.standingByte)
+            change.identity?.append(to: &bytes)
         case .directory(.createApplication(_, _, let roles, let times)):
             bytes.append(littleEndian: UInt32(roles?.count ?? 0))
             for role in roles ?? [] {

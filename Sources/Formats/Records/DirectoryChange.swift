@@ -15,6 +15,8 @@ package struct UserChange: Equatable, Sendable {
     package var administersCluster: Bool?
     /// From `LogRules.v5` on.
     package var hasAssignedRolesOnly: Bool?
+    /// The new account of a linked user. From `LogRules.v6` on.
+    package var identity: ProviderIdentity?
 
     package init(id: UserID) { self.id = id }
 
@@ -118,6 +120,10 @@ package enum DirectoryChange: Equatable, Sendable {
     package var needsSixthRules: Bool {
         switch self {
         case .notify, .setMailServer, .backup, .invitation: true
+        case .setProvider(let provider?, _):
+            provider.acceptsUnverifiedAddresses || provider.carriesLinksSince != nil
+        case .signIn(let signIn): signIn.values != nil
+        case .updateUser(let change): change.identity != nil
         case .createSubscription(let row):
             row.wantsRemovals || row.pagesHaveRemovals || row.copyBeganAt != nil
         case .changeSink(_, .update(let update)): update.enabled.contains(.removals)
@@ -134,7 +140,7 @@ package enum DirectoryChange: Equatable, Sendable {
         }
     }
 
-    /// Reads the change of this kind; nil when no change has it. Kinds are below 128, the `accessMark`.
+    /// Reads the change of this kind; nil when no change has it. Kinds are below 127, the `LostAccessMark`.
     init?(
         kind: UInt8, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {

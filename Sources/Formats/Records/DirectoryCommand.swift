@@ -98,6 +98,16 @@ package struct CompactionOrder: Equatable, Sendable {
     }
 }
 
+/// The byte in front of a change that ends lost access. No change has this kind.
+package enum LostAccessMark {
+    package static let byte: UInt8 = 127
+
+    /// Skips the mark; false if there is none.
+    package static func read(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) -> Bool {
+        cursor.remaining > 0 && bytes[cursor.offset] == byte && (try? cursor.take(1)) != nil
+    }
+}
+
 /// A change of what the cluster knows besides events, with the request that asked for it.
 ///
 /// It stands in a `directory` entry behind the record of its administrative event.
@@ -131,6 +141,9 @@ package struct DirectoryCommand: Equatable, Sendable {
     /// The administrator's token that it came with.
     package let author: TokenID
     package let change: Change
+    /// Whether the change also ends the sessions and mapped roles that it leaves without a basis. The
+    /// leader sets it, from `LogRules.v6` on.
+    package var endsLostAccess: Bool = false
 
     package init(request: Identifier, author: TokenID, change: Change) {
         self.request = request
@@ -172,18 +185,22 @@ package struct DirectoryCommand: Equatable, Sendable {
             case .directory(let change): .directory(change.redacted)
             default: self.change
             }
-        return DirectoryCommand(request: request, author: author, change: change)
+        var copy = DirectoryCommand(request: request, author: author, change: change)
+        copy.endsLostAccess = endsLostAccess
+        return copy
     }
 
     package init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         request = Identifier(bytes, at: try cursor.take(Identifier.encodedSize).lowerBound)
         author = TokenID(try cursor.integer(bytes))
+        endsLostAccess = LostAccessMark.read(&cursor, bytes)
         change = try Change(&cursor, bytes)
     }
 
     package func append(to bytes: inout [UInt8]) {
         request.append(to: &bytes)
         bytes.append(littleEndian: author.value)
+        if endsLostAccess { bytes.append(LostAccessMark.byte) }
         change.append(to: &bytes)
     }
 }

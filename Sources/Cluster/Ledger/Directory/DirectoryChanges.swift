@@ -81,7 +81,7 @@ extension Directory {
         case .knowOwners: knowOwners()
         case .setMailServer(let server): set(mailServer: server, at: time)
         case .target(let change): apply(target: change, at: time)
-        case .setProvider(let provider, _): set(provider: provider)
+        case .setProvider(let provider, _): set(provider: provider, at: time)
         case .signIn(let signIn): return apply(signIn, at: time)
         case .recordReads(let isOn): recordsReads = isOn
         case .notify(let recipients): findings.notify = recipients
@@ -132,8 +132,10 @@ extension Directory {
                 row.standing.remove(.administersCluster)
                 if administers { row.standing.insert(.administersCluster) }
             }
+            if row.link != nil, !row.standing.contains(.administersCluster) { row.password = nil }
             row.updatedAt = time
         }
+        if let identity = change.identity { link(change.id, to: identity) }
         if let remembers = change.remembersMe { setRemembersMe(remembers, of: change.id) }
         // Whoever knew the old one is not to stay.
         if change.password != nil { removeSessions(in: .user(change.id)) }

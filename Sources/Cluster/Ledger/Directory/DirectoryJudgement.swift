@@ -73,7 +73,7 @@ extension Directory {
         guard let authority = authority(of: author, application: place) else { throw .credential }
         // Gateways hold it against the present password.
         if change.isPasswordAlone(of: authority.user) {
-            guard authority.user.flatMap(user)?.link == nil else { throw .noPassword }
+            if authority.user.flatMap(user)?.needsProvider == true { throw .noPassword }
             return
         }
         try authorize(change, authority)
@@ -224,6 +224,7 @@ extension Directory {
             throw .emailTaken
         }
         try judge(roles: change.roles ?? [])
+        if let identity = change.identity { try validate(linking: row, to: identity, author) }
         if knowsOwners, change.isOfRoles { return try grantChange(of: row, to: change, author) }
         if knowsOwners, !author.permitsForCluster("users", "update") { throw .permission }
         // Whoever may change a password may become that user.

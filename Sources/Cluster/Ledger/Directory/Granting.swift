@@ -133,12 +133,12 @@ extension Directory {
         userTable.rows(in: .administersCluster).filter { !$0.records.isEmpty }.map(\.id)
     }
 
-    /// Linked users do not count: they cannot log in while the provider is down.
+    /// Linked users without a password do not count: they cannot log in while the provider is down.
     private func firstAdministrators(_ limit: Int) -> [UserID] {
         var found: [UserID] = []
         for member in userTable.index.members(of: .administersCluster) {
             guard found.count < limit else { break }
-            if let user = user(member.row), !user.records.isEmpty, user.link == nil {
+            if let user = user(member.row), !user.records.isEmpty, !user.needsProvider {
                 found.append(member.row)
             }
         }

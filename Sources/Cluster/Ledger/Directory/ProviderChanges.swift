@@ -26,7 +26,7 @@ extension Directory {
 
     /// Whether the user has to sign in at the provider.
     package func refusesPassword(of user: UserRow) -> Bool {
-        user.link != nil
+        user.needsProvider
             || provider?.allowsPasswords == false && !user.standing.contains(.administersCluster)
     }
 
@@ -47,13 +47,18 @@ extension Directory {
         }
     }
 
-    mutating func set(provider new: IdentityProvider?) {
+    mutating func set(provider new: IdentityProvider?, at time: Timestamp) {
+        let previousOrder = provider?.carriesLinksSince
         provider = new
+        // The order is compared with the times of sign-ins, so it gets the log's time too.
+        if let order = new?.carriesLinksSince, order != previousOrder {
+            provider?.carriesLinksSince = time
+        }
         providerVersion = new == nil ? 0 : version + 1
         let mappable = Set(mappableRoles)
         for user in linkedUsers {
             guard let new, user.link?.identity.isOf(new) == true else {
-                removeSessions(in: .user(user.id))
+                removeProviderSessions(of: user.id)
                 userTable.update(user.id) { $0.link?.roles = [] }
                 continue
             }
@@ -62,12 +67,16 @@ extension Directory {
             for id in sessionTable.ids(in: .user(user.id)) {
                 sessionTable.update(id) { row in
                     let end = new.end(ofSessionFrom: row.createdAt)
-                    row.endsAt = min(row.endsAt ?? end, end)
+                    row.endsAt = row.endsAt.map { min($0, end) }
                 }
             }
         }
         rebuildSessionExpiries()
         for id in Set(sessions.map(\.user)) { endSessions(ifLockedOut: id) }
+    }
+
+    mutating func removeProviderSessions(of id: UserID) {
+        for row in sessionTable.rows(in: .user(id)) where row.isOfProvider { removeSession(row.id) }
     }
 
     /// Ends the sessions of a user who may no longer log in by password, and is not linked.

@@ -18,6 +18,13 @@ extension Directory {
             user.link?.append(to: &bytes)
             for row in sessionTable.rows(in: .user(user.id)) { bytes.append(optional: row.endsAt) }
         }
+        let links = linked.compactMap(\.link)
+        guard links.contains(where: { $0.values != nil || $0.hasDoubtfulAddress }) else { return }
+        bytes.append(StateSection.linkClaims.rawValue)
+        for link in links {
+            bytes += [link.hasDoubtfulAddress ? 1 : 0, link.values == nil ? 0 : 1]
+            if let values = link.values { bytes.append(texts: values) }
+        }
     }
 
     mutating func readSignInSection(
@@ -38,5 +45,22 @@ extension Directory {
             }
         }
         rebuildSessionExpiries()
+        try readLinkClaims(&cursor, bytes)
+    }
+
+    private mutating func readLinkClaims(
+        _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+    ) throws(ByteDefect) {
+        guard cursor.remaining > 0, bytes[cursor.offset] == StateSection.linkClaims.rawValue
+        else { return }
+        _ = try cursor.take(1)
+        for user in linkedUsers {
+            let isDoubtful = try cursor.flag(bytes)
+            let values = try cursor.flag(bytes) ? try cursor.texts(bytes) : nil
+            userTable.update(user.id) { row in
+                row.link?.hasDoubtfulAddress = isDoubtful
+                row.link?.values = values
+            }
+        }
     }
 }

@@ -1,8 +1,17 @@
 package import Records
 
 // Invariants:
-// - no two users have one identity, and an address alone never leads to a user
-// - a linked user has no password, and only sessions with an `endsAt`
+// - no two users have one identity, and an address leads to a user only as LinkTransfer.swift allows
+// - a linked user has no password, and only sessions with an `endsAt`, except for a cluster administrator
+
+/// The result that a sign-in would have.
+package enum SignInOutcome: Equatable, Sendable {
+    /// nil stands for a new user.
+    case admitted(UserRow?)
+    /// The person is admitted after giving this user's password.
+    case needsPassword(UserRow)
+    case refused(DirectoryObjection)
+}
 
 extension Directory {
     package func user(identity: ProviderIdentity) -> UserRow? {
@@ -15,7 +24,7 @@ extension Directory {
     /// with a mapped role. `proven`: the stored password of the user with this address, which links them.
     package func signIn(
         _ person: ProviderPerson, values: [String], session: SessionRow,
-        proven: PasswordHash? = nil
+        proven: PasswordHash? = nil, rules: LogRules, at now: Timestamp
     ) throws(DirectoryObjection) -> SignIn {
         let roles = provider?.roles(for: values) ?? []
         let linked = user(identity: person.identity)
@@ -27,18 +36,54 @@ extension Directory {
         var signIn = SignIn(
             person, roles: roles, session: row, providerVersion: providerVersion,
             provenSalt: linked == nil && user(row.user) != nil ? proven?.salt ?? [] : [])
-        signIn.denial = try denial(of: signIn)
+        if rules >= .v6 {
+            signIn.values = provider?.mappedValues(among: values)
+        } else {
+            signIn.person.verification = .unstated
+        }
+        signIn.denial = try denial(of: signIn, at: now)
         return signIn
+    }
+
+    /// Decides as gateway and leader do at a sign-in that names no application, and changes nothing.
+    package func previewSignIn(
+        _ person: ProviderPerson, values: [String], rules: LogRules, at now: Timestamp
+    ) -> SignInOutcome {
+        // Real ids are random, so these are free.
+        let session = SessionRow(
+            id: TokenID(.max), user: UserID(.max), application: "", secretDigest: [],
+            remembersMe: nil)
+        func outcome(proven: PasswordHash?) -> SignInOutcome {
+            do throws(DirectoryObjection) {
+                let planned = try signIn(
+                    person, values: values, session: session, proven: proven, rules: rules, at: now)
+                try judge(planned, at: now)
+                guard let denial = planned.denial else {
+                    return .admitted(user(planned.session.user))
+                }
+                return .refused(denial == .suspended ? .keptOut : .noRole)
+            } catch {
+                return .refused(error)
+            }
+        }
+        let first = outcome(proven: nil)
+        guard first == .refused(.emailRegistered), let owner = user(email: person.email) else {
+            return first
+        }
+        let second = outcome(proven: owner.password)
+        return second == .admitted(owner) ? .needsPassword(owner) : second
     }
 
     /// A gateway decided by its own copy, so the leader decides again.
     func judge(_ signIn: SignIn, at now: Timestamp) throws(DirectoryObjection) {
-        guard try denial(of: signIn) == signIn.denial else { throw .providerChanged }
+        guard try denial(of: signIn, at: now) == signIn.denial else { throw .providerChanged }
         if signIn.denial == nil { try judgeRoom(for: signIn.session, at: now) }
     }
 
     /// Why a linked user gets no session. Others are refused without an entry: nothing of theirs changes.
-    private func denial(of signIn: SignIn) throws(DirectoryObjection) -> SignIn.Denial? {
+    private func denial(of signIn: SignIn, at now: Timestamp) throws(DirectoryObjection) -> SignIn
+        .Denial?
+    {
         guard let provider, signIn.person.identity.isOf(provider),
             signIn.providerVersion == providerVersion,
             Set(signIn.roles).isSubset(of: provider.mapping.map(\.role))
@@ -49,7 +94,7 @@ extension Directory {
         if let linked {
             guard linked.id == signIn.session.user else { throw .providerChanged }
         } else {
-            try judgeFirst(signIn)
+            try judgeFirst(signIn, at: now)
         }
         let row = user(after: signIn, provider, at: .absent)
         let mayEnter =
@@ -61,8 +106,9 @@ extension Directory {
         throw denial == .suspended ? .keptOut : .noRole
     }
 
-    /// The first sign-in of an identity makes a user, or links the one whose password was proven.
-    private func judgeFirst(_ signIn: SignIn) throws(DirectoryObjection) {
+    /// The first sign-in of an identity makes a user, or links the one whose password was proven or whose
+    /// link is carried over.
+    private func judgeFirst(_ signIn: SignIn, at now: Timestamp) throws(DirectoryObjection) {
         // Somebody without a role is not to learn which addresses are registered.
         guard !signIn.roles.isEmpty else { throw .noRole }
         guard let owner = user(email: signIn.person.email) else {
@@ -72,10 +118,13 @@ extension Directory {
             guard users.count < DirectoryLimits.users else { throw .full }
             return
         }
-        guard owner.id == signIn.session.user, owner.password?.salt == signIn.provenSalt else {
+        let isCarried = signIn.values != nil && carriesLink(of: owner, to: signIn.person, at: now)
+        guard owner.id == signIn.session.user,
+            isCarried || owner.password?.salt == signIn.provenSalt
+        else {
             throw .emailRegistered
         }
-        try judgeLast(without: owner.id)
+        if signIn.values == nil { try judgeLast(without: owner.id) }
     }
 
     /// The user as the sign-in leaves them. An address that another user has is not taken over.
@@ -90,10 +139,17 @@ extension Directory {
         if user(email: person.email)?.id ?? row.id == row.id { row.email = person.email }
         if !person.firstName.isEmpty { row.firstName = person.firstName }
         if !person.lastName.isEmpty { row.lastName = person.lastName }
-        row.password = nil
+        if signIn.values == nil || !row.standing.contains(.administersCluster) {
+            row.password = nil
+        }
         row.link = ProviderLink(
             identity: person.identity, roles: signIn.roles,
             signedInAt: old?.link?.signedInAt ?? time)
+        if let values = signIn.values {
+            let isDoubtful = person.verification == .unverified || row.email != person.email
+            row.link?.values = values
+            row.link?.hasDoubtfulAddress = isDoubtful
+        }
         if row != old { row.updatedAt = time }
         if signIn.denial == nil { row.link?.signedInAt = time }
         return row
@@ -111,7 +167,11 @@ extension Directory {
             user(email: row.email)?.id ?? row.id == row.id,
             signIn.denial != nil || canCreate(session)
         else { return false }
-        if signIn.endsSessions { removeSessions(in: .user(row.id)) }
+        if user(row.id)?.link?.identity != signIn.person.identity {
+            removeSessions(in: .user(row.id))
+        } else if signIn.roles.isEmpty {
+            removeProviderSessions(of: row.id)
+        }
         if user(row.id) == nil { userTable.insert(row) }
         userTable.update(row.id) { $0 = row }
         session.endsAt = provider.end(ofSessionFrom: time)

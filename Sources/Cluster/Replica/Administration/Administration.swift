@@ -343,7 +343,6 @@ extension ReplicatedLog {
             return false
         }
         return authority.mayAdminister
-            && ledger.directory.standing(of: author, at: wall) == .usable
-            && !isRevoking(author, of: authority.user)
+            && allows { $0.standing(of: author, at: wall) == .usable }
     }
 }

@@ -1,3 +1,4 @@
+import BugZoo
 import Bytes
 import Consensus
 import Ledger
@@ -61,15 +62,22 @@ extension Administration {
 }
 
 extension ReplicatedLog {
-    /// Whether the end of `id` is proposed; it counts at once. `user`: of a session.
-    func isRevoking(_ id: TokenID, of user: UserID?) -> Bool {
-        switch openCommand?.change {
-        case .revokeToken(let revoked): revoked == id
-        case .directory(.deleteSession(let session)): session == id
-        case .directory(.deleteUser(let deleted)): deleted == user
-        case .directory(.updateUser(let change)): change.id == user && change.password != nil
-        case .directory(.signIn(let signIn)): signIn.session.user == user && signIn.endsSessions
-        default: false
+    /// Whether `isAllowed` holds now, and once the open command is applied: a loss counts at once.
+    func allows(_ isAllowed: (Directory) -> Bool) -> Bool {
+        guard isAllowed(ledger.directory) else { return false }
+        return PlantedBug.pendingRevocationIgnored.isPlanted
+            || openCommand?.directory.map(isAllowed) ?? true
+    }
+
+    /// nil for a change that takes no access away.
+    private func directory(after change: DirectoryCommand.Change, at time: Timestamp) -> Directory?
+    {
+        switch change {
+        case .revokeToken, .directory(.deleteSession), .directory(.updateUser),
+            .directory(.deleteUser), .directory(.updateRole), .directory(.deleteRole),
+            .directory(.deleteApplication), .directory(.setProvider), .directory(.signIn):
+            ledger.directory.after(change, rules: ledger.rules.version, at: time)
+        default: nil
         }
     }
 
@@ -215,7 +223,11 @@ extension ReplicatedLog {
 
     /// Puts the command into the log, behind the record of its administrative event.
     mutating func propose(_ request: CommandRequest, _ turn: inout Turn) -> LogIndex {
-        let command = request.command
+        var command = request.command
+        command.endsLostAccess =
+            ledger.rules.version >= .v6
+            && ledger.directory.leavesLostAccess(command.change, at: turn.wall)
+        let changed = directory(after: command.change, at: turn.wall)
         var kind = EntryKind.directory
         var body = request.record
         var payload: [UInt8] = []
@@ -268,7 +280,7 @@ extension ReplicatedLog {
         body = completed(body, of: request, &turn)
         RecordEncoder.decide(revision: Revision(1), salts: salts, at: 0, in: &body)
         let index = propose(kind, records: 1, body: body + payload, &turn)
-        openCommand = (index, command.change)
+        openCommand = (index, command.change, changed)
         return index
     }
 

@@ -68,7 +68,7 @@ struct ErasureProgress {
         }
         if !proposed.isEmpty, let lastEntry {
             let open = ErasureBatch(uniqueIDs: Array(proposed), reason: batch.reason)
-            log.openCommand = (lastEntry, .eraseBatch(open))
+            log.openCommand = (lastEntry, .eraseBatch(open), nil)
         }
         return isReadable
     }

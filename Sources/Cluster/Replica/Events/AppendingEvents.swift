@@ -13,7 +13,7 @@ extension ReplicatedLog {
     mutating func decide(_ item: Submit.Item, _ bytes: Span<UInt8>, _ turn: inout Turn)
         -> PendingSubmit.Decision?
     {
-        let mayWrite = mayWrite(item.record.writtenBy, bytes, turn.wall)
+        let mayWrite = mayWrite(item.record, bytes, turn.wall)
         if isClosed(bytes, item.record.uniqueID) {
             // Whatever the token, as with a duplicate: it may have been recorded and erased since.
             guard isForeign(toErased: item.record, bytes, &turn) else { return .erased }
@@ -168,14 +168,17 @@ extension ReplicatedLog {
         isErasing(bytes, range) || ledger.isClosed(bytes, range)
     }
 
-    /// Whether the token or session that is named in `range` may still write.
-    private func mayWrite(_ range: Range<Int>, _ bytes: Span<UInt8>, _ wall: Timestamp) -> Bool {
-        guard let id = Writer.credential(bytes, range) else { return false }
+    /// Whether the token or session that wrote `record` may still write.
+    private func mayWrite(_ record: RecordView, _ bytes: Span<UInt8>, _ wall: Timestamp) -> Bool {
+        guard let id = Writer.credential(bytes, record.writtenBy) else { return false }
         if PlantedBug.revocationLeftToGateways.isPlanted { return true }
-        let isPending =
-            isRevoking(id, of: ledger.directory.session(id)?.user)
-            && !PlantedBug.pendingRevocationIgnored.isPlanted
-        return ledger.directory.standing(of: id, at: wall) == .usable && !isPending
+        guard allows({ $0.standing(of: id, at: wall) == .usable }) else { return false }
+        // A token's permissions never change, so its gateway's check still holds.
+        guard Writer.user(bytes, record.writtenBy) != nil else { return true }
+        let slug = String(decoding: bytes.copy(record.application), as: UTF8.self)
+        return allows {
+            $0.authority(of: id, application: slug)?.permits("audit_events_fmp", "create") == true
+        }
     }
 
     // MARK: Receipts

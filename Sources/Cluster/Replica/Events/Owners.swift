@@ -72,7 +72,7 @@ extension ReplicatedLog {
     ) -> Bool {
         guard let id = Writer.credential(bytes, record.writtenBy) else { return false }
         let application = String(decoding: bytes.copy(record.application), as: UTF8.self)
-        return ledger.directory.reaches(id, "revise", as: application, eventOf: slug)
+        return allows { $0.reaches(id, "revise", as: application, eventOf: slug) }
     }
 
     /// Whether the author of an order to erase may erase the event whose newest revision is `newest`; nil

@@ -74,7 +74,8 @@ struct ReplicatedLog {
     var leadership: Term?
     var batch = OpenBatch()
     /// The directory command that is in the log and not applied. What it ends or closes is so at once.
-    var openCommand: (index: LogIndex, change: DirectoryCommand.Change)?
+    /// `directory` is its result, if it can take access away.
+    var openCommand: (index: LogIndex, change: DirectoryCommand.Change, directory: Directory?)?
     /// It takes events and commands.
     var serves = false
 

@@ -10,6 +10,11 @@ package struct RoleMapping: Equatable, Sendable {
         self.value = value
         self.role = role
     }
+
+    /// Values are compared as bytes, as at a sign-in.
+    package static func == (left: RoleMapping, right: RoleMapping) -> Bool {
+        left.role == right.role && left.value.utf8.elementsEqual(right.value.utf8)
+    }
 }
 
 /// How the client's secret goes to the token endpoint. The number is stored.
@@ -34,6 +39,10 @@ package struct IdentityProvider: Equatable, Sendable {
     package static let mappingLimit: Int = 500
     /// Of all settings as they are stored.
     package static let byteLimit: Int = 64 * 1_024
+    /// Days for which links are carried over. After that, an administrator links each user.
+    package static let carryDays: Int = 14
+    /// The link of a user who has not signed in for more days is not carried over.
+    package static let carriedAbsenceDays: Int = 30
 
     package let issuer: String
     package let clientID: String
@@ -51,6 +60,14 @@ package struct IdentityProvider: Equatable, Sendable {
     package var allowsPasswords: Bool = true
     /// What the login page calls it.
     package var label: String = ""
+    /// Whether `email_verified: false` is accepted. From `LogRules.v6` on.
+    package var acceptsUnverifiedAddresses: Bool = false
+    /// The time of the order to carry links over to new accounts. From `LogRules.v6` on.
+    package var carriesLinksSince: Timestamp?
+
+    package var carriesLinksUntil: Timestamp? {
+        carriesLinksSince?.advanced(byMicroseconds: Self.carryDays * 86_400_000_000)
+    }
 
     package init(issuer: String, clientID: String, secret: EncryptedSecret) {
         self.issuer = issuer
@@ -79,6 +96,12 @@ package struct IdentityProvider: Equatable, Sendable {
             .sorted { ($0.application, $0.role) < ($1.application, $1.role) }
     }
 
+    /// The values that give a role, each once.
+    package func mappedValues(among values: [String]) -> [String] {
+        var present = Set(values.map { Array($0.utf8) })
+        return mapping.map(\.value).filter { present.remove(Array($0.utf8)) != nil }
+    }
+
     package var isWithinLimits: Bool {
         guard Self.sessionHourRange.contains(sessionHours), mapping.count <= Self.mappingLimit,
             !issuer.isEmpty, record.slugs.count == 1
@@ -102,11 +125,17 @@ package struct IdentityProvider: Equatable, Sendable {
         mapping = zip(values, roles).map(RoleMapping.init)
         record = try cursor.records(bytes)
         sessionHours = Int(try cursor.integer(bytes, as: UInt8.self))
-        allowsPasswords = try cursor.flag(bytes)
+        let flags: UInt8 = try cursor.integer(bytes)
+        guard flags < 8 else { throw ByteDefect(offset: cursor.offset - 1) }
+        (allowsPasswords, acceptsUnverifiedAddresses) = (flags & 1 != 0, flags & 2 != 0)
         guard let method = ClientAuthentication(rawValue: try cursor.integer(bytes)) else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         authentication = method
+        guard flags & 4 != 0 else { return }
+        let since: Int64 = try cursor.integer(bytes)
+        guard (0..<1 << 62).contains(since) else { throw ByteDefect(offset: cursor.offset - 8) }
+        carriesLinksSince = Timestamp(microseconds: since)
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -115,7 +144,10 @@ package struct IdentityProvider: Equatable, Sendable {
         bytes.append(texts: scopes)
         bytes.append(texts: mapping.map(\.value))
         bytes.append(roles: mapping.map(\.role))
-        bytes += [record.rawValue, UInt8(clamping: sessionHours), allowsPasswords ? 1 : 0]
-        bytes.append(authentication.rawValue)
+        var flags: UInt8 = allowsPasswords ? 1 : 0
+        if acceptsUnverifiedAddresses { flags |= 2 }
+        if carriesLinksSince != nil { flags |= 4 }
+        bytes += [record.rawValue, UInt8(clamping: sessionHours), flags, authentication.rawValue]
+        if let carriesLinksSince { bytes.append(littleEndian: carriesLinksSince.microseconds) }
     }
 }

@@ -42,6 +42,10 @@ package struct ProviderLink: Equatable, Sendable {
     package var roles: [RoleAssignment]
     /// Of the last sign-in that made a session.
     package var signedInAt: Timestamp
+    /// The claim's values that gave a role at the last sign-in; nil if unknown. From `LogRules.v6` on.
+    package var values: [String]?
+    /// Whether the user's address is unverified, or may not be this account's. From `LogRules.v6` on.
+    package var hasDoubtfulAddress: Bool = false
 
     package init(identity: ProviderIdentity, roles: [RoleAssignment], signedInAt: Timestamp) {
         self.identity = identity
@@ -63,6 +67,9 @@ package struct ProviderLink: Equatable, Sendable {
 }
 
 extension UserRow {
+    /// Whether the user is linked, and has no password.
+    package var needsProvider: Bool { link != nil && password == nil }
+
     package var mappedRoles: [RoleAssignment] { link?.roles ?? [] }
 
     /// Assigned and mapped roles, each once.

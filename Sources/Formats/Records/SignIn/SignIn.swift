@@ -2,6 +2,13 @@ import Bytes
 
 /// What a provider says of somebody.
 package struct ProviderPerson: Equatable, Sendable {
+    /// The claim `email_verified`. The number is stored.
+    package enum Verification: UInt8, Sendable {
+        case unstated = 0
+        case verified = 1
+        case unverified = 2
+    }
+
     /// Bytes of the longest address or name.
     package static let textBytes: Int = 1_024
 
@@ -10,14 +17,17 @@ package struct ProviderPerson: Equatable, Sendable {
     /// An empty name leaves the user's as it is.
     package let firstName: String
     package let lastName: String
+    package var verification: Verification
 
     package init(
-        identity: ProviderIdentity, email: String, firstName: String = "", lastName: String = ""
+        identity: ProviderIdentity, email: String, firstName: String = "", lastName: String = "",
+        verification: Verification = .unstated
     ) {
         self.identity = identity
         self.email = email
         self.firstName = firstName
         self.lastName = lastName
+        self.verification = verification
     }
 
     package var isWithinLimits: Bool {
@@ -45,6 +55,12 @@ package struct SignIn: Equatable, Sendable {
     /// The salt of the password that was proven for linking; otherwise empty.
     package var provenSalt: [UInt8]
     package var denial: Denial?
+    /// The claim's values that gave the roles. From `LogRules.v6` on. Only a sign-in with them stores
+    /// the person's verification, carries a link over, and lets a cluster administrator keep the password.
+    package var values: [String]?
+
+    /// The bit in the denial's byte that says that values and verification follow.
+    private static let valuesMark: UInt8 = 0x80
 
     package init(
         _ person: ProviderPerson, roles: [RoleAssignment], session: SessionRow,
@@ -56,9 +72,6 @@ package struct SignIn: Equatable, Sendable {
         self.providerVersion = providerVersion
         self.provenSalt = provenSalt
     }
-
-    /// Whether the user's earlier sessions end: by linking, or because no value matched.
-    package var endsSessions: Bool { !provenSalt.isEmpty || roles.isEmpty }
 
     /// The application of its record: none for somebody who has no mapped role anywhere.
     package var concerned: String { roles.isEmpty ? "" : session.application }
@@ -74,11 +87,12 @@ package struct SignIn: Equatable, Sendable {
         ) ?? []
     }
 
-    /// The same without identity, address, names and salt.
+    /// The same without identity, address, names, groups and salt.
     var redacted: SignIn {
         var copy = self
         copy.person = ProviderPerson(identity: ProviderIdentity(issuer: "", subject: ""), email: "")
         copy.provenSalt = []
+        copy.values = nil
         return copy
     }
 
@@ -90,9 +104,15 @@ package struct SignIn: Equatable, Sendable {
         session = try SessionRow(&cursor, bytes)
         providerVersion = try cursor.integer(bytes)
         provenSalt = bytes.copy(try cursor.counted(bytes))
-        let number: UInt8 = try cursor.integer(bytes)
+        let byte: UInt8 = try cursor.integer(bytes)
+        let number = byte & ~Self.valuesMark
         denial = Denial(rawValue: number)
         guard number == 0 || denial != nil else { throw ByteDefect(offset: cursor.offset - 1) }
+        guard byte != number else { return }
+        values = try cursor.texts(bytes)
+        guard let verification = ProviderPerson.Verification(rawValue: try cursor.integer(bytes))
+        else { throw ByteDefect(offset: cursor.offset - 1) }
+        person.verification = verification
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -104,6 +124,10 @@ package struct SignIn: Equatable, Sendable {
         session.append(to: &bytes)
         bytes.append(littleEndian: providerVersion)
         bytes.append(counted: provenSalt)
-        bytes.append(denial?.rawValue ?? 0)
+        let number = denial?.rawValue ?? 0
+        guard let values else { return bytes.append(number) }
+        bytes.append(number | Self.valuesMark)
+        bytes.append(texts: values)
+        bytes.append(person.verification.rawValue)
     }
 }

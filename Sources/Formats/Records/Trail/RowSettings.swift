@@ -28,7 +28,9 @@ extension ApplicationRow {
 
 extension UserRow {
     package var settings: [Setting] {
-        [
+        var identity: [UInt8] = []
+        link?.identity.append(to: &identity)
+        return [
             Setting("email", hiding: email.utf8), Setting("first_name", hiding: firstName.utf8),
             Setting("last_name", hiding: lastName.utf8), Setting("phone", hiding: phone.utf8),
             Setting("company_name", hiding: companyName.utf8),
@@ -36,7 +38,7 @@ extension UserRow {
             Self.setting(of: roles), Setting("remember_me", remembersMe),
             Setting("cluster_administrator", standing.contains(.administersCluster)),
             Self.setting(of: mappedRoles, named: "mapped_roles"),
-            Setting("identity", hiding: link?.identity.subjectText ?? []),
+            Setting("identity", hiding: identity),
         ] + (standing.contains(.assignedRolesOnly) ? [Setting("assigned_roles_only", true)] : [])
     }
 
@@ -83,6 +85,13 @@ extension IdentityProvider {
     package var settings: [Setting] {
         var ciphertext: [UInt8] = []
         secret.append(to: &ciphertext)
+        var optional: [Setting] = []
+        if acceptsUnverifiedAddresses {
+            optional.append(Setting("accept_unverified_addresses", true))
+        }
+        if let carriesLinksUntil {
+            optional.append(Setting("carry_links_until", time: carriesLinksUntil))
+        }
         return [
             Setting("issuer", issuer), Setting("client_id", clientID),
             Setting("client_secret", hiding: ciphertext), Setting("redirect_uri", redirectURI),
@@ -93,7 +102,7 @@ extension IdentityProvider {
             Setting("session_hours", number: sessionHours),
             Setting("passwords", allowsPasswords), Setting("label", label),
             Setting("auth_method", authentication.name),
-        ]
+        ] + optional
     }
 }
 

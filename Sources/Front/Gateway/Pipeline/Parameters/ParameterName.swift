@@ -1,6 +1,7 @@
 /// The parameters that routes know. A name with a dot may come as it stands, or as a member of an
 /// object: `{"page":{"size":10}}`.
 package enum ParameterName: UInt8, CaseIterable, Sendable {
+    case acceptUnverifiedAddresses, carryLinks, ssoSubject
     case issuer, clientID, clientSecret, redirectURI, scopes, claim, mapping, record, sessionHours
     case passwords, label, authMethod, assignedRolesOnly, access
     case newlineFraming, secret, newKey, server, user, insecurePlain, removals
@@ -28,6 +29,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     package var text: String { Self.texts[Int(rawValue)] }
 
     private static let texts = [
+        "accept_unverified_addresses", "carry_links", "sso_subject",
         "issuer", "client_id", "client_secret", "redirect_uri", "scopes", "claim", "mapping",
         "record", "session_hours", "passwords", "label", "auth_method", "assigned_roles_only",
         "access",

@@ -17,7 +17,7 @@ package struct PasswordRenewal: Sendable {
         else {
             throw Refusal(.permissionDenied, "Only a session changes its user's password.")
         }
-        guard user.link == nil else { throw Refusal(signIn: .noPassword) }
+        if user.needsProvider { throw Refusal(signIn: .noPassword) }
         return user
     }
 

@@ -65,7 +65,7 @@ package struct PasswordWork: Sendable {
                     hashes, mayRehash: (rules ?? .v1) >= .v4, at: time.now, state, &limits)
                 return try RequestPlan.command(command).validated()
             case .link(let link):
-                let command = try link.command(hashes, at: time.now, state, &limits)
+                let command = try link.command(hashes, at: time, state, &limits)
                 return try RequestPlan.command(command).validated()
             case .renewal(let renewal):
                 return .hash(try renewal.verify(hashes, at: time.now, state, &limits))

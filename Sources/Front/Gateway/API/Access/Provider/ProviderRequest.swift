@@ -12,6 +12,7 @@ struct ProviderRequest {
         .optional(.scopes, .texts), .optional(.claim, .name), .optional(.mapping, .values),
         .optional(.record, .slug), .optional(.sessionHours, .integer), .optional(.passwords, .flag),
         .optional(.label, .slug), .optional(.authMethod, .slug),
+        .optional(.acceptUnverifiedAddresses, .flag), .optional(.carryLinks, .flag),
     ]
 
     private static let url: RouteParameter.Kind = .text(2_048, isName: true)
@@ -30,10 +31,15 @@ struct ProviderRequest {
     private let allowsPasswords: Bool
     private let label: String
     private let authentication: ClientAuthentication
+    private let acceptsUnverifiedAddresses: Bool
+    private let carriesLinksSince: Timestamp?
 
     var hasNewSecret: Bool { newSecret != nil }
 
-    init(_ reader: inout ParameterReader, _ bytes: Span<UInt8>, _ state: GatewayState)
+    init(
+        _ reader: inout ParameterReader, _ bytes: Span<UInt8>, at now: Timestamp,
+        _ state: GatewayState
+    )
         throws(Refusal)
     {
         let old = state.directory?.provider
@@ -61,6 +67,15 @@ struct ProviderRequest {
         allowsPasswords = reader.flag(.passwords) ?? old?.allowsPasswords ?? true
         label = reader.set.isEmpty(.label) ? "" : reader.text(.label) ?? old?.label ?? ""
         authentication = Self.authentication(&reader) ?? old?.authentication ?? .automatic
+        acceptsUnverifiedAddresses =
+            Self.sixthRulesFlag(.acceptUnverifiedAddresses, &reader, state) ?? old?
+            .acceptsUnverifiedAddresses ?? false
+        if let carries = Self.sixthRulesFlag(.carryLinks, &reader, state) {
+            carriesLinksSince = carries ? now : nil
+        } else {
+            // The order trusts one issuer's addresses.
+            carriesLinksSince = old?.issuer == issuer ? old?.carriesLinksSince : nil
+        }
         try reader.validateInDeclaredOrder()
     }
 
@@ -79,11 +94,23 @@ struct ProviderRequest {
         provider.record = record ?? provider.record
         provider.sessionHours = sessionHours ?? provider.sessionHours
         (provider.allowsPasswords, provider.authentication) = (allowsPasswords, authentication)
+        provider.acceptsUnverifiedAddresses = acceptsUnverifiedAddresses
+        provider.carriesLinksSince = carriesLinksSince
         guard provider.isWithinLimits else {
             let detail = "\(IdentityProvider.byteLimit) bytes for all settings at most"
             throw Refusal.judging([ParameterFault("mapping", .tooLong, detail)])
         }
         return provider
+    }
+
+    private static func sixthRulesFlag(
+        _ name: ParameterName, _ reader: inout ParameterReader, _ state: GatewayState
+    ) -> Bool? {
+        let value = reader.flag(name)
+        if value == true, state.logRules < .v6 {
+            reader.fault(name, .notAllowed, "run `daybook upgrade finish` first")
+        }
+        return value
     }
 
     /// A text that is required unless one is stored; empty after a fault.

@@ -20,6 +20,7 @@ enum ProviderResponse {
         .optional("claim", .text()), .optional("mapping", .array(mappingSchema)),
         .optional("record", .text()), .optional("session_hours", .integer()),
         .optional("label", .text()), .optional("auth_method", .text()),
+        .optional("accept_unverified_addresses", .flag), .optional("links", CarriedLinks.schema),
     ])
 
     private static let mappingSchema: Schema = .object([
@@ -39,7 +40,8 @@ enum ProviderResponse {
 
     /// Without a provider, `redirect_uri` proposes the gateway's --console-url.
     static func settings(
-        _ provider: IdentityProvider?, _ state: GatewayState, problem: String? = nil
+        _ provider: IdentityProvider?, at now: Timestamp, _ state: GatewayState,
+        problem: String? = nil
     ) -> Response {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -69,6 +71,9 @@ enum ProviderResponse {
             object.member("session_hours", Int64(provider.sessionHours), to: &body)
             object.member("label", provider.label, to: &body)
             object.member("auth_method", provider.authentication.name, to: &body)
+            object.member(
+                "accept_unverified_addresses", provider.acceptsUnverifiedAddresses, to: &body)
+            CarriedLinks.addMember(provider, at: now, state, &object, to: &body)
         }
         object.close(to: &body)
         return .json(body)

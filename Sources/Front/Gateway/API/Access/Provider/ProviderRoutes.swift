@@ -24,14 +24,16 @@ enum ProviderRoutes {
         let checks = request.query.flag("check", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         guard checks, let provider = state.directory?.provider else {
-            return .respond(ProviderResponse.settings(state.directory?.provider, state))
+            return .respond(
+                ProviderResponse.settings(state.directory?.provider, at: request.time.wall, state))
         }
         let work = ProviderWork(on: .native) { client throws(ProviderProblem) in
             try ProviderMetadata(issuer: provider.issuer, client)
-        } then: { result, state, _, _ throws(Refusal) in
+        } then: { result, state, _, time throws(Refusal) in
             var problem: String?
             if case .failure(let failure) = result { problem = failure.advice }
-            return .respond(ProviderResponse.settings(provider, state, problem: problem))
+            return .respond(
+                ProviderResponse.settings(provider, at: time.wall, state, problem: problem))
         }
         return .askProvider(work)
     }
@@ -45,7 +47,8 @@ enum ProviderRoutes {
         try requireRules(state)
         try request.readKnownMembers(bytes)
         let random = request.entropy().secret
-        let asked = try ProviderRequest(&request.parameters, bytes, state)
+        let now = request.time.wall
+        let asked = try ProviderRequest(&request.parameters, bytes, at: now, state)
         guard let provider = try asked.provider(key: state.targetSite.key, random: random) else {
             // Without targets, the secret that is replaced is the only one under the old key.
             return .findTargetKey(
@@ -55,7 +58,7 @@ enum ProviderRoutes {
         let command = request.command(
             .directory(.setProvider(provider, replacing: state.directory?.providerVersion)),
             auditedAs: "sso/set", subject: "", bytes,
-            then: .respond(ProviderResponse.settings(provider, state)))
+            then: .respond(ProviderResponse.settings(provider, at: now, state)))
         // Other settings can be changed while the provider is down.
         guard asked.hasNewSecret else { return .command(command) }
         return .askProvider(

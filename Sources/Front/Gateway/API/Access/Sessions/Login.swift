@@ -67,7 +67,7 @@ package struct Login: Sendable {
         guard let directory = state.directory, let user = directory.user(email: email) else {
             throw Refusal(.emailNotFound)
         }
-        guard user.link == nil else { throw Refusal(signIn: .noPassword) }
+        if user.needsProvider { throw Refusal(signIn: .noPassword) }
         guard let password = user.password else { throw Refusal(.userHasNoPassword) }
         guard hashes.contains(where: password.matches) else { throw Refusal(.invalidPassword) }
         limits.loginSucceeded(attempt, at: now)

@@ -15,14 +15,14 @@ package struct ProviderLogin: Sendable {
         let attempt: LoginAttempt
 
         func command(
-            _ hashes: [PasswordHash], at now: Instant, _ state: GatewayState,
+            _ hashes: [PasswordHash], at time: Moment, _ state: GatewayState,
             _ limits: inout RateLimits
         ) throws(Refusal) -> CommandPlan {
             guard let stored = state.directory?.user(email: person.email)?.password,
                 hashes.contains(where: stored.matches)
             else { throw Refusal(.invalidPassword) }
-            limits.loginSucceeded(attempt, at: now)
-            return try login.command(person, values, proven: stored, state)
+            limits.loginSucceeded(attempt, at: time.now)
+            return try login.command(person, values, proven: stored, at: time.wall, state)
         }
     }
 
@@ -88,7 +88,7 @@ package struct ProviderLogin: Sendable {
     ) throws(Refusal) -> RequestPlan {
         let refusal: Refusal
         do throws(Refusal) {
-            return .command(try command(person, values, proven: nil, state))
+            return .command(try command(person, values, proven: nil, at: time.wall, state))
         } catch {
             refusal = error
         }
@@ -103,12 +103,7 @@ package struct ProviderLogin: Sendable {
             throw counted(refusal, of: nil, at: time, &limits)
         }
         guard let stored = owner.password else {
-            let advice =
-                owner.link?.identity.isOf(provider) == true
-                ? "This address belongs to another account, which an administrator must rename "
-                    + "or delete first."
-                : "A user has this address already, and no password with which to link the two. "
-                    + "Ask an administrator to set one."
+            let advice = LinkAdvice.text(for: owner, person, state)
             throw counted(Refusal(refusal.status, advice), of: owner.id, at: time, &limits)
         }
         guard let password else { throw counted(refusal, of: owner.id, at: time, &limits) }
@@ -121,7 +116,8 @@ package struct ProviderLogin: Sendable {
 
     /// A denied sign-in of a linked user is a command too: it takes their roles, and is the record.
     private func command(
-        _ person: ProviderPerson, _ values: [String], proven: PasswordHash?, _ state: GatewayState
+        _ person: ProviderPerson, _ values: [String], proven: PasswordHash?, at now: Timestamp,
+        _ state: GatewayState
     ) throws(Refusal) -> CommandPlan {
         guard let directory = state.directory, directory.provider == provider else {
             throw Refusal(signIn: .providerChanged)
@@ -132,7 +128,9 @@ package struct ProviderLogin: Sendable {
             secretDigest: state.hash.hash(entropy.secret), remembersMe: nil)
         let signIn: SignIn
         do throws(DirectoryObjection) {
-            signIn = try directory.signIn(person, values: values, session: session, proven: proven)
+            signIn = try directory.signIn(
+                person, values: values, session: session, proven: proven, rules: state.logRules,
+                at: now)
         } catch {
             throw Refusal(signIn: error)
         }

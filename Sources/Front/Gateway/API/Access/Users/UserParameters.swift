@@ -82,7 +82,7 @@ struct UserParameters {
             ("cluster_administrator", change.administersCluster == true),
             ("no_cluster_administrator", change.administersCluster == false),
             ("assigned_roles_only", change.hasAssignedRolesOnly != nil),
-            ("password", password != nil),
+            ("password", password != nil), ("sso_subject", change.identity != nil),
         ]
         let changed: [String] = members.filter(\.isChanged).map(\.name)
         return AuditRecord.details([
@@ -109,7 +109,7 @@ struct UserParameters {
         change.companyName = NewNames.name(.companyName, stored: stored?.companyName, &parameters)
     }
 
-    /// Reads the parameter that only `users/update` has.
+    /// Reads a parameter that only `users/update` has.
     mutating func readAssignedRolesOnly(_ parameters: inout ParameterReader, _ state: GatewayState)
     {
         guard let isOnly = parameters.flag(.assignedRolesOnly) else { return }
@@ -118,6 +118,33 @@ struct UserParameters {
             parameters.fault(.assignedRolesOnly, .notAllowed, "run `daybook upgrade finish` first")
         } else if hasAccess {
             parameters.fault(.assignedRolesOnly, .notAllowed, "it cannot be combined with access")
+        }
+    }
+
+    /// Reads the account at the provider to which `users/update` moves the user's link.
+    mutating func readSubject(_ request: inout Request, _ state: GatewayState) throws(Refusal) {
+        guard let subject = request.parameters.text(.ssoSubject) else { return }
+        try ProviderRoutes.requireAdministrator(request)
+        guard state.logRules >= .v6 else {
+            return request.parameters.fault(
+                .ssoSubject, .notAllowed, "run `daybook upgrade finish` first")
+        }
+        guard let directory = state.directory, let provider = directory.provider else {
+            return request.parameters.fault(.ssoSubject, .notAllowed, "sign-in is not set up")
+        }
+        let identity = ProviderIdentity(issuer: provider.issuer, subject: subject)
+        change.identity = identity
+        guard let user = directory.user(change.id) else { return }
+        if password != nil {
+            request.parameters.fault(
+                .ssoSubject, .notAllowed, "it cannot be combined with password")
+        } else if user.link == nil {
+            request.parameters.fault(
+                .ssoSubject, .notAllowed,
+                "the user is not linked yet, and links with a password at the first sign-in")
+        } else if let other = directory.user(identity: identity), other.id != user.id {
+            request.parameters.fault(
+                .ssoSubject, .conflict, "this account is linked to the user \(other.id)")
         }
     }
 

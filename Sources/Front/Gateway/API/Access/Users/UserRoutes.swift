@@ -88,12 +88,16 @@ enum UserRoutes {
     static let update: Route = .init(
         compatible: "users", "update", summary: "Update a user",
         parameters: [.required(.id, .id), .optional(.email, .email)] + UserParameters.declared
-            + [.optional(.assignedRolesOnly, .flag)],
+            + [
+                .optional(.assignedRolesOnly, .flag),
+                .optional(.ssoSubject, .text(ProviderIdentity.subjectBytes, isName: true)),
+            ],
         data: .either([UserJSON.schema, .object([.required("id", .text())])])
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         var given = UserParameters(of: id, &request.parameters, bytes, state)
         given.readAssignedRolesOnly(&request.parameters, state)
+        try given.readSubject(&request, state)
         try validateAllowingUnknownUser(request.parameters)
         guard given.password == nil || id != request.credential.authority.user else {
             throw Refusal(

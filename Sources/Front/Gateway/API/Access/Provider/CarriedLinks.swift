@@ -1,0 +1,42 @@
+import JSON
+import Ledger
+import Records
+
+/// The users whose links wait for a new account, in the settings of sign-in.
+enum CarriedLinks {
+    static let schema: Schema = .object([
+        .optional("until", .text()), .required("carried", AccessStatus.groupSchema),
+        .required("not_carried", AccessStatus.groupSchema),
+    ])
+
+    /// Users who are named in each group; the others are counted.
+    private static let limit: Int = 1_000
+
+    /// Adds `links` as it is with `provider`, which may not be stored yet. Nothing if no link waits.
+    static func addMember(
+        _ provider: IdentityProvider, at now: Timestamp, _ state: GatewayState,
+        _ object: inout JSONObjectWriter, to output: inout [UInt8]
+    ) {
+        guard
+            let directory = state.directory?.after(
+                .directory(.setProvider(provider)), rules: state.logRules, at: now)
+        else { return }
+        let until = provider.carriesLinksUntil.flatMap { now < $0 ? $0 : nil }
+        let since = until == nil ? nil : provider.carriesLinksSince
+        let waiting = directory.linkedUsers.filter { user in
+            guard let link = user.link, !directory.keepsOut(user) else { return false }
+            return !link.identity.isOf(provider) || since.map { link.signedInAt < $0 } == true
+        }
+        guard !waiting.isEmpty else { return }
+        object.name("links", to: &output)
+        var links = JSONObjectWriter(to: &output)
+        if let until { links.member("until", RFC3339.text(until), to: &output) }
+        for isCarried in [true, false] {
+            let users = waiting.filter { directory.carriesLink(of: $0, at: now) == isCarried }
+            AccessStatus.append(
+                isCarried ? "carried" : "not_carried", count: users.count,
+                users.prefix(limit).map(\.email).sorted(), &links, to: &output)
+        }
+        links.close(to: &output)
+    }
+}
