@@ -141,6 +141,7 @@ struct DoctorTests {
         case .gatewayLacksLibcurl: root(#""gateway_library_error":"no libcurl""#)
         case .targetUnreadable: root(#""unreadable_targets":["ops"]"#)
         case .tokensOfAbsentUsers: root(#""tokens_of_absent_users":{"count":1,"first":["1"]}"#)
+        case .revokedTokenTried: root(#""revoked_tokens_tried":{"count":1,"first":["fm1"]}"#)
         case .signInFailing: root(#""sign_in_error":"invalid_client""#)
         case .releaseOlder: node(#""protocol":4"#)
         case .upgradeUnfinished: root(#""upgrade":{"rules":2,"newest_rules":3,"waits_for":[]}"#)

@@ -301,7 +301,7 @@ struct GatewayVisit {
             + examination.unusableMail(at: gateway)
             + view.differingSettings(at: gateway, from: first)
             + examination.unreadableClientSecret(at: gateway)
-            + examination.failingSignIn(at: gateway)
+            + examination.failingSignIn(at: gateway) + examination.revokedTokensTried(at: gateway)
             + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
     }
 

@@ -236,6 +236,7 @@ extension ClusterExamination {
         findings += missingLibrary(at: nil) + unreadableTargets(at: nil) + missingHeartbeat(at: nil)
         findings += forbiddenTargets(at: nil)
         findings += unreadableClientSecret(at: nil) + failingSignIn(at: nil) + tokensOfAbsentUsers
+        findings += revokedTokensTried(at: nil)
     }
 
     /// The end of a sentence that counts things and names the first.
@@ -322,6 +323,21 @@ extension ClusterExamination {
                     + "whoever has left, which keeps their name in the history: `daybook user "
                     + "update EMAIL --access none --revoke-tokens`. Have the others sign in.",
                 command: daybook("token list"))
+        ]
+    }
+
+    package func revokedTokensTried(at gateway: (url: String, host: String)?) -> [Finding] {
+        guard let tokens = view.revokedTokensTried else { return [] }
+        return [
+            Finding(
+                .revokedTokenTried,
+                problem: "Requests still arrive\(gateway.map { " at \($0.url)" } ?? "") with "
+                    + Self.list(tokens.first[...], of: Int(clamping: tokens.count), "revoked token"),
+                meaning: "They are refused. If they come from a program of yours, it needs a new "
+                    + "token. This warning ends an hour after the last try. The records of the "
+                    + "refusals have the sender's address.",
+                command: daybook(
+                    "replay --resource administration --unique-id tokens/refuse --newest 10"))
         ]
     }
 

@@ -51,6 +51,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case targetUnreadable = "target-unreadable"
     case signInFailing = "sign-in-failing"
     case tokensOfAbsentUsers = "tokens-of-absent-users"
+    case revokedTokenTried = "revoked-token-tried"
     case gatewayLacksLibcurl = "gateway-lacks-libcurl"
     case releaseOlder = "release-older"
     case upgradeUnfinished = "upgrade-unfinished"
@@ -93,7 +94,8 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetFailing: "a-target-fails"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
-            .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing:
+            .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,
+            .revokedTokenTried:
             nil
         }
     }

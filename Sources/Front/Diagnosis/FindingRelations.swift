@@ -6,7 +6,7 @@ extension FindingKind {
     package var isAdvice: Bool {
         [
             .notificationsUnread, .tokensOfAbsentUsers, .releaseOlder, .upgradeUnfinished,
-            .addressUnrecorded, .settingDoubtful, .retentionSuspended,
+            .addressUnrecorded, .settingDoubtful, .retentionSuspended, .revokedTokenTried,
         ].contains(self)
     }
 

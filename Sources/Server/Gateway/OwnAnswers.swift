@@ -53,6 +53,8 @@ extension GatewayServer {
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
+            let tries = loops.refusals.withLock { $0.revokedTokens }
+            view.revokedTokensTried = tries.view(at: Self.wall, core.state)
             view.sharedSettings = configuration.sharedSettings
             view.backups = backups(wasUpgraded: view.upgrade?.since ?? 0 > 1)
         }

@@ -42,6 +42,8 @@ package struct ClusterView: StatusObject {
     package var isClientSecretReadable: Bool?
     package var signInError: String?
     package var tokensOfAbsentUsers: NameList?
+    /// Revoked tokens that this gateway keeps refusing.
+    package var revokedTokensTried: NameList?
     package var storedTargets: UInt64?
     package var unreadableTargets: [String]?
     package var forbiddenTargets: [String]?
@@ -92,6 +94,7 @@ package struct ClusterView: StatusObject {
         coder.optional("client_secret_readable", &isClientSecretReadable)
         coder.optional("sign_in_error", &signInError)
         coder.optional("tokens_of_absent_users", &tokensOfAbsentUsers)
+        coder.optional("revoked_tokens_tried", &revokedTokensTried)
         coder.optional("stored_targets", &storedTargets)
         coder.optional("unreadable_targets", &unreadableTargets)
         coder.optional("forbidden_targets", &forbiddenTargets)

@@ -39,6 +39,7 @@ package enum ClusterStatus {
         .optional("shared_settings", .array(.text())),
         .optional("client_secret_readable", .flag), .optional("sign_in_error", .text()),
         .optional("tokens_of_absent_users", AccessStatus.groupSchema),
+        .optional("revoked_tokens_tried", AccessStatus.groupSchema),
     ]
 
     private static let upgradeSchema: Schema = .object([

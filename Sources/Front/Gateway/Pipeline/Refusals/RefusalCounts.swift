@@ -42,6 +42,10 @@ package struct RefusalCounts: Sendable {
         rows[place].lastAt = max(rows[place].lastAt, row.lastAt)
     }
 
+    func noteRevokedTokens(in tries: inout RevokedTokenTries) {
+        for row in rows { tries.add(row.attempt, count: row.count, lastAt: row.lastAt) }
+    }
+
     /// A stored administrative record for each row.
     func records(_ state: GatewayState) -> [[UInt8]] {
         rows.compactMap { Self.record(of: $0, state) }

@@ -7,6 +7,7 @@ package struct RefusalSchedule: Sendable {
     /// After so long without a refusal the pauses begin anew.
     static let longestPauseNanoseconds: UInt64 = 600_000_000_000
 
+    package private(set) var revokedTokens: RevokedTokenTries = .init()
     private var counts: RefusalCounts = .init()
     private var recordedAt: Instant = .zero
     private var pauseNanoseconds: UInt64 = 0
@@ -16,6 +17,7 @@ package struct RefusalSchedule: Sendable {
     /// Takes over what one loop has counted.
     package mutating func add(_ more: inout RefusalCounts) {
         counts.add(more)
+        more.noteRevokedTokens(in: &revokedTokens)
         more = RefusalCounts()
     }
 
