@@ -12,6 +12,7 @@ import Times
         (filter.state, filter.reach) = (.finished, reach)
         let text: String = "a OR -notes.b:>1 started:2026-11-01"
         filter.require(try EventQuery(parsing: text, now: nil, times: TimeReading()).expression)
+        filter.require(.term(.writtenBy(TokenID(0x0123_4567_89AB_CDEF))))
         let slice = SliceRequest(
             from: .zero, until: nil, form: .rows, byteLimit: 1, filter: filter)
         let query = Query(id: 1, consistency: .stale, subject: .slice(slice))

@@ -23,7 +23,7 @@ package enum ExportCommand {
             flags: Flag.selection + [
                 .value("out", "FILE", "the file to create (default: standard output)"),
                 .value("revisions", "WHICH", "all (default), newest or history"),
-                .asOf,
+                .asOf, .writtenBy,
                 .value("columns", "NAME", "outcome: add a CSV column with ok, failed or running"),
                 .value(
                     "format", "FORM",
@@ -162,7 +162,9 @@ package enum ExportCommand {
     }
 
     private static func validateComplete(_ arguments: Arguments) throws(UsageError) {
-        for flag in ["query", "filter", "search", "attribute", "resource", "revisions"] {
+        for flag in [
+            "query", "filter", "search", "attribute", "resource", "revisions", "written-by",
+        ] {
             guard let value = arguments.value(flag) else { continue }
             if value == "all", flag == "resource" || flag == "revisions" { continue }
             throw UsageError("--complete exports all events of a period, so it takes no --\(flag)")

@@ -27,7 +27,7 @@ package enum ReplayCommand {
                 .value(
                     "query-time", "TIME", "count relative times in --query from here (default: now)"
                 ),
-                .filter,
+                .filter, .writtenBy,
                 .text, .textAttribute,
                 .toggle("include-removed", "also list deleted versions, without their content")
                     .withoutVariable,
@@ -108,6 +108,7 @@ struct ReplayQuery: Sendable {
     var format = "ndjson"
     var revisions: String?
     var asOf: String?
+    var writtenBy: String?
     var isComplete: Bool = false
     var omitsNames: Bool = false
     var includesRemoved: Bool = false
@@ -142,6 +143,7 @@ struct ReplayQuery: Sendable {
         resource = arguments.value("resource")
         revisions = arguments.value("revisions")
         asOf = try arguments.asOf()
+        writtenBy = try arguments.writtenBy()
         includesRemoved = arguments.isSet("include-removed")
         let resources = ["audit_events_fmp", "administration", "all"]
         if let resource, !resources.contains(resource) {
@@ -175,7 +177,8 @@ struct ReplayQuery: Sendable {
         let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
         return HTTPRequest(
             target: target, hasQuery: !text.isEmpty || hasOutcome,
-            confirmedFlags: asOf == nil ? [] : ["as-of"])
+            confirmedFlags: (asOf == nil ? [] : ["as-of"])
+                + (writtenBy == nil ? [] : ["written-by"]))
     }
 
     private var target: String {
@@ -183,6 +186,7 @@ struct ReplayQuery: Sendable {
         if isComplete { parts.append("complete=true") }
         if omitsNames { parts.append("omit_names=true") }
         if let asOf { parts.append("as_of=\(PercentEncoding.encode(asOf))") }
+        if let writtenBy { parts.append("written_by=\(writtenBy)") }
         if let revisions { parts.append("revisions=\(revisions)") }
         if includesRemoved { parts.append("include_removed=true") }
         if let countFrom { parts.append("count_from=\(countFrom)") }

@@ -19,7 +19,7 @@ package enum ReportCommand {
                   recorded                                        all that reached Daybook, over time
                 """,
             flags: Flag.selection + [
-                .asOf,
+                .asOf, .writtenBy,
                 .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
                 .value(
                     "time-zone", "ZONE",
@@ -164,12 +164,15 @@ package enum ReportCommand {
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
         let asOf = try arguments.asOf()
         if let asOf { object.member("as_of", asOf, to: &body) }
+        let writtenBy = try arguments.writtenBy()
+        if let writtenBy { object.member("written_by", writtenBy, to: &body) }
         object.member("filters", try arguments.filters(), to: &body)
         object.close(to: &body)
         return HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/counts",
             contentType: "application/json", body: body, hasQuery: !query.isEmpty,
-            confirmedFlags: asOf == nil ? [] : ["as-of"])
+            confirmedFlags: (asOf == nil ? [] : ["as-of"])
+                + (writtenBy == nil ? [] : ["written-by"]))
     }
 
     private static func values(
@@ -229,8 +232,8 @@ package enum ReportCommand {
 
     /// What was recorded over time, whoever did.
     private static func volume(_ arguments: Arguments) throws -> ExitCode {
-        guard arguments.value("query") == nil else {
-            throw UsageError("`report recorded` does not support --query")
+        for flag in ["query", "written-by"] where arguments.value(flag) != nil {
+            throw UsageError("`report recorded` does not support --\(flag)")
         }
         guard arguments.value("as-of") == nil else {
             throw UsageError("`report recorded` takes no --as-of: use --filter recorded_until:TIME")

@@ -19,6 +19,11 @@ struct HistoryHints {
     /// Prints the hints for a search or report.
     func print(isResultEmpty: Bool) {
         printMomentHints(isResultEmpty: isResultEmpty)
+        if arguments.value("written-by") != nil, arguments.value("revisions") == nil {
+            Warnings.print(
+                "hint: this leaves out events that somebody else changed later. For all that the "
+                    + "token wrote, use `daybook search --written-by ID --revisions any`")
+        }
         guard arguments.value("as-of") == nil, isOfCurrentRevisions, endsAtRecordingTime else {
             return
         }

@@ -19,7 +19,7 @@ package enum SearchCommand {
                 `daybook history UNIQUE_ID` shows how an event was changed.
                 """,
             flags: Flag.selection + [
-                .asOf,
+                .asOf, .writtenBy,
                 .value(
                     "revisions", "WHICH",
                     "newest (default), or any: list each version that matches, also earlier ones"
@@ -268,6 +268,7 @@ struct SearchQuery: Equatable, Sendable {
     var attributes: [String] = []
     var filters: [String] = []
     var asOf: String?
+    var writtenBy: String?
     /// Whether earlier revisions match too.
     var includesEarlier: Bool = false
     var sort: String?
@@ -290,6 +291,7 @@ struct SearchQuery: Equatable, Sendable {
         attributes = arguments.all("attribute")
         filters = try arguments.filters()
         asOf = try arguments.asOf()
+        writtenBy = try arguments.writtenBy()
         let revisions = arguments.value("revisions") ?? "newest"
         includesEarlier = revisions == "any"
         guard includesEarlier || revisions == "newest" else {
@@ -315,7 +317,14 @@ struct SearchQuery: Equatable, Sendable {
         HTTPRequest(
             method: "POST", target: "/api/v1/audit_events_fmp/index",
             contentType: "application/json", body: body, hasQuery: !query.isEmpty,
-            confirmedFlags: (asOf == nil ? [] : ["as-of"]) + (includesEarlier ? ["revisions"] : []))
+            confirmedFlags: confirmedFlags)
+    }
+
+    private var confirmedFlags: [String] {
+        var flags = asOf == nil ? [] : ["as-of"]
+        if includesEarlier { flags.append("revisions") }
+        if writtenBy != nil { flags.append("written-by") }
+        return flags
     }
 
     private var body: [UInt8] {
@@ -326,6 +335,7 @@ struct SearchQuery: Equatable, Sendable {
         Self.append(attributes, as: "search.attributes", &object, to: &body)
         Self.append(filters, as: "filters", &object, to: &body)
         if let asOf { object.member("as_of", asOf, to: &body) }
+        if let writtenBy { object.member("written_by", writtenBy, to: &body) }
         if includesEarlier { object.member("revisions", "any", to: &body) }
         if skipsDamage { object.member("skip_damaged", true, to: &body) }
         if counts { object.member("count", true, to: &body) }

@@ -25,6 +25,10 @@ extension Flag {
         "events as Daybook knew them at TIME. A date means its end; a number is a sequence"
     ).withoutVariable
 
+    static let writtenBy: Flag = .value(
+        "written-by", "ID", "only versions that the token with this id wrote"
+    ).withoutVariable
+
     /// `--search`, where a command has no operand for it.
     static let text: Flag = .value("search", "TEXT", "only events that contain this exact text")
     static let textAttribute: Flag = .value(
@@ -82,6 +86,18 @@ extension Arguments {
         let now = Timestamp.now
         let offset = Clock.secondsAheadOfUTC(at: now.microseconds)
         return time.text(now: now, secondsAhead: offset) ?? text
+    }
+
+    /// The id in `--written-by`, which may also be a whole token. Its secret is never sent or printed.
+    func writtenBy() throws(UsageError) -> String? {
+        guard let text = value("written-by") else { return nil }
+        let parts = text.split(separator: "_")
+        let digits = Array((parts.count > 2 && parts[0] == "dbk" ? parts[2] : text[...]).utf8)
+        guard let id = TokenID(digits.span) else {
+            throw UsageError(
+                "--written-by takes the 16 digits of a token's id: see `daybook token list`")
+        }
+        return id.description
     }
 
     /// For output that covers a period of recording times. `what` names it.

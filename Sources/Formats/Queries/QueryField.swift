@@ -34,7 +34,8 @@ enum QueryField: Equatable, Sendable {
     static func advice(onMissing name: String) -> String? {
         switch name {
         case "written_by", "written_by_name":
-            "a query cannot select by the token or user that wrote an event"
+            "a query cannot select by the token or user that wrote an event: for a token, use "
+                + "--written-by ID, the parameter written_by, or its page under People"
         case "revision":
             "a query cannot select by revision: an event's history lists its revisions"
         default: nil

@@ -48,6 +48,7 @@ extension QueryTerm {
         case .outcome(let outcome): return "outcome:\(outcome.name)"
         case .finished: return ValueHabit.finished
         case .alertsSuppressed: return "alerts_suppressed"
+        case .writtenBy(let id): return "written_by=\(id)"
         }
     }
 

@@ -74,6 +74,13 @@ package struct TypedQuery: Equatable, Sendable {
             guard let advice = QueryField.advice(onMissing: name) else { continue }
             return Hint(message: "\(name) was looked for in the notes; \(advice)", query: nil)
         }
+        // Before a digit, an unknown field is read as a part of the word.
+        for case .word(let word) in query.expression.terms {
+            guard word.folded.starts(with: "written_by:".utf8),
+                let advice = QueryField.advice(onMissing: "written_by")
+            else { continue }
+            return Hint(message: "written_by: was looked for as text; \(advice)", query: nil)
+        }
         let habits = QueryHabits(scanner, isResultEmpty: true)
         return habits.firstDoubt.map {
             Hint(

@@ -52,9 +52,15 @@ package struct EventFilter: Equatable, Sendable {
 
     package init() {}
 
+    /// The token that the query selects by, if any.
+    package var writtenBy: TokenID? {
+        for case .writtenBy(let id) in query?.terms ?? [] { return id }
+        return nil
+    }
+
     /// The version of the protocol that has words for it.
     package var spoken: PeerVersion {
-        if wantsRemovals { return .v8 }
+        if wantsRemovals || writtenBy != nil { return .v8 }
         if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
         let isPlain =
             values.isEmpty && recordedSince == nil && recordedUntil == nil && longerThan == nil

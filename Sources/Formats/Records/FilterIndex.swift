@@ -101,7 +101,8 @@ package struct FilterIndex: Sendable {
             texts = text.folded.contains(UInt8(ascii: "\\")) ? [] : [text.folded]
         case .pattern(_, let pattern): texts = pattern.parts
         case .member(let member): texts = member.requiredTexts
-        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed: texts = []
+        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed, .writtenBy:
+            texts = []
         }
         var listings: [Listing] = []
         for text in texts {

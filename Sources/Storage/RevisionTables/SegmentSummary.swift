@@ -165,6 +165,7 @@ package struct SegmentSummary: Equatable, Sendable {
         case .started(let range): return startedAt.areWithin(range)
         case .recorded(let range): return recordedAt.areWithin(range)
         case .duration: return stoppedAt.least <= stoppedAt.greatest ? nil : false
+        case .writtenBy(let id): return mayBeWritten(by: Array(id.description.utf8)) ? nil : false
         // A run with an unreadable stop_time has finished too.
         case .word, .member, .outcome, .finished, .alertsSuppressed: return nil
         }

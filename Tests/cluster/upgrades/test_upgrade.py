@@ -26,6 +26,7 @@ TRANSIENT = "under-way|member-unreachable|member-lags|transfer-abandoned|not-rea
 CONDITIONS_PROTOCOL, PROOF_RULES = 5, 3
 # What came with release 0.3.0: queries, complete exports, counts of removals and whole dry runs.
 QUERY_PROTOCOL = 6
+WRITTEN_BY_PROTOCOL = 8
 QUERYING_COMMANDS = (
     ("search", "--query", "a"),
     ("report", "--query", "a"),
@@ -254,6 +255,14 @@ def check_refuses_newer_reads(cluster, export_reason, query_reason):
     check_export(cluster, is_counted=False)
 
 
+def check_refuses_written_by(cluster):
+    if cluster.origin.protocol not in range(QUERY_PROTOCOL, WRITTEN_BY_PROTOCOL):
+        return
+    for words in (("search",), ("report",), ("replay",), ("export", "--format", "ndjson")):
+        done = cluster.run(*words, "--written-by", "0" * 16, code=None)
+        assert done.returncode and "older release" in done.stderr and not done.stdout, f"{words}: {done.output}"
+
+
 def check_serves_newer_reads(cluster):
     """What release 0.3.0 added works in every mix with it."""
     path = cluster.directory / "complete.tar"
@@ -290,6 +299,7 @@ class RollingUpgrade:
         cluster.binaries["cli"] = BINARY
         load.until_more(200)
         assert "older release" in cluster.finish(code=1)
+        check_refuses_written_by(cluster)
         if cluster.origin.protocol >= QUERY_PROTOCOL:
             check_serves_newer_reads(cluster)
         else:
@@ -323,6 +333,7 @@ class RollingUpgrade:
         load.until_more(200)
         found, _ = search(cluster, "--after", after)
         assert len(found) == 20
+        check_refuses_written_by(cluster)
         if cluster.origin.protocol >= QUERY_PROTOCOL:
             check_serves_newer_reads(cluster)
         elif cluster.origin.rules >= PROOF_RULES:

@@ -20,6 +20,8 @@ package struct CompiledFilter: Sendable {
         case outcome(EventOutcome)
         case finished
         case alertsSuppressed
+        /// The token's id is this range of `values`.
+        case writtenBy(Range<Int>)
     }
 
     private struct Step: Sendable {
@@ -122,6 +124,10 @@ package struct CompiledFilter: Sendable {
         case .outcome(let outcome): return .outcome(outcome)
         case .finished: return .finished
         case .alertsSuppressed: return .alertsSuppressed
+        case .writtenBy(let id):
+            let start = values.count
+            values += id.description.utf8
+            return .writtenBy(start..<values.count)
         }
     }
 
@@ -197,6 +203,8 @@ package struct CompiledFilter: Sendable {
             return outcome == wanted
         case .finished: return record.stopTime != nil
         case .alertsSuppressed: return record.suppressesAlerts
+        case .writtenBy(let id):
+            return bytes.equals(values.span.extracting(id), in: record.writtenBy)
         }
     }
 }

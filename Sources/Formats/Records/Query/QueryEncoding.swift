@@ -18,6 +18,7 @@ private enum NodeTag: UInt8 {
     case outcome = 13
     case finished = 14
     case alertsSuppressed = 15
+    case writtenBy = 16
 }
 
 extension QueryExpression {
@@ -79,6 +80,9 @@ extension QueryTerm {
         case .outcome(let outcome): output += [NodeTag.outcome.rawValue, outcome.rawValue]
         case .finished: output.append(NodeTag.finished.rawValue)
         case .alertsSuppressed: output.append(NodeTag.alertsSuppressed.rawValue)
+        case .writtenBy(let id):
+            output.append(NodeTag.writtenBy.rawValue)
+            output.append(littleEndian: id.value)
         }
     }
 
@@ -167,6 +171,7 @@ private struct QueryDecoder {
         case .outcome: return .outcome(try code(bytes))
         case .finished: return .finished
         case .alertsSuppressed: return .alertsSuppressed
+        case .writtenBy: return .writtenBy(TokenID(try cursor.integer(bytes, as: UInt64.self)))
         }
     }
 

@@ -78,12 +78,16 @@ package enum QueryTerm: Equatable, Sendable {
     case finished
     /// The revision was posted without alerts. Only for nodes of `PeerVersion.v7`.
     case alertsSuppressed
+    /// This token wrote the revision. Only for nodes of `PeerVersion.v8`.
+    case writtenBy(TokenID)
 
     var scansNotes: Bool {
         switch self {
         case .word(let text), .text(let text): text.attributes.contains(.notes)
         case .member, .outcome: true
-        case .exact, .pattern, .duration, .started, .recorded, .finished, .alertsSuppressed: false
+        case .exact, .pattern, .duration, .started, .recorded, .finished, .alertsSuppressed,
+            .writtenBy:
+            false
         }
     }
 }

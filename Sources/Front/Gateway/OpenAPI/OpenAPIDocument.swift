@@ -231,14 +231,14 @@ private struct Operation {
     private func handlingHeaders(_ code: Int) -> [(name: String, isRequired: Bool)] {
         var names: [String] = route.hasStrictLines(code) ? ["Daybook-Events"] : []
         if code == 200 { names += ["Preference-Applied", "Daybook-Ignored-Parameters"] }
-        let takesQuery: Bool =
-            route.query.contains { "\($0.name)" == ParameterName.queryTime.text }
-            || route.parameters.contains { $0.name == .queryTime }
-        if code == 200, takesQuery { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
-        let takesMoment =
-            route.query.contains { "\($0.name)" == ParameterName.asOf.text }
-            || route.parameters.contains { $0.name == .asOf }
-        if code == 200, takesMoment { names.append("Daybook-As-Of") }
+        func confirms(_ name: ParameterName) -> Bool {
+            guard code == 200 else { return false }
+            return route.query.contains { "\($0.name)" == name.text }
+                || route.parameters.contains { $0.name == name }
+        }
+        if confirms(.queryTime) { names += ["Daybook-Query-Time", "Daybook-Query-Hint"] }
+        if confirms(.asOf) { names.append("Daybook-As-Of") }
+        if confirms(.writtenBy) { names.append("Daybook-Written-By") }
         if code == 200, route.parameters.contains(where: { $0.name == .revisions }) {
             names.append("Daybook-Revisions")
         }

@@ -74,7 +74,7 @@ indirect enum ColumnCondition {
         case .outcome(.failed): return .flag(.failed)
         case .outcome(.running): return .flag(.running)
         case .finished: return .flag(.finished)
-        case .alertsSuppressed: return .candidate(.all([]))
+        case .alertsSuppressed, .writtenBy: return .candidate(.all([]))
         }
     }
 

@@ -127,7 +127,7 @@ struct ExportRequest {
         var names: [StaticString] = EventCondition.all.map(\.name).filter {
             !"\($0)".hasPrefix("recorded_")
         }
-        names += ["q", "search.term", "search.attributes"]
+        names += ["q", "search.term", "search.attributes", "written_by"]
         if query.word("resource") != "all" { names.append("resource") }
         let faults: [ParameterFault] = names.filter { query.text($0) != nil }.map {
             ParameterFault("\($0)", .notAllowed, "a complete export has all events of its period")

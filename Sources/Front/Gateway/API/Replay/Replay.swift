@@ -273,6 +273,7 @@ package struct Replay: LogReader {
             stale + output.form.headers(until: cursor.range.until)
         headers += cursor.horizon?.headers ?? []
         headers += cursor.missing.headers
+        headers += WrittenByParameter.headers(of: cursor.range.filter)
         if let query = output.form.query {
             headers += RequestedQuery.headers(time: query.time, remark: query.remark)
         }

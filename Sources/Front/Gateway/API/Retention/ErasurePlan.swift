@@ -116,7 +116,7 @@ extension QueryTerm {
     fileprivate var erasureScope: ErasurePlan.Scope {
         switch self {
         case .word, .text, .exact, .pattern, .member, .started, .recorded: .anyRevision
-        case .duration, .outcome, .finished, .alertsSuppressed: .newestRevision
+        case .duration, .outcome, .finished, .alertsSuppressed, .writtenBy: .newestRevision
         }
     }
 }

@@ -133,7 +133,8 @@ struct QuotedText: Sendable {
             guard case .matches(let pattern) = member.test else { return [] }
             let value: [UInt8] = longestPart(of: pattern)
             return value.isEmpty ? member.path.last ?? [] : value
-        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed: return []
+        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed, .writtenBy:
+            return []
         }
     }
 

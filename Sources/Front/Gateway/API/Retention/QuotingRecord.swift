@@ -237,7 +237,8 @@ extension QueryTerm {
             case .matches(let pattern): return [path] + pattern.parts
             case .compares(_, let number): return [path, number]
             }
-        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed: return []
+        case .duration, .started, .recorded, .outcome, .finished, .alertsSuppressed, .writtenBy:
+            return []
         }
     }
 }

@@ -26,12 +26,14 @@ enum EventSelection {
         .query(
             "resource", .words(["audit_events_fmp", "administration", "all"]),
             "which events; audit events by default"),
+        WrittenByParameter.native,
         .query("include_removed", .flag, "rows for compacted and erased events that may match"),
     ]
 
     /// The same for a search or a count.
     static let queryParameters: [RouteParameter] = [
         .optional(.query, .query), .optional(.queryTime, .text(Limits.timeBytes)),
+        WrittenByParameter.compatible,
     ]
 
     /// What `countFilter` reads, other than `time_zone`.
@@ -58,6 +60,9 @@ enum EventSelection {
             }
         }
         if query.knows("search.term") { filter.search = textCondition(query, &faults) }
+        if query.knows("written_by") {
+            WrittenByParameter.require(query.word("written_by"), in: &filter, &faults)
+        }
         return filter
     }
 
@@ -118,11 +123,12 @@ enum EventSelection {
 
     // MARK: From `search`, `filters` and `q`
 
-    /// Reads `q` and `query_time`. Without the latter, relative times count from `now`.
+    /// Reads `q`, `written_by` and `query_time`. Without the last, relative times count from `now`.
     static func readQuery(
         _ parameters: inout ParameterReader, now: Timestamp, into request: inout IndexRequest
     ) {
         request.query = parameters.text(.query) ?? ""
+        request.writtenBy = parameters.text(.writtenBy)
         let text: String? = parameters.text(.queryTime)
         let given: Timestamp? = RequestedQuery.time(text, &parameters.faults)
         request.queryTime = request.query.isEmpty ? nil : given ?? now
@@ -179,6 +185,7 @@ enum EventSelection {
                 break
             }
         }
+        WrittenByParameter.require(request.writtenBy, in: &filter, &parameters.faults)
         request.typedQuery = RequestedQuery.require(
             request.query, now: request.queryTime, times, in: &filter, &parameters.faults)
         return filter

@@ -26,6 +26,7 @@ struct IndexRequest {
     /// `query` as it was read.
     var typedQuery: TypedQuery?
     var asOf: PastMoment?
+    var writtenBy: String?
     var revisions: Revisions = .newest
     var skipsDamage: Bool = false
     var wantsCount = false

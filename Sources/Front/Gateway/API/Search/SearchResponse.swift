@@ -38,6 +38,7 @@ package enum SearchResponse {
     {
         var response = response
         response.headers += AsOfParameter.headers(end: search.pastEnd)
+        response.headers += WrittenByParameter.headers(of: search.filter)
         // Older gateways ignore the parameter, so clients look for this confirmation.
         if search.request.revisions == .any {
             response.headers.append(("Daybook-Revisions", "any"))

@@ -5,7 +5,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case issuer, clientID, clientSecret, redirectURI, scopes, claim, mapping, record, sessionHours
     case passwords, label, authMethod, assignedRolesOnly, access
     case newlineFraming, secret, newKey, server, user, insecurePlain, removals
-    case query, queryTime, asOf, revisions
+    case query, queryTime, asOf, revisions, writtenBy
     case uniqueID, scriptName, hostName, fileName, startTime, stopTime, notes, updatedIn, token
     case applicationView, application, sessionView, expectedRevision, revision, name, kind
     case permissions, id, node, reason, policy, dryRun, from, email, password, redirectURL, view
@@ -34,7 +34,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "record", "session_hours", "passwords", "label", "auth_method", "assigned_roles_only",
         "access",
         "newline_framing", "secret", "new_key", "server", "user", "insecure_plain", "removals",
-        "q", "query_time", "as_of", "revisions",
+        "q", "query_time", "as_of", "revisions", "written_by",
         "unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes",
         "updated_in", "token", "application_view", "application", "session_view",
         "expected_revision", "revision", "name", "kind", "permissions", "id", "node", "reason",
