@@ -303,6 +303,15 @@ static const unsigned char targets_js[] = {
 static const unsigned char time_js[] = {
 #embed "files/time.js"
 };
+static const unsigned char token_list_js[] = {
+#embed "files/token-list.js"
+};
+static const unsigned char token_text_js[] = {
+#embed "files/token-text.js"
+};
+static const unsigned char token_js[] = {
+#embed "files/token.js"
+};
 static const unsigned char tokens_js[] = {
 #embed "files/tokens.js"
 };
@@ -416,6 +425,9 @@ static const struct daybook_console_file files[] = {
     FILE_OF(tail_js, "tail.js"),
     FILE_OF(targets_js, "targets.js"),
     FILE_OF(time_js, "time.js"),
+    FILE_OF(token_list_js, "token-list.js"),
+    FILE_OF(token_text_js, "token-text.js"),
+    FILE_OF(token_js, "token.js"),
     FILE_OF(tokens_js, "tokens.js"),
     FILE_OF(users_js, "users.js"),
     FILE_OF(visits_js, "visits.js"),

@@ -53,7 +53,7 @@ def test_every_revision_says_who_changed_what(scene):
     lines = page.locator(LINES)
     expect(lines).to_have_count(7)
     expect(lines.nth(6)).to_contain_text(re.compile("user: ana.*First version"))
-    expect(lines.nth(5).locator(".who")).to_have_text("user: bensent by founding administrator")
+    expect(lines.nth(5).locator(".who")).to_contain_text("user: bensent by founding administrator (")
     expect(lines.nth(5).locator(".what")).to_have_text("price 100 → 10")
     expect(lines.nth(4).locator(".what > div")).to_have_text(
         ["items[1].count 1 → 2", 'code 1 → "1"', "gift removed, was true", "paid added: <i>yes"]
@@ -112,7 +112,7 @@ def test_a_member_becomes_a_filter_and_a_column_that_the_address_keeps(scene):
     look_for(page, "148213")
     scene.shows("change-c")
     page.reload()
-    expect(page.locator("td.extra")).to_have_text(["5", "founding administrator"])
+    expect(page.locator("td.extra")).to_have_text(["5", re.compile(r"^founding administrator \(\w{8}\)$")])
     accessible(page, "extra columns")
 
 

@@ -110,7 +110,8 @@ export async function send(path, options = {}) {
       if (response.ok) {
         log ||= response.headers.get("Daybook-Log") ?? "";
         // Erasures by query send no such header, and older gateways lack their routes.
-        const confirmations = [query && !path.startsWith("/v1/erasures/") && "Daybook-Query-Time", parameter("as_of") && "Daybook-As-Of", parameter("revisions") === "any" && "Daybook-Revisions"];
+        const confirmations = [query && !path.startsWith("/v1/erasures/") && "Daybook-Query-Time", parameter("as_of") && "Daybook-As-Of", parameter("revisions") === "any" && "Daybook-Revisions",
+          parameter("written_by") && "Daybook-Written-By"];
         if (confirmations.every((header) => !header || response.headers.has(header))) return response;
         // Behind a load balancer, an older gateway may respond and ignore these parameters.
         await response.body?.cancel();

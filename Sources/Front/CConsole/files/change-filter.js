@@ -4,8 +4,8 @@ import { make } from "./dom.js";
 import { fromField, toField } from "./time.js";
 
 /**
- * `since` and `until` are recording times. With `all`, logins and recorded reads are shown too.
- * @typedef {{ search: string, kind: string, application: string, since: string, until: string, all: boolean }} Filter
+ * `since` and `until` are recording times. With `all`, logins and recorded reads are shown too. `token` is the ID of their writer.
+ * @typedef {{ search: string, kind: string, application: string, token: string, since: string, until: string, all: boolean }} Filter
  */
 
 /**
@@ -26,13 +26,13 @@ const KINDS = {
 
 /** @param {URLSearchParams} parameters @returns {Filter} */
 export function readFilter(parameters) {
-  const [search, kind, application] = ["search", "kind", "application"].map((name) => parameters.get(name) ?? "");
+  const [search, kind, application, token] = ["search", "kind", "application", "token"].map((name) => parameters.get(name) ?? "");
   const [since, until] = ["since", "until"].map((name) => new Date(parameters.get(name) ?? "").toJSON() ?? "");
-  return { search, kind: Object.hasOwn(KINDS, kind) ? kind : "", application, since, until, all: parameters.has("all") };
+  return { search, kind: Object.hasOwn(KINDS, kind) ? kind : "", application, token, since, until, all: parameters.has("all") };
 }
 
 /** @param {Filter} filter */
-export const isFiltered = ({ search, kind, application, since, until }) => Boolean(search || kind || application || since || until);
+export const isFiltered = ({ search, kind, application, token, since, until }) => Boolean(search || token || kind || application || since || until);
 
 /** @param {Record<string, unknown>} values */
 const given = (values) => new URLSearchParams(Object.entries(values).filter(([, value]) => value).map(([name, value]) => [name, String(value)]));
@@ -41,9 +41,9 @@ const given = (values) => new URLSearchParams(Object.entries(values).filter(([, 
  * The parameters of a replay. An administrative record has its action where an event has its unique ID.
  * @param {Filter} filter
  */
-export function conditions({ search, kind, application, since, until }) {
+export function conditions({ search, kind, application, token, since, until }) {
   const q = kind && `id:(${KINDS[kind].slice(1).join(" OR ")})`;
-  return given({ resource: "administration", "search.term": search, q, application, recorded_since: since, recorded_until: until });
+  return given({ resource: "administration", "search.term": search, q, application, written_by: token, recorded_since: since, recorded_until: until });
 }
 
 /** @param {Filter} filter @param {string[]} applications slugs */
@@ -72,6 +72,7 @@ export function filterForm(filter, applications) {
     time("since", "From"), time("until", "Before"), make("button", { id: "changes-apply" }, "Search"),
     make("div", { class: "shortcuts" },
       make("label", null, make("input", { type: "checkbox", name: "all", id: "changes-all", checked: filter.all, onchange }), " Also show routine entries, such as logins"),
+      filter.token && make("label", null, make("input", { type: "checkbox", name: "token", value: filter.token, checked: true, onchange }), ` Only by the token ${filter.token}`),
       isFiltered(filter) && make("a", { href: "#/changes" }, "Show all changes"))));
   return form;
 }

@@ -11,6 +11,7 @@ import { make, plural } from "./dom.js";
 import { show, table } from "./lists.js";
 import { sectionHeading } from "./navigation.js";
 import { moment, whole } from "./time.js";
+import { sender } from "./token-text.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./change-filter.js").Filter} Filter */
 
@@ -64,7 +65,7 @@ function changeRow(group, subjects, oldest, roleName) {
   const applications = [...new Set(group.map(({ application }) => application))].filter(Boolean).join(", ");
   return [
     make("span", { title: whole(record.recorded_at) }, moment(record.recorded_at)),
-    make("span", null, isByProvider(record) ? "The sign-in provider" : ["gateway", "compaction", "schedule", "invitation"].includes(record.written_by) ? "Daybook" : record.written_by_name ?? record.written_by, record.client_address && make("small", null, `from ${record.client_address}`)),
+    make("span", null, isByProvider(record) ? "The sign-in provider" : ["gateway", "compaction", "schedule", "invitation"].includes(record.written_by) ? "Daybook" : sender(record), record.client_address && make("small", null, `from ${record.client_address}`)),
     make("span", { title: record.action }, erasure?.what ?? (actionText(record.action, record.details) || record.action), applications && make("small", null, `in ${applications}`)),
     erasure && group.some(({ subject }) => subject && subject !== record.subject) ? "" : subjects.show(record),
     erasure ? make("div", null, make("span", { class: "soft" }, erasure.details), recordList(group, subjects))

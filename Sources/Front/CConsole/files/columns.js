@@ -4,6 +4,7 @@ import { make } from "./dom.js";
 import { checkbox, openDialog } from "./forms.js";
 import { noteMembers, valueText } from "./members.js";
 import { address, withTypedText } from "./query.js";
+import { sender } from "./token-text.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./query.js").Query} Query @typedef {import("./members.js").Member} Member */
 
@@ -16,12 +17,6 @@ export const columnOf = (member) => `notes.${member.path}`;
 
 /** @param {string} column */
 export const columnTitle = (column) => (column === SENDER ? "Sent by" : column.replace(/^notes\./, "").replaceAll('"', ""));
-
-/**
- * The user or token that sent a row. Not every reader is told its name.
- * @param {Row} row @returns {string}
- */
-export const sender = (row) => row.written_by_name ?? row.written_by ?? "";
 
 /** @param {string} column @param {Row} row @param {Member[]} members of that row */
 export function columnText(column, row, members) {

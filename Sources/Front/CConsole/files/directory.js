@@ -64,6 +64,20 @@ export function applicationName(slug, { rows }) {
   return isNamed(row) ? `${row?.name} (${slug})` : String(slug);
 }
 
+/** Uses are kept by days of UTC. */
+const USE_DAYS = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", day: "numeric", month: "short", year: "numeric" });
+
+/** @param {Row} row a user or token */
+export const lastUse = ({ last_used_on: date }) => (date ? `${USE_DAYS.format(new Date(date))} (UTC)` : make("span", { class: "soft" }, "no use recorded"));
+
+/** @param {string} text @param {string} [tone] */
+export const remark = (text, tone = "soft") => make("small", { class: `${tone} remark` }, text);
+
+/** @param {Row} row a token or role @param {Applications} applications */
+export function applicationCell({ application, reach }, applications) {
+  return make("span", null, applicationName(application, applications), reach === "all" && remark("covers the events of all applications"));
+}
+
 /** @param {string} slug @param {Row[]} rows */
 function optionText(slug, rows) {
   const name = applicationName(slug, { rows });

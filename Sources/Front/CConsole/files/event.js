@@ -1,7 +1,6 @@
 // One event: what happened in words, its revisions, the runs before it, and what else was recorded then.
 
 import { baseURL, list, send } from "./api.js";
-import { sender } from "./columns.js";
 import { copy, find, make, offer } from "./dom.js";
 import { compareWithEarlier, readEarlierRuns, runBars } from "./earlier-runs.js";
 import { backToEvents, lastSearch } from "./events.js";
@@ -17,6 +16,7 @@ import { eventAddress, hasEnded, isLate, isLost, took } from "./rows.js";
 import { scriptAddress } from "./script-links.js";
 import { may } from "./session.js";
 import { clock, duration, moment, whole } from "./time.js";
+import { sender, tokenAddress } from "./token-text.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -116,7 +116,7 @@ function sent(row) {
   const parts = [["Event ID", make("span", { class: "mono" }, row.unique_id)], ["Script", only("script_name", row.script_name)],
     ["Host", only("host_name", row.host_name)], ["File", only("file_name", row.file_name)],
     ["Started", time("start_time", row.start_time_utc)], ["Ended", time("stop_time", row.stop_time_utc)],
-    ["Recorded", whole(row.recorded_at)], ["Sent by", [sender(row), row.application && make("small", null, `for the application ${row.application}`)]]];
+    ["Recorded", whole(row.recorded_at)], ["Sent by", [may("tokens/index") && row.written_by?.length === 16 ? make("a", { href: tokenAddress(row.written_by) }, sender(row)) : sender(row), row.application && make("small", null, `for the application ${row.application}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
   parts.push(["Outcome", explainOutcome(row)]);
   if (row.alerts_suppressed) parts.push(["Alerts", "This event was imported, and no alert was sent for it."]);

@@ -14,6 +14,7 @@ import { searchBox, syntaxError } from "./searchbox.js";
 import { may } from "./session.js";
 import { valuesIn } from "./sums.js";
 import { liveButton } from "./tail.js";
+import { idsIn, tokenAddress } from "./token-text.js";
 import { requestReturn } from "./visits.js";
 
 /** @typedef {import("./query.js").Query} Query */
@@ -81,7 +82,7 @@ async function showHits(asked, query, warning, signal) {
   const results = new Results(query, signal);
   const overview = new Overview(query, results, signal);
   const live = may("events/replay") && !session.asksOneNode && !asOf(query) && liveButton(query, results, signal);
-  find("main").replaceChildren(...head(asked, live), olderWarning(warning), pastBanner(asked), results.remark, overview.figure, overview.summary,
+  find("main").replaceChildren(...head(asked, live), olderWarning(warning), pastBanner(asked), tokenBanner(asked), results.remark, overview.figure, overview.summary,
     make("div", { class: "columns" }, overview.facets.element, results.element));
   await validate(query, signal);
   if (session.asksOneNode && !asOf(query)) {
@@ -92,6 +93,14 @@ async function showHits(asked, query, warning, signal) {
   const found = await results.loadFirst();
   if (live) live.removeAttribute("disabled");
   if (found.rows.length) await overview.load(found);
+}
+
+/** @param {Query} query */
+function tokenBanner({ text }) {
+  const id = idsIn(text)[0] ?? /written_by:([0-9a-f]{1,16})\b/.exec(text)?.[1];
+  if (!id || !may("tokens/index")) return "";
+  return make("p", { class: "banner" }, "This search looks in the text of events, not at who sent them.",
+    id.length === 16 ? make("a", { href: tokenAddress(id) }, "See what the token wrote") : make("a", { href: "#/people" }, "Find the token"));
 }
 
 /** @param {Query} query */

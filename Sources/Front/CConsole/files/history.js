@@ -1,13 +1,13 @@
 // An event's revisions, one a line: when, who, and what changed. The console calls them versions.
 
 import { Refusal, list } from "./api.js";
-import { sender } from "./columns.js";
 import { make, plural } from "./dom.js";
 import { indented } from "./json.js";
 import { noteMembers, plainName, valueText } from "./members.js";
 import { isLate } from "./rows.js";
 import { may } from "./session.js";
 import { moment, whole } from "./time.js";
+import { sender } from "./token-text.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./members.js").Member} Member */
 /**

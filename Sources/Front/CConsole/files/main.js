@@ -20,6 +20,8 @@ import { showScript } from "./script.js";
 import { showScripts } from "./scripts.js";
 import { begin, isKnown, who } from "./session.js";
 import { duration, switchZone, zoneName } from "./time.js";
+import { guardSearchBoxes } from "./token-text.js";
+import { showToken } from "./token.js";
 import { beginVisit } from "./visits.js";
 import { showWelcome } from "./welcome.js";
 
@@ -37,6 +39,7 @@ const PAGES = {
   monitors: showMonitors,
   settings: showSettings,
   people: (_, signal) => showPeople(signal),
+  token: (_, signal, id) => showToken(id, signal),
   "sign-in": (_, signal) => showProvider(signal),
   retention: showRetention,
   changes: showChanges,
@@ -195,6 +198,7 @@ addEventListener("zonerejected", (event) => {
   show();
 });
 nameZone();
+guardSearchBoxes();
 settings().then(({ demo }) => {
   if (demo === "true") announce("demo", "This is a demo.", "The events are generated samples. Everything, including what you add, is deleted when the demo stops.");
 });

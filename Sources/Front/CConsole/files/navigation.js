@@ -10,7 +10,7 @@ import { may } from "./session.js";
 
 /** @type {Entry[]} */
 const SECTIONS = [
-  { name: "people", title: "People", needs: ["users/index"], also: ["sign-in"], purpose: "Choose which people and programs may use Daybook." },
+  { name: "people", title: "People", needs: ["users/index"], also: ["sign-in", "token"], purpose: "Choose which people and programs may use Daybook." },
   { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect them from deletion, or erase personal data." },
   { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "See who changed settings, and who exported or erased events." },
   { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "See which other systems, such as Splunk, get a copy of new events." },

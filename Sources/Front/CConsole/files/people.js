@@ -2,26 +2,17 @@
 
 import { EVERYTHING, NONE, findLevel, roleText } from "./access.js";
 import { Refusal, call } from "./api.js";
-import { REACHES, applicationName, applicationsNote, gainText, listAll, permissionsText, reachText, readApplications, readAuthority } from "./directory.js";
+import { REACHES, applicationCell, applicationsNote, gainText, lastUse, listAll, permissionsText, reachText, readApplications, readAuthority, remark } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { choices, field, formDialog, inform, sectionHead, select } from "./forms.js";
 import { show, table } from "./lists.js";
 import { readProvider } from "./provider-login.js";
 import { may, who } from "./session.js";
-import { moment } from "./time.js";
-import { isExpired, makeToken, revokeToken, tokenExpiry, tokenPurpose } from "./tokens.js";
+import { TokenTables } from "./token-list.js";
+import { isExpired, makeToken } from "./tokens.js";
 import { RECORDS_NOTE, deleteUser, editUser } from "./users.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./users.js").People} People */
-
-/** Uses are kept by days of UTC. */
-const USE_DAYS = new Intl.DateTimeFormat("en-GB", { timeZone: "UTC", day: "numeric", month: "short", year: "numeric" });
-
-/** @param {Row} row a user or token */
-const lastUse = ({ last_used_on: date }) => (date ? USE_DAYS.format(new Date(date)) : make("span", { class: "soft" }, "no use recorded"));
-
-/** @param {string} text @param {string} [tone] */
-const remark = (text, tone = "soft") => make("small", { class: `${tone} remark` }, text);
 
 /** @param {Row} user @param {import("./login.js").Provider | null} provider */
 function loginRemark(user, provider) {
@@ -52,8 +43,7 @@ export async function showPeople(signal) {
     listAll("users", signal), listAll("tokens", signal), listAll("roles", signal), readApplications(signal), readAuthority(signal), readProvider()]);
   users.sort((a, b) => a.email.localeCompare(b.email));
   const people = { users, roles, applications, authority, provider };
-  const tokens = allTokens.filter((token) => !token.revoked_at).sort((a, b) => a.name.localeCompare(b.name));
-  const expired = tokens.filter(isExpired).length;
+  const expired = allTokens.filter((token) => !token.revoked_at && isExpired(token)).length;
   /** @param {string} permission @param {string} text @param {() => Promise<boolean>} act @param {string} [style] */
   const button = (permission, text, act, style) => may(permission) && make("button", { class: style, onclick: async () => { if (await act()) await showPeople(signal); } }, text);
   const none = (/** @type {boolean} */ sees, /** @type {string} */ what) => (sees ? `There are no ${what} yet.` : `You may not see the ${what}.`);
@@ -70,10 +60,7 @@ export async function showPeople(signal) {
         user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), none(seesUsers, "users")),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
     note("A token is a password for a program, such as a FileMaker server."),
-    table(["Name", "May", "Application", "Made", "Last used", "Expires", ""], tokens.map((token) => [
-      make("span", null, token.name || token.id, token.maker_deleted && remark("made by a deleted user", "warn")), tokenPurpose(token),
-      token.application ? applicationCell(token, applications) : "all", token.created_at ? moment(token.created_at) : "", lastUse(token), tokenExpiry(token),
-      token.id === who().id ? make("span", { class: "soft" }, "you are using it") : button("tokens/revoke", "Revoke", () => revokeToken(token, tokens))]), none(seesTokens, "tokens")),
+    seesTokens ? new TokenTables(allTokens, applications, () => showPeople(signal)).searchable(signal) : make("p", { class: "empty" }, none(false, "tokens")),
     make("details", { class: "people-roles", open: areRolesOpen }, make("summary", null, make("h2", null, "Roles")),
       note("Roles decide in detail what people may do. You rarely need to change them."),
       make("div", { class: "actions" }, button("roles/create", "Add a role", () => editRole(null, applications))),
@@ -87,11 +74,6 @@ export async function showPeople(signal) {
 function roleRemark({ access, name, slug }) {
   const title = findLevel(access)?.title ?? name;
   return Boolean(title) && title.toLowerCase() !== slug && remark(title);
-}
-
-/** @param {Row} row a token or role @param {import("./directory.js").Applications} applications */
-function applicationCell({ application, reach }, applications) {
-  return make("span", null, applicationName(application, applications), reach === "all" && remark("covers the events of all applications"));
 }
 
 /** @param {Row | null} role @param {import("./directory.js").Applications} applications */

@@ -26,7 +26,7 @@ const [CONTINUATIONS, FEW_ROWS] = [5, 20];
 const ORDER = ", last recorded first";
 
 /** A sentence for each reason in `may_lack`. Expiry has its own, with a date, below the last row. */
-const MAY_LACK = {
+export const MAY_LACK = {
   compacted: "Events may be missing here, because a clean-up has removed old events or versions.",
   erased: "Events may be missing here, because some were erased after that moment.",
   damaged: "Damaged events were skipped, so some may be missing here.",

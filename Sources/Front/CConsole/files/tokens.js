@@ -3,10 +3,11 @@
 import { baseURL, call } from "./api.js";
 import { REACHES, applicationsNote, permissionsText, reachText } from "./directory.js";
 import { make, plural, say } from "./dom.js";
-import { checkbox, choices, copyBlock, field, formDialog, inform, openDialog, radios, select, showFields } from "./forms.js";
+import { changeError, checkbox, choices, copyBlock, field, formDialog, inform, openDialog, radios, select, showFields } from "./forms.js";
 import { agreed } from "./lists.js";
 import { may, who } from "./session.js";
 import { day, fromField, today, whole } from "./time.js";
+import { tokenStart } from "./token-text.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
@@ -137,15 +138,16 @@ async function expiryNote({ id, expires_at: end }) {
     : "Daybook could not confirm the expiry date. Check it in the list of tokens.");
 }
 
-/** @param {Row} made */
-async function showSecret(made) {
+/** @param {Row} made @param {HTMLElement} [news] */
+async function showSecret(made, news) {
   const posts = made.kind === "app" && made.permissions.includes(POST);
   const reads = made.permissions.includes("events/replay");
   const [purpose, command] = reads ? ["To try the token, run this command, which shows the newest event:", curl("/v1/events?newest=1", made.token)]
     : posts ? ["To try the token, run this command, which records a test event:", postCommand(made.token)] : ["To try the token, run this command, which lists what it may do:", curl("/v1/self", made.token)];
   const { dialog, closed } = openDialog("The token", [
-    make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
-    make("p", null, "Daybook's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint(),
+    news, make("p", null, "Copy it now: it is not shown again."), copyBlock(made.token, "Token", "secret"), await expiryNote(made),
+    made.kind === "ping" ? make("p", null, "Put it in place of the old key in each ping address.")
+      : [make("p", null, "Daybook's address is ", make("code", null, baseURL()), `. ${purpose}`), copyBlock(command, "Command", "command"), posts && connectHint()],
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "I have it"))]);
   await closed;
 }
@@ -171,15 +173,48 @@ export const connectHint = () => make("p", null, make("a", { href: "#/connect", 
   " FileMaker or a cron job with ready-made scripts and commands.");
 
 /** @param {Row} token */
-const isLastingAdministrator = (token) => token.kind === "admin" && token.permissions.includes("*") && !token.expires_at;
+const isLastingAdministrator = (token) => token.kind === "admin" && token.permissions.includes("*") && !token.expires_at && !token.revoked_at;
 
-/** @param {Row} token @param {Row[]} tokens all that are not revoked */
+/**
+ * The tokens that were made with this one, then those that were made with these, and so on.
+ * @param {Row} token @param {Row[]} tokens
+ */
+export function madeWith(token, tokens) {
+  const found = new Set([token]);
+  for (const maker of found) for (const other of tokens) if (other.made_by === maker.id) found.add(other);
+  return [...found].slice(1);
+}
+
+/** @param {Row} token @param {Row[]} tokens */
+function survivorsNote(token, tokens) {
+  const count = madeWith(token, tokens).filter((other) => !other.revoked_at && !isExpired(other)).length;
+  return count > 0 && make("p", { class: "warn" }, `${plural(count, "token")} made with it will keep working. Click the token's name to see which.`);
+}
+
+/**
+ * Makes the new token first, so that a refusal changes nothing.
+ * @param {Row} token @param {Row[]} tokens
+ */
+export async function replaceToken(token, tokens) {
+  const { id, kind, name, permissions, application, reach, expires_at: end } = token;
+  const wanted = { kind, name, permissions, expires_at: end, ...(kind === "admin" ? {} : { application, reach }) };
+  const effect = "You get a new token with the same name, rights and expiry. The old one is revoked at once, and programs that use it are refused until you give them the new one.";
+  if (!await agreed(`Replace ${name || "the token"} (${tokenStart(token)})?`, "Replace", make("div", null, make("p", null, effect), survivorsNote(token, tokens)))) return false;
+  const made = await call("tokens/create", wanted).catch((error) => inform("The token was not replaced", [changeError(error), "The old token still works. If it has leaked, revoke it."]));
+  if (!made) return true;
+  const news = await call("tokens/revoke", { id }).then(() => make("p", null, "The old token is revoked."),
+    (error) => make("p", { class: "bad", role: "alert" }, `The old token, ${tokenStart(token)}, may still work: revoke it in the list. ${changeError(error)}`));
+  await showSecret({ ...wanted, ...made }, news);
+  return true;
+}
+
+/** @param {Row} token @param {Row[]} tokens */
 export async function revokeToken(token, tokens) {
   const warning = isLastingAdministrator(token) && tokens.filter(isLastingAdministrator).length === 1 && make("p", null,
     make("b", { class: "warn" }, "This is the last token with full access that does not expire. "),
     "If no administrator can log in later, the only way back in is to run ", make("code", null, "daybook token reset"), " on the server.");
   const effect = isExpired(token) ? "It has already expired, so this only removes it from the list." : "Programs that use it lose access at once. This cannot be undone.";
-  if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke", warning)) return false;
+  if (!await agreed(`Revoke ${token.name || token.id}? ${effect}`, "Revoke", make("div", null, warning, survivorsNote(token, tokens)))) return false;
   await call("tokens/revoke", { id: token.id });
   say("Revoked");
   return true;
