@@ -36,7 +36,7 @@ package enum ProviderCommand {
             words: ["sso", "delete"], summary: "remove the provider, and end its sessions",
             details: "Passwords work again. Users of the provider have none until you set one.",
             flags: Flag.connection + [
-                .toggle("confirm", "remove it although that locks users out"), .json,
+                AccessChanges.confirmFlag, .json,
             ],
             examples: ["daybook sso delete", "daybook sso delete --confirm"],
             isDestructive: { _ in true }, run: delete),
@@ -60,7 +60,7 @@ package enum ProviderCommand {
         .toggle("accept-unverified-addresses", "let in people whose address is not verified"),
         .toggle("carry-links", "let new accounts take over the linked users with their addresses"),
         .toggle("passwords", "=false turns passwords off, except for cluster administrators"),
-        .toggle("confirm", "turn passwords off although that locks users out"),
+        AccessChanges.confirmFlag,
         .toggle("new-secret", "replace the client secret"), .json,
     ]
 
@@ -81,22 +81,64 @@ package enum ProviderCommand {
                 object.member("redirect_uri", console ?? "\(gateway)/console/", to: &body)
             }
         }
-        if arguments.value("passwords") == "false" { try listLockedOut(stored, arguments) }
         if arguments.value("issuer") != nil || arguments.value("client-id") != nil
             || arguments.isSet("new-secret")
         {
             object.member("client_secret", try readSecret(), to: &body)
         }
         object.close(to: &body)
-        let request = HTTPRequest(
-            method: "PUT", target: path, contentType: "application/json", body: body,
-            headers: [IdempotentRequest.key])
-        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
-            let changed = try JSONAnswer(body)
-            return text(changed) + removedMapping(from: stored, to: changed)
-                + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
-                + CarriedLinkLines.newClient(from: stored, to: changed)
+        let endsPasswords =
+            arguments.value("passwords") == "false" && stored.isTrue("passwords", root)
+        // With the secret on standard input, a person at a terminal cannot be asked.
+        let movesWatched =
+            arguments.value("issuer") != nil && stored.isTrue("configured", root)
+            && AccessChanges.isWatched(arguments)
+        let advice =
+            endsPasswords
+            ? "have them link their accounts, or add --confirm"
+            : movesWatched ? "add --confirm to go on" : nil
+        let (changed, isShown) = try change("PUT", body, refusingWith: advice, arguments)
+        let words =
+            text(changed) + removedMapping(from: stored, to: changed)
+            + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
+            + CarriedLinkLines.newClient(from: stored, to: changed)
+        write(changed, as: words, arguments)
+        if !isShown { AccessChanges.show(changed, arguments) }
+        return .done
+    }
+
+    /// Sends a change. With `advice`, a lockout needs --confirm where nobody can be asked.
+    private static func change(
+        _ method: String, _ body: [UInt8], refusingWith advice: String?, _ arguments: Arguments
+    ) throws -> (response: JSONAnswer, isShown: Bool) {
+        let client = try HTTPClient(arguments)
+        return try AccessChanges.make(
+            stopping: advice != nil || AccessChanges.asks(arguments), advice: advice ?? "",
+            arguments
+        ) { stops in
+            // Without `strict`, an older gateway would ignore the parameter and lock users out.
+            let query =
+                !stops ? "" : "?stop_at_lockout=true" + (advice == nil ? "" : "&strict=true")
+            let request = HTTPRequest(
+                method: method, target: path + query,
+                contentType: body.isEmpty ? nil : "application/json", body: body,
+                headers: [IdempotentRequest.key])
+            do {
+                return try JSONAnswer(try client.answer(to: request))
+            } catch let failure as CommandFailure
+                where failure.description.firstRange(of: "stop_at_lockout") != nil
+            {
+                throw CommandFailure(
+                    .refused,
+                    "nothing was changed: the gateway runs an older release, and cannot tell who would be locked out. Add --confirm to go on"
+                )
+            }
         }
+    }
+
+    private static func write(_ response: JSONAnswer, as words: String, _ arguments: Arguments) {
+        StandardStream.output.write(
+            arguments.isSet("json") ? response.raw(response.document.root) + "\n" : words)
     }
 
     private static func nextStep(_ arguments: Arguments) -> String {
@@ -107,13 +149,11 @@ package enum ProviderCommand {
             ? "next: run `daybook sso test`, because only a sign-in checks the secret\n" : ""
     }
 
-    /// The rows that a change took out of the mapping, and what that means; empty if there are none.
+    /// The rows that a change took out of the mapping.
     private static func removedMapping(from old: JSONAnswer, to new: JSONAnswer) -> String {
         let kept = mapping(new)
         let removed = mapping(old).filter { !kept.contains($0) }
-        guard !removed.isEmpty else { return "" }
         return removed.map { "no longer mapped: \(Printable.text($0))\n" }.joined()
-            + "a role that is no longer mapped ends now; users get new ones at their next sign-in\n"
     }
 
     private static func mapping(_ answer: JSONAnswer) -> [String] {
@@ -164,22 +204,6 @@ package enum ProviderCommand {
             row.close(to: &body)
         }
         array.close(to: &body)
-    }
-
-    /// Throws unless nobody is locked out anew, or that is confirmed.
-    private static func listLockedOut(_ stored: JSONAnswer, _ arguments: Arguments) throws {
-        let root = stored.document.root
-        guard stored.isTrue("passwords", root), let users = stored.member("password_users", root),
-            let count = Int(stored.text("count", users)), count > 0
-        else { return }
-        var lines = stored.texts("first", users).map { "  \(Printable.text($0))\n" }
-        if count > lines.count { lines.append("  and \(count - lines.count) more\n") }
-        StandardStream.error.write(
-            "Turning passwords off locks out \(Counted.text(count, "user")):\n" + lines.joined())
-        guard arguments.isSet("confirm") else {
-            throw CommandFailure(
-                .refused, "nothing was changed: have them link their accounts, or add --confirm")
-        }
     }
 
     private static func readSecret() throws -> String {
@@ -237,22 +261,13 @@ package enum ProviderCommand {
     }
 
     private static func delete(_ arguments: Arguments) throws -> ExitCode {
-        let request = HTTPRequest(method: "DELETE", target: path, headers: [IdempotentRequest.key])
-        // Listed first, because the deletion may end the caller's session.
-        let users: String
-        do {
-            users = try Unlinking.linkedUsers(arguments)
-        } catch  where arguments.isSet("confirm") {
-            // Deleting needs no permission to list users.
-            users = "users whom `daybook user list` shows as linked need a password and roles\n"
-        }
-        guard users.isEmpty || arguments.isSet("confirm") else {
-            StandardStream.error.write("Without the provider, " + users)
-            throw CommandFailure(
-                .refused, "nothing was changed: give them passwords first, or add --confirm")
-        }
-        return try HTTPClient.show(request, arguments) { _ in
-            "sign-in is off, and passwords are on\n" + users
-        }
+        let (response, isShown) = try change(
+            "DELETE", [], refusingWith: "give them passwords first, or add --confirm", arguments)
+        if !isShown { AccessChanges.show(response, arguments) }
+        write(
+            response,
+            as: "sign-in is off, and passwords are on\n" + AccessChanges.restoreCommands(response),
+            arguments)
+        return .done
     }
 }

@@ -30,7 +30,7 @@ package enum RoleCommand {
         Command(
             words: ["role", "delete"], operands: "APP/ROLE", operandCount: 1,
             summary: "delete a role that is not assigned to any user",
-            flags: Flag.connection + [.json],
+            flags: Flag.connection + [AccessChanges.confirmFlag, .json],
             examples: [
                 "daybook role delete planoauth/liaison",
                 "daybook role delete planoauth/liaison --token-file admin-token",
@@ -75,6 +75,7 @@ package enum RoleCommand {
             object.member("permissions", permissions, to: &body)
         }
         object.close(to: &body)
-        return try DirectoryCall.change("roles", action, body, arguments)
+        return try DirectoryCall.change(
+            "roles", action, body, mayAsk: action == "delete", arguments)
     }
 }

@@ -36,13 +36,14 @@ package enum UserCommand {
             words: ["user", "update"], operands: "ID|EMAIL|NAME", operandCount: 1,
             summary: "change a user's access, password or name",
             details: """
-                Only what you name changes. --access replaces the access that the user had, in all
-                applications; --access none removes all rights and blocks logins. Tokens that the user made are then
-                listed, and go on working without --revoke-tokens.
+                Only what you name changes. --access replaces the access that the user was given here, in all
+                applications. Roles from single sign-on stay, and are named. --access none ends all access and
+                blocks logins. Tokens that the user made are listed, and go on working without --revoke-tokens.
                 A new password logs the user out everywhere, and ends their use of single sign-on.
                 """,
             flags: Flag.connection + [
                 .value("email", "ADDRESS", "new e-mail address"), RemainingTokens.flag,
+                AccessChanges.confirmFlag,
                 .toggle(
                     "assigned-roles-only", "the user's records give no roles; =false undoes this"),
                 .value(
@@ -60,11 +61,12 @@ package enum UserCommand {
             details: """
                 If somebody has left, suspend them instead, which keeps their name in the history:
                 `daybook user update EMAIL --access none --revoke-tokens`. Delete to forget a person.
+                With single sign-on, their next sign-in creates the user again if a group gives a role.
                 The e-mail address, names, phone number, company and password are removed from the
                 files of all nodes soon after, and so are the client addresses in the user's records.
                 Tokens that the user made are listed, and go on working without --revoke-tokens.
                 """,
-            flags: Flag.connection + [.waitForNodes, RemainingTokens.flag],
+            flags: Flag.connection + [.waitForNodes, RemainingTokens.flag, .json],
             examples: [
                 "daybook user delete ada@example.com",
                 "daybook user delete 0123456789abcdef --wait --token-file admin-token",
@@ -102,12 +104,18 @@ package enum UserCommand {
         object.member("id", arguments.positional[0], to: &body)
         object.close(to: &body)
         let answer = try DirectoryCall.call("users", "delete", body, arguments)
+        let words = arguments.isSet("json") ? StandardStream.error : StandardStream.output
+        if arguments.isSet("json") {
+            StandardStream.output.write(answer.raw(try DirectoryCall.data(answer)) + "\n")
+        }
         guard arguments.isSet("wait") else {
-            StandardStream.output.write("deleted \(arguments.positional[0])\n")
+            words.write("deleted \(arguments.positional[0])\n")
+            AccessChanges.show(answer, arguments)
             try RemainingTokens.settle(answer, arguments)
             return .done
         }
         // Before the wait, which may be long or fail.
+        AccessChanges.show(answer, arguments)
         let settled = Result { try RemainingTokens.settle(answer, arguments) }
         let state = try Settling.wait(try HTTPClient(arguments)) { $0.hasErased }
         let end =
@@ -115,7 +123,7 @@ package enum UserCommand {
             ? ", and \(CheckedNodes(state).noFile) has the account's details. `daybook erase --search` finds the address in events, rules and monitors"
             : "; address and names stay in the files until `daybook upgrade finish`"
         let warnings = CheckedNodes(state).warnings(mayHave: "the personal data")
-        StandardStream.output.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
+        words.write("deleted \(arguments.positional[0])\(end)\n\(warnings)")
         try settled.get()
         return .done
     }
@@ -189,8 +197,10 @@ package enum UserCommand {
         -> ExitCode
     {
         let body = try body((key, arguments.positional[0]), arguments, typedPassword: password)
-        let mapped = action == "update" ? Unlinking.rolesAtStake(arguments) : nil
-        let answer = try DirectoryCall.call("users", action, body, arguments)
+        // A suspension asks for the lockout.
+        let suspends = arguments.value("access") == "none" || arguments.all("record") == ["none"]
+        let (answer, isShown) = try AccessChanges.call(
+            "users", action, body, mayAsk: action == "update" && !suspends, arguments)
         let data = try DirectoryCall.data(answer)
         // Releases without `access` ignore it, and do not know `suspended` either.
         if arguments.value("access") != nil, answer.member("email", data) != nil,
@@ -207,8 +217,8 @@ package enum UserCommand {
             let email = answer.optionalText("email", data).map { ": \($0)" } ?? ""
             StandardStream.output.write("user \(answer.text("id", data))\(email)\n")
         }
-        if let mapped {
-            StandardStream.error.write(Unlinking.report(answer, data, mapped: mapped, arguments))
+        if !isShown, action == "update" || StandardStream.error.isTerminal {
+            AccessChanges.show(answer, arguments)
         }
         if !arguments.isSet("json"), arguments.origins["record"] != nil,
             arguments.all("record").contains(where: { $0 != "none" })
@@ -223,12 +233,8 @@ package enum UserCommand {
     }
 
     private static func explainAccess(_ arguments: Arguments) {
-        guard let level = arguments.value("access") else { return }
-        if level == "none" {
-            Warnings.print(
-                "The user can no longer log in. To give access again, repeat this command with "
-                    + "another --access.")
-        } else if let slug = arguments.value("application"), lacksTheEvents(slug, arguments) {
+        guard arguments.value("access") ?? "none" != "none" else { return }
+        if let slug = arguments.value("application"), lacksTheEvents(slug, arguments) {
             Warnings.print(
                 "warning: the user will see no events yet: \(slug) has none. The stored events "
                     + "belong to another application, or to none.")

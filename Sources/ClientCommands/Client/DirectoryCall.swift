@@ -20,15 +20,18 @@ package enum DirectoryCall {
 
     /// Creates, updates or deletes what the first operand names, and says so.
     static func change(
-        _ resource: String, _ action: String, _ body: [UInt8], _ arguments: Arguments
+        _ resource: String, _ action: String, _ body: [UInt8], mayAsk: Bool = false,
+        _ arguments: Arguments
     ) throws -> ExitCode {
-        let answer = try call(resource, action, body, arguments)
+        let (answer, isShown) = try AccessChanges.call(
+            resource, action, body, mayAsk: mayAsk, arguments)
         let text =
             try arguments.isSet("json")
             ? answer.raw(data(answer))
             : (["\(action)d \(arguments.positional[0])"] + WideningLines.lines(answer, data(answer)))
                 .joined(separator: "\n")
         StandardStream.output.write(text + "\n")
+        if !isShown { AccessChanges.show(answer, arguments) }
         return .done
     }
 

@@ -6,6 +6,9 @@
 #define FILE_OF(identifier, file)                                                                                      \
     { file, identifier, sizeof identifier }
 
+static const unsigned char access_changes_js[] = {
+#embed "files/access-changes.js"
+};
 static const unsigned char access_js[] = {
 #embed "files/access.js"
 };
@@ -326,6 +329,7 @@ static const unsigned char welcome_js[] = {
 };
 
 static const struct daybook_console_file files[] = {
+    FILE_OF(access_changes_js, "access-changes.js"),
     FILE_OF(access_js, "access.js"),
     FILE_OF(admin_css, "admin.css"),
     FILE_OF(api_js, "api.js"),

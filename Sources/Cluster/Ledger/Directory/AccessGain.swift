@@ -34,11 +34,13 @@ extension Directory {
         return changed.compactMap { role in
             var gained: Set<String> = []
             var users = 0
+            let offered = authority(
+                of: [role], with: TokenID(0), user: nil, application: application)
             for (slugs, count) in holders.values where slugs.contains(role.slug) {
                 let held = authority(
                     of: before.filter { slugs.contains($0.slug) }, with: TokenID(0), user: nil,
                     application: application)
-                let lacked = role.permissions.filter { !held.mayGrant($0, role.reach) }
+                let lacked = offered.permissions(beyond: held)
                 gained.formUnion(lacked)
                 if !lacked.isEmpty { users += count }
             }

@@ -50,6 +50,14 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
             || Held(permissions: reaching, isOfCluster: isOfCluster).mayGrant(permission)
     }
 
+    /// The permissions that `other` lacks, or has with a smaller reach, in ascending order.
+    package func permissions(beyond other: Authority) -> [String] {
+        guard !other.administersCluster else { return [] }
+        return Set(permissions).sorted().filter {
+            administersCluster || !other.mayGrant($0, reaching.contains($0) ? .all : .own)
+        }
+    }
+
     private struct Held: PermissionHolder {
         let permissions: [String]
         let isOfCluster: Bool

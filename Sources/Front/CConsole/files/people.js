@@ -1,10 +1,11 @@
 // The page of users, tokens and roles.
 
+import { showAccessChanges } from "./access-changes.js";
 import { EVERYTHING, NONE, findLevel, roleText } from "./access.js";
 import { Refusal, call } from "./api.js";
-import { REACHES, applicationCell, applicationsNote, gainText, lastUse, listAll, permissionsText, reachText, readApplications, readAuthority, remark } from "./directory.js";
+import { REACHES, applicationCell, applicationsNote, lastUse, listAll, permissionsText, reachText, readApplications, readAuthority, remark } from "./directory.js";
 import { make, plural, say } from "./dom.js";
-import { choices, field, formDialog, inform, sectionHead, select } from "./forms.js";
+import { choices, field, formDialog, sectionHead, select } from "./forms.js";
 import { show, table } from "./lists.js";
 import { readProvider } from "./provider-login.js";
 import { may, who } from "./session.js";
@@ -57,7 +58,7 @@ export async function showPeople(signal) {
       make("span", null, user.email, !user.suspended && loginRemark(user, provider)),
       [user.first_name, user.last_name].filter(Boolean).join(" "), accessCell(user, people), lastUse(user),
       make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, people)),
-        user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user)))]), none(seesUsers, "users")),
+        user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user, people)))]), none(seesUsers, "users")),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
     note("A token is a password for a program, such as a FileMaker server."),
     seesTokens ? new TokenTables(allTokens, applications, () => showPeople(signal)).searchable(signal) : make("p", { class: "empty" }, none(false, "tokens")),
@@ -82,8 +83,8 @@ async function editRole(role, applications) {
   // Nobody can give more than they have.
   const grantable = (who().permissions ?? []).filter((/** @type {string} */ name) => name !== "administration/replay");
   const application = (/** @type {FormData} */ given) => role?.application ?? given.get("application");
-  /** @type {Row[]} */
-  let gains = [];
+  /** @type {Row | undefined} */
+  let saved;
   const isDone = await formDialog(role ? `Change ${known}` : "Add a role", role ? "Change" : "Add", [
     !role && select("application", "For the application", applications.options, applications.usual), !role && applicationsNote(applications),
     !role && field("slug", "Short name, in small letters without spaces", "", { required: true, pattern: "[a-z0-9_\\-]+" }),
@@ -92,11 +93,10 @@ async function editRole(role, applications) {
   ], (given) => (given.has("permissions") ? `Everybody with ${known || "this role"} ${permissionsText(given.getAll("permissions"))}${role ? ", from now on" : ""}. This covers ${reachText(given.get("reach"))}.`
     : "Tick what people with this role may do."),
   async (given) => {
-    const saved = await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
+    saved = await call(role ? "roles/update" : "roles/create", { application: application(given), slug: role?.slug ?? given.get("slug"),
       name: given.get("name") || undefined, permissions: given.getAll("permissions"), reach: given.get("reach") });
-    gains = saved.gains ?? [];
     say(role ? "Changed" : "Added");
   });
-  if (gains.length) await inform("Who gained access", gains.map(gainText));
+  await showAccessChanges(saved);
   return isDone;
 }

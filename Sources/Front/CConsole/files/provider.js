@@ -1,7 +1,8 @@
 // The page on which an administrator sets up the OpenID Connect provider, tests it, and turns passwords off.
 
+import { changeAccess, showAccessChanges } from "./access-changes.js";
 import { roleText } from "./access.js";
-import { ask, send } from "./api.js";
+import { ask } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { copyBlock, errorText, field, formDialog, sectionHead, select } from "./forms.js";
@@ -14,12 +15,20 @@ import { RECORDS } from "./users.js";
 
 const PATH = "/v1/sso";
 const LEAD = "Let people log in with their company's account. This works with Microsoft Entra ID, Google, Okta and other OpenID Connect providers.";
-const PASSWORDS_OFF = "They are logged out at once, and the FileMaker script Daybook Log In stops working for them. They can use their company's account if one of their groups gives a role. "
-  + "People with full access keep their passwords, and tokens keep working.";
+const PASSWORDS_OFF = "The FileMaker script Daybook Log In also stops working for them. People with full access keep their passwords, and tokens keep working.";
 const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
 
-/** @param {Row} members those that are left out keep their values */
-const store = (members) => send(PATH, { method: "PUT", body: members });
+/**
+ * With `strict`, an older gateway refuses instead of locking people out unasked.
+ * @param {string} method @param {Row} [body] members that are left out keep their values @param {string} [remark]
+ */
+const change = (method, body, remark) => changeAccess((stops) => ask(stops ? `${PATH}?stop_at_lockout=true&strict=true` : PATH, { method, body }), remark);
+
+/** @param {Row | undefined} response @returns {Promise<boolean>} whether anything changed */
+async function report(response) {
+  await showAccessChanges(response);
+  return Boolean(response);
+}
 
 /** @param {import("./dom.js").Child[][]} pairs */
 const definitions = (pairs) => make("dl", null, pairs.flatMap(([name, value]) => [make("dt", null, name), make("dd", null, value)]));
@@ -53,7 +62,7 @@ async function draw(test, signal) {
     sectionHead("Roles", button("Add a group", () => addMapping(provider, roles, test))),
     table([`Group (from “${provider.claim}”)`, "Gives the role", ""], mapping, "No group has a role yet, so nobody can log in with their company's account."),
     keptRights(provider.kept_rights),
-    sectionHead("Passwords", button(provider.passwords ? "Turn passwords off" : "Turn passwords on", switchPasswords)),
+    sectionHead("Passwords", button(provider.passwords ? "Turn passwords off" : "Turn passwords on", () => change("PUT", { passwords: !provider.passwords }, PASSWORDS_OFF).then(report))),
     make("p", null, provider.passwords ? "On: users who have a password can log in with it." : "Off: only people with full access can log in with a password.")));
 }
 
@@ -90,7 +99,7 @@ function testSection(test) {
 }
 
 /** @param {Row} provider */
-function editProvider(provider) {
+async function editProvider(provider) {
   const isNew = !provider.configured;
   const further = make("details", null, make("summary", null, "More settings"),
     field("redirect_uri", "Redirect address (the address of this console)", isNew ? consoleAddress() : provider.redirect_uri, { type: "url", required: true, ...VERBATIM }),
@@ -100,7 +109,9 @@ function editProvider(provider) {
       select("record", "Kind of user (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
   // A browser cannot point at a field that is folded away.
   further.addEventListener("invalid", () => further.setAttribute("open", ""), true);
-  return formDialog(isNew ? "Set up a provider" : "Change the provider", "Save", [
+  /** @type {Row | undefined} */
+  let saved;
+  await formDialog(isNew ? "Set up a provider" : "Change the provider", "Save", [
     field("issuer", "Issuer (your provider's address, such as https://accounts.google.com)", provider.issuer, { type: "url", required: true, ...VERBATIM }),
     make("div", { class: "side-by-side" }, field("client_id", "Client ID", provider.client_id, { required: true, ...VERBATIM }),
       field("client_secret", isNew ? "Client secret" : "Client secret, if it is to change", "", { type: "password", autocomplete: "new-password", required: isNew })),
@@ -108,26 +119,28 @@ function editProvider(provider) {
     make("p", { class: "soft" }, "For Microsoft Entra ID, enter “roles”. For Google, enter “hd”. For most others, keep “groups”."),
     field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
   ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? `The secret is stored encrypted, and is never shown again.${isNew ? ` ${SAVE_KEY}` : ""}`
-    : "A new issuer needs a new client secret. People who use the present one can no longer log in."),
+    : "A new issuer needs a new client secret."),
   async (given) => {
     const members = Object.fromEntries([...given].map(([name, value]) => [name, String(value).trim()]));
-    await store({ ...members, client_secret: members.client_secret || undefined, scopes: members.scopes.split(/\s+/), session_hours: Number(members.session_hours) });
+    saved = await change("PUT", { ...members, client_secret: members.client_secret || undefined, scopes: members.scopes.split(/\s+/), session_hours: Number(members.session_hours) });
+    if (!saved) throw new Error("Nothing was changed.");
     say("Saved");
   });
+  return report(saved);
 }
 
 async function removeProvider() {
-  if (!await agreed("Remove the provider? Everybody who uses it is logged out, and needs a password from you to log in again. Passwords are turned on.", "Remove")) return false;
-  await send(PATH, { method: "DELETE" });
-  say("The provider was removed");
-  return true;
+  if (!await agreed("Remove the provider? Passwords are turned on.", "Remove")) return false;
+  const response = await change("DELETE");
+  if (response) say("The provider was removed");
+  return report(response);
 }
 
 /**
  * Edits the mapping as it is stored now, which may differ from the one on the page.
  * @param {(mapping: Row[]) => Row[]} edit
  */
-async function changeMapping(edit) { await store({ mapping: edit((await ask(PATH)).mapping ?? []) }); }
+async function changeMapping(edit) { return change("PUT", { mapping: edit((await ask(PATH)).mapping ?? []) }); }
 
 /** @param {Row} provider @param {Row[]} roles @param {Row | null} test whose values are proposed */
 function addMapping(provider, roles, test) {
@@ -145,19 +158,6 @@ function addMapping(provider, roles, test) {
 
 /** @param {Row} rule */
 async function removeMapping(rule) {
-  if (!await agreed(`Stop giving ${rule.application}/${rule.role} to the group ${rule.value}? Its members lose the role at once, or at their next login if another group also gives it.`, "Remove")) return false;
-  await changeMapping((mapping) => mapping.filter((other) => ["value", "application", "role"].some((name) => other[name] !== rule[name])));
-  return true;
-}
-
-/** Asks first, with the users whom it concerns. */
-async function switchPasswords() {
-  const { passwords: areOn, password_users: { count, first } } = await ask(PATH);
-  const effect = areOn ? "will no longer be able to log in with a password" : "will be able to log in with a password again";
-  return formDialog(areOn ? "Turn passwords off" : "Turn passwords on", areOn ? "Turn off" : "Turn on", [
-    make("div", { class: "listed" }, make("p", null, count ? `${plural(count, "user")} ${effect}:` : "This affects none of the present users."),
-      count > 0 && make("ul", { tabindex: "0", "aria-label": "Users" }, first.map((/** @type {string} */ email) => make("li", null, email)),
-        count > first.length && make("li", null, `and ${(count - first.length).toLocaleString("en")} more`))),
-  ], () => (areOn && count ? PASSWORDS_OFF : ""),
-  () => store({ passwords: !areOn }));
+  if (!await agreed(`Stop giving ${rule.application}/${rule.role} to the group ${rule.value}?`, "Remove")) return false;
+  return report(await changeMapping((mapping) => mapping.filter((other) => ["value", "application", "role"].some((name) => other[name] !== rule[name]))));
 }

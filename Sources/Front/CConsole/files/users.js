@@ -1,5 +1,6 @@
 // Adding, changing and deleting users.
 
+import { accessSummary, changeAccess, showAccessChanges } from "./access-changes.js";
 import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel } from "./access.js";
 import { call, list } from "./api.js";
 import { applicationName, applicationsNote } from "./directory.js";
@@ -34,14 +35,6 @@ function randomPassword() {
   return Array.from({ length: 4 }, group).join("-");
 }
 
-/** @param {string} name @param {Row} user what the user will be */
-function describeCustom(name, user) {
-  if (!user.records?.length) return `${name} cannot log in until you tick a box under “Kind of user”.`;
-  const everywhere = user.assigned_roles_only ? [] : user.records.map((/** @type {string} */ record) => `${record} in every application`);
-  const held = [...new Set([...everywhere, ...user.roles, ...user.mapped_roles ?? []])];
-  return held.length ? `${name} will be ${listText(held)}.` : `${name} will have no role, and cannot log in.`;
-}
-
 /** @param {Row | null} user @param {FormData} given @param {Row} members those that would be saved @param {People} people */
 function describe(user, given, members, { roles, provider }) {
   const name = members.first_name || members.email || user?.email || "This person";
@@ -49,9 +42,8 @@ function describe(user, given, members, { roles, provider }) {
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  const losesOthers = before && before.level !== NONE.value && before.application !== application && !user.mapped_roles?.length;
-  return [title ? losesOthers && `${name} will have no access to other applications.`
-    : level !== EVERYTHING.value && describeCustom(name, { ...user, ...members }),
+  return [members.records?.length === 0 && `${name} cannot log in until you tick a box under “Kind of user”.`,
+  user && title && "This replaces the access that they were given here, in all applications.",
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
   user && !user.has_password && !user.linked && !members.password && "They need a password to log in.",
@@ -151,6 +143,7 @@ export async function editUser(user, people) {
     ...changesAll && { email: given.get("email"), first_name: given.get("first_name"), last_name: given.get("last_name"), password: given.get("password") || undefined } });
   /** @type {Row} */
   const saved = {};
+  let endsAccess = false;
   const isDone = await formDialog(user ? `Change ${user.email}` : "Add a user", user ? "Change" : "Add", [
     changesAll ? personFields(user) : make("p", { class: "soft" }, "You can change roles. Everything else needs somebody with full access."),
     radios("level", "Access", offered, before.level), application, custom,
@@ -164,12 +157,15 @@ export async function editUser(user, people) {
     return describe(user, shown, read(shown), people);
   }, async (given) => {
     const members = read(given);
-    const result = user ? await update(user, members, names) : await create(members);
+    endsAccess = given.get("level") === NONE.value;
+    const result = user ? await update(user, members, names, endsAccess) : await create(members);
     // Releases without `access` ignore it, and do not know `suspended` either.
     if (members.access && result?.email && result.suspended === undefined) throw new Error("The user was saved without this access, because the server runs an older release. Reload the page.");
     Object.assign(saved, result, { password: members.password });
   });
   checking.abort();
+  // The form has said what No access does.
+  if (isDone && user && !(endsAccess && saved.access_changes?.locked_out)) await showAccessChanges(saved);
   if (isDone && user) await offerRevocation(saved.email ?? user.email, saved.active_tokens);
   if (isDone && !user) await (saved.suspended ? say(`${saved.email} was added, without access`) : showLogin(saved, people.provider));
   return isDone;
@@ -181,11 +177,12 @@ function create(members) {
 }
 
 /** @param {Row} user with the password @param {import("./login.js").Provider | null} provider */
-async function showLogin({ email, password, cluster_administrator: hasFullAccess }, provider) {
+async function showLogin({ email, password, cluster_administrator: hasFullAccess, access_changes: changes }, provider) {
   const isRefused = provider && !provider.allowsPasswords && !hasFullAccess;
   const { dialog, closed } = openDialog(`${email} was added`, [
     make("p", null, "Daybook sends no invitation, so send these login details to the person yourself. Copy the password now, because it is not shown again."),
     copyBlock(`Daybook: ${consoleAddress()}\nE-mail address: ${email}\nPassword: ${password}`, "Login", "new-login"),
+    !isRefused && accessSummary(changes),
     isRefused ? make("p", { class: "warn" }, `Passwords are off. They log in with ${provider.label}, and need this password only once, to link their user.`)
       : make("p", { class: "soft" }, "They can change the password by clicking their name after they log in."),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: () => dialog.close() }, "Done"))]);
@@ -195,24 +192,27 @@ async function showLogin({ email, password, cluster_administrator: hasFullAccess
 /**
  * Sends only what differs, because the audit trail names every member that is sent.
  * @param {Row} user @param {Row} members @param {string[]} roles those that the form showed
+ * @param {boolean} endsAccess whether a lockout is intended
  * @returns {Promise<Row | undefined>} the changed user
  */
-async function update(user, members, roles) {
+async function update(user, members, roles, endsAccess) {
   /** @type {Row} */
   const before = { cluster_administrator: false, assigned_roles_only: false, ...user, roles: user.roles?.filter((/** @type {string} */ name) => roles.includes(name)) };
   const text = (/** @type {unknown} */ value) => [value ?? []].flat().sort().join("\n");
   const changes = Object.fromEntries(Object.entries(members).filter(([name, value]) => text(value) !== text(before[name])));
   // The gateway takes an empty text for one that was not sent.
   if (Object.values(changes).includes("")) throw new Error("A name can be changed, but not removed.");
-  const changed = Object.keys(changes).length ? await call("users/update", { id: user.id, ...changes }) : undefined;
+  const send = (/** @type {boolean} */ stops) => call("users/update", { id: user.id, ...changes, stop_at_lockout: stops && !endsAccess });
+  const changed = Object.keys(changes).length ? await changeAccess(send) : undefined;
   say(changed ? "Changed" : "Nothing was changed");
   return changed;
 }
 
-/** @param {Row} user */
-export async function deleteUser(user) {
+/** @param {Row} user @param {People} people */
+export async function deleteUser(user, { provider }) {
   const question = `Delete ${user.email}? They are logged out at once. Their events stay, but no longer show who recorded them. To keep the name, choose Change and then No access.`;
-  if (!await agreed(question, "Delete")) return false;
+  const warning = provider ? make("p", { class: "warn" }, "Their next single sign-on creates the user again, if one of their groups gives a role. No access prevents that.") : undefined;
+  if (!await agreed(question, "Delete", warning)) return false;
   const { active_tokens: tokens } = await call("users/delete", { id: user.id });
   say(`${user.email} was deleted`);
   await offerRevocation(user.email, tokens);

@@ -34,6 +34,8 @@ package struct CommandPlan: Sendable {
     package var owesMail = false
     /// Mail that it owed could not be handed over yet.
     package var isMailLate = false
+    /// The response's `access_changes`, as JSON.
+    var accessChanges: [UInt8]?
 
     /// The same with the password of its user.
     func with(_ hash: PasswordHash) -> CommandPlan {
@@ -50,7 +52,8 @@ package struct CommandPlan: Sendable {
         return CommandPlan(
             command: DirectoryCommand(
                 request: command.request, author: command.author, change: .directory(change)),
-            record: record, reveal: reveal, surface: surface, views: views)
+            record: record, reveal: reveal, surface: surface, views: views,
+            accessChanges: accessChanges)
     }
 }
 

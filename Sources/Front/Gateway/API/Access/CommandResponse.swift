@@ -23,6 +23,7 @@ package enum CommandResponse {
             ) { output in
                 appendData(reply, command, state, to: &output)
                 MadeTokens.addMember(for: command, state, to: &output)
+                AccessReportJSON.addMember(command.accessChanges, to: &output)
             }
             return Response(status: status.code, contentType: Envelope.contentType, body: body)
         } catch {

@@ -62,7 +62,7 @@ enum UserJSON {
             .optional("updated_at", .time), .optional("last_used_on", .nullable(.text())),
             .optional("linked", .flag), .optional("mapped_roles", .array(.text())),
             .optional("assigned_roles_only", .flag), .optional("last_sign_in_at", .time),
-            .optional("suspended", .flag), MadeTokens.member,
+            .optional("suspended", .flag), MadeTokens.member, AccessReportJSON.member,
         ]))
 
     static func append(_ user: UserRow, _ state: GatewayState, to output: inout [UInt8]) {

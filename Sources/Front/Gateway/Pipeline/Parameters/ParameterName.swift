@@ -16,7 +16,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
     case valueBuckets, emptyBuckets, filtersInTimeZone, skipDamaged
-    case everySeconds, periods, confirm, notify
+    case everySeconds, periods, confirm, notify, stopAtLockout
     case uniqueIDs, recordedSince, recordedUntil, since, before
     case expiresAt, problem, pastOnly, until, durationSeconds
     case monitorQuery, failedQuery, per, cron, intervalSeconds, observedSchedule, graceSeconds
@@ -46,7 +46,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
         "value_buckets", "empty_buckets", "filters_in_time_zone", "skip_damaged",
-        "every_seconds", "periods", "confirm", "notify",
+        "every_seconds", "periods", "confirm", "notify", "stop_at_lockout",
         "unique_ids", "recorded_since", "recorded_until", "since", "before",
         "expires_at", "problem", "past_only", "until", "duration_seconds",
         "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",

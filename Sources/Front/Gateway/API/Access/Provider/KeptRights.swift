@@ -25,8 +25,13 @@ enum KeptRights {
     }
 
     private static func rights(of user: UserRow) -> [String] {
-        let cluster = user.standing.contains(.administersCluster) ? ["cluster administrator"] : []
-        return cluster + user.roles.map { "\($0.application)/\($0.role)" }
-            + user.grantingRecords.slugs.map { "\($0) in every application (by record)" }
+        AccessSource.all(of: user).compactMap { source in
+            switch source {
+            case .clusterAdministrator: "cluster administrator"
+            case .assigned: source.roleName
+            case .group: nil
+            case .record(let slug): "\(slug) in every application (by record)"
+            }
+        }
     }
 }

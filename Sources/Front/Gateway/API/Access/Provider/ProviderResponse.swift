@@ -15,6 +15,7 @@ enum ProviderResponse {
         .required("configured", .flag), .required("passwords", .flag), .required("has_key", .flag),
         .required("password_users", AccessStatus.groupSchema), .optional("redirect_uri", .text()),
         .required("kept_rights", AccessStatus.groupSchema), .optional("problem", .text()),
+        AccessReportJSON.member,
         .optional("issuer", .text()), .optional("client_id", .text()),
         .optional("secret_readable", .flag), .optional("scopes", .array(.text())),
         .optional("claim", .text()), .optional("mapping", .array(mappingSchema)),
@@ -41,7 +42,8 @@ enum ProviderResponse {
     /// Without a provider, `redirect_uri` proposes the gateway's --console-url.
     static func settings(
         _ provider: IdentityProvider?, at now: Timestamp, _ state: GatewayState,
-        problem: String? = nil
+        problem: String? = nil,
+        report: AccessReport? = nil
     ) -> Response {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -76,6 +78,7 @@ enum ProviderResponse {
             CarriedLinks.addMember(provider, at: now, state, &object, to: &body)
         }
         object.close(to: &body)
+        AccessReportJSON.addMember(report.map { AccessReportJSON.encode($0) }, to: &body)
         return .json(body)
     }
 

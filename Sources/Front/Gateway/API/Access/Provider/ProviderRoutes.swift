@@ -40,8 +40,10 @@ enum ProviderRoutes {
 
     static let set: Route = .init(
         [.put], "/v1/sso", summary: "Set up sign-in, or change the settings that are given",
-        permission: permission, body: .parameters, parameters: ProviderRequest.parameters,
-        response: .json(ProviderResponse.schema), extraStatuses: [409]
+        permission: permission, query: [stopAtLockout], body: .parameters,
+        parameters: ProviderRequest.parameters,
+        response: .json(.either([ProviderResponse.schema, AccessReportJSON.outcomeSchema])),
+        extraStatuses: [409]
     ) { request, bytes, state, _ throws(Refusal) in
         try requireAdministrator(request)
         try requireRules(state)
@@ -55,32 +57,53 @@ enum ProviderRoutes {
                 isNew: state.directory?.targets.keyID == nil,
                 otherwise: TargetResponse.noKey(request.id, state))
         }
-        let command = request.command(
-            .directory(.setProvider(provider, replacing: state.directory?.providerVersion)),
-            auditedAs: "sso/set", subject: "", bytes,
-            then: .respond(ProviderResponse.settings(provider, at: now, state)))
+        let change = DirectoryChange.setProvider(
+            provider, replacing: state.directory?.providerVersion)
+        let next = try plan(change, auditedAs: "sso/set", &request, bytes, state) {
+            ProviderResponse.settings(provider, at: now, state, report: $0)
+        }
         // Other settings can be changed while the provider is down.
-        guard asked.hasNewSecret else { return .command(command) }
+        guard asked.hasNewSecret else { return next }
         return .askProvider(
             .check(issuer: provider.issuer) { [id = request.id] problem in
-                guard let problem else { return .command(command) }
+                guard let problem else { return next }
                 return .respond(.problem(409, "provider-unusable", problem.advice, id))
             })
     }
 
     static let delete: Route = .init(
         [.delete], "/v1/sso", summary: "Remove the provider of sign-in, and end its sessions",
-        permission: permission, options: .destructive,
-        response: .json(CommandResponse.changedSchema)
+        permission: permission, query: [stopAtLockout], options: .destructive,
+        response: .json(AccessReportJSON.outcomeSchema)
     ) { request, bytes, state, _ throws(Refusal) in
         try requireAdministrator(request)
         try requireRules(state)
-        return .command(
-            request.command(
-                .directory(.setProvider(nil)), auditedAs: "sso/delete", subject: "", bytes))
+        return try plan(.setProvider(nil), auditedAs: "sso/delete", &request, bytes, state) {
+            .json(AccessReportJSON.outcome(isChanged: true, $0))
+        }
     }
 
+    private static let stopAtLockout: NativeParameter = .query(
+        "stop_at_lockout", .flag, "change nothing if users would be locked out, and name them")
     private static let permission: Route.Permission = ("cluster", "settings")
+
+    /// The command, or only its report if the request is to stop at a lockout.
+    private static func plan(
+        _ change: DirectoryChange, auditedAs action: String, _ request: inout Request,
+        _ bytes: Span<UInt8>, _ state: GatewayState, response: (AccessReport?) -> Response
+    ) throws(Refusal) -> RequestPlan {
+        var faults: [ParameterFault] = []
+        let stops = request.query.flag("stop_at_lockout", &faults)
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        let report = AccessReport(of: change, request, state)
+        if stops, report?.locksOut == true {
+            return .respond(.json(AccessReportJSON.outcome(isChanged: false, report)))
+        }
+        return .command(
+            request.command(
+                .directory(change), auditedAs: action, subject: "", bytes,
+                then: .respond(response(report))))
+    }
 
     private static func requireRules(_ state: GatewayState) throws(Refusal) {
         guard state.logRules >= .v5 else {

@@ -9,7 +9,7 @@ enum RoleJSON {
         .object([
             .required("application", .text()), .required("slug", .text()),
             .required("name", .text()), .required("permissions", .array(.text())),
-            .required("reach", .reach), WidenedAccess.gainsMember,
+            .required("reach", .reach), WidenedAccess.gainsMember, AccessReportJSON.member,
             .optional("access", .words(["viewer", "editor", "administrator"])),
         ]))
 

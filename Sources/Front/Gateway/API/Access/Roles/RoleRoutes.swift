@@ -6,7 +6,7 @@ enum RoleRoutes {
     static let all: [Route] = [create, index, update, delete]
 
     /// The role, unless it was deleted before the response.
-    private static let changed: Schema = .either([RoleJSON.schema, CommandResponse.changedSchema])
+    private static let changed: Schema = .either([RoleJSON.schema, AccessReportJSON.outcomeSchema])
 
     static let create: Route = .init(
         compatible: "roles", "create", summary: "Create a role", parameters: RoleSettings.declared,
@@ -53,12 +53,15 @@ enum RoleRoutes {
 
     static let delete: Route = .init(
         compatible: "roles", "delete", summary: "Delete a role",
-        parameters: [.required(.slug, .slug)], options: .destructive,
-        data: CommandResponse.changedSchema
+        parameters: [.required(.slug, .slug), .optional(.stopAtLockout, .flag)],
+        options: .destructive,
+        data: AccessReportJSON.outcomeSchema
     ) { request, bytes, state, _ throws(Refusal) in
         let role: RoleAssignment = existingRole(&request, state)
+        let stops = request.parameters.flag(.stopAtLockout) ?? false
         return try plan(
-            .deleteRole(role), of: role, RoleSettings(), gains: nil, &request, bytes, state)
+            .deleteRole(role), of: role, RoleSettings(), gains: nil, stopsAtLockout: stops,
+            &request, bytes, state)
     }
 
     /// A part that is missing or malformed is empty, and its error is collected.
@@ -98,16 +101,17 @@ enum RoleRoutes {
     /// Reads the views, and refuses if any parameter had an error. `gains` is nil if the role goes.
     private static func plan(
         _ change: DirectoryChange, of role: RoleAssignment, _ settings: RoleSettings,
-        gains: [AccessGain]?, _ request: inout Request, _ bytes: Span<UInt8>,
+        gains: [AccessGain]?, stopsAtLockout: Bool = false, _ request: inout Request,
+        _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         request.parameters.readViews()
         try request.parameters.validate()
         let access = WidenedAccess(gains: gains ?? [])
-        return .command(
-            DirectoryPlan.command(
-                .directory(change), subject: "\(role.application)/\(role.role)",
-                details: access.added(to: settings.auditDetails),
-                reveal: gains == nil ? .nothing : .role(role, access), &request, bytes, state))
+        let command = DirectoryPlan.command(
+            .directory(change), subject: "\(role.application)/\(role.role)",
+            details: access.added(to: settings.auditDetails),
+            reveal: gains == nil ? .nothing : .role(role, access), &request, bytes, state)
+        return DirectoryPlan.reporting(command, stopsAtLockout: stopsAtLockout, request, state)
     }
 }

@@ -60,14 +60,26 @@ struct UserParameters {
 
     /// The command for `change`. A password is hashed first.
     func plan(
-        _ directoryChange: DirectoryChange, _ request: inout Request, _ bytes: Span<UInt8>,
+        _ directoryChange: DirectoryChange, stopsAtLockout: Bool = false, _ request: inout Request,
+        _ bytes: Span<UInt8>,
         _ state: GatewayState
     ) -> RequestPlan {
         let command: CommandPlan = DirectoryPlan.command(
             .directory(directoryChange), subject: change.id.description, details: auditDetails,
             setsAccess: hasAccess, &request, bytes, state)
-        guard let password else { return .command(command) }
-        return .hash(.setting(Array(password.utf8), salt: request.entropy().salt, in: command))
+        guard let password else {
+            return DirectoryPlan.reporting(command, stopsAtLockout: stopsAtLockout, request, state)
+        }
+        // The report needs only that there is a password. Hashing replaces this digest.
+        let salt = request.entropy().salt
+        let pending = PasswordHash(
+            cost: .current, salt: salt,
+            digest: .init(repeating: 0, count: PasswordHash.digestByteCount))
+        return DirectoryPlan.reporting(
+            command.with(pending), stopsAtLockout: stopsAtLockout, request, state
+        ) {
+            .hash(.setting(Array(password.utf8), salt: salt, in: $0))
+        }
     }
 
     /// Names the members that change, and the rights. Personal values stay out of the event.

@@ -91,13 +91,18 @@ enum UserRoutes {
             + [
                 .optional(.assignedRolesOnly, .flag),
                 .optional(.ssoSubject, .text(ProviderIdentity.subjectBytes, isName: true)),
+                .optional(.stopAtLockout, .flag),
             ],
-        data: .either([UserJSON.schema, .object([.required("id", .text())])])
+        data: .either([
+            UserJSON.schema, .object([.required("id", .text()), AccessReportJSON.member]),
+            AccessReportJSON.outcomeSchema,
+        ])
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         var given = UserParameters(of: id, &request.parameters, bytes, state)
         given.readAssignedRolesOnly(&request.parameters, state)
         try given.readSubject(&request, state)
+        let stops = request.parameters.flag(.stopAtLockout) ?? false
         try validateAllowingUnknownUser(request.parameters)
         guard given.password == nil || id != request.credential.authority.user else {
             throw Refusal(
@@ -105,20 +110,22 @@ enum UserRoutes {
                 "One's own password is changed by users/change_password, which takes the present one."
             )
         }
-        return given.plan(.updateUser(given.change), &request, bytes, state)
+        return given.plan(.updateUser(given.change), stopsAtLockout: stops, &request, bytes, state)
     }
 
     static let delete: Route = .init(
         compatible: "users", "delete", summary: "Delete a user", parameters: [.required(.id, .id)],
         options: .destructive,
-        data: .object([.required("changed", .constant(true)), MadeTokens.member])
+        data: .object([
+            .required("changed", .constant(true)), MadeTokens.member, AccessReportJSON.member,
+        ])
     ) { request, bytes, state, _ throws(Refusal) in
         let id: UserID = userID(&request.parameters, state)
         request.parameters.readViews()
         try validateAllowingUnknownUser(request.parameters)
-        return .command(
-            DirectoryPlan.command(
-                .directory(.deleteUser(id)), subject: id.description, &request, bytes, state))
+        let command = DirectoryPlan.command(
+            .directory(.deleteUser(id)), subject: id.description, &request, bytes, state)
+        return DirectoryPlan.reporting(command, request, state)
     }
 
     /// The user with this id or email address.
