@@ -80,7 +80,7 @@ class TestTokensOfAUser:
         token = make_token(server, None, "users", permissions=["users/*"])["token"]
         server.run("user", "create", "bob@example.com", "--record", "none")
         deleted = server.call("POST", "/api/v1/users/delete", {"id": "bob@example.com"}, token=token)
-        assert deleted["data"] == {"changed": True}
+        assert set(deleted["data"]) == {"changed", "access_changes"}
 
     def test_the_flag_needs_a_suspension(self, server):
         server.run("user", "update", ADA, "--first-name", "Ada", "--revoke-tokens", code=2)

@@ -200,11 +200,11 @@ class TestWithoutTheProvider:
             follow(server, command)
         assert log_in(server, ADA["email"])["status"] == "action-successful"
 
-    def test_deleting_reports_why_it_cannot_list_the_users(self, server):
+    def test_deleting_names_nobody_to_a_lesser_administrator(self, server):
         body = {"kind": "admin", "permissions": ["cluster/settings"]}
         token = server.call("POST", "/api/v1/tokens/create", body)["data"]["token"]
         told = daybook("sso", "delete", "--to", server.url, environment={"DAYBOOK_TOKEN": token}, code=None).stderr
-        assert "users/index" in told and "Without the provider" not in told
+        assert "Only an administrator of the cluster" in told and ADA["email"] not in told
         assert settings(server)["configured"]
 
     def test_deleting_names_a_linked_user_who_has_yet_to_register(self, server, provider):

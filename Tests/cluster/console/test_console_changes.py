@@ -182,7 +182,7 @@ class TestPeople:
         dialog.get_by_label("Events of").select_option("all")
         press(dialog, "Change")
         gain = "1 user with the role exporter may now also use, in all applications: events/export"
-        expect(dialog.get_by_role("listitem")).to_have_text([gain])
+        expect(dialog.get_by_role("listitem")).to_have_text(["gains events/export for all applications, by a role in planox2"])
         visit.look(page, "role-gains")
         press(dialog, "Close")
         page.get_by_role("link", name="Changes").click()

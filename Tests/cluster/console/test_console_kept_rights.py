@@ -23,5 +23,8 @@ def test_rights_that_stay_are_listed_and_changed_groups_are_the_providers(browsi
         row_with(page, ADA["email"]).get_by_role("button", name="Change").click()
         page.get_by_label("Assigned roles only").check()
         press(page.get_by_role("dialog"), "Change")
+        expect(page.locator(".access-changes")).to_contain_text("still has the role planox2/liaison through a group")
+        visit.look(page, "access-changes")
+        press(page, "Close")
         expect(page.get_by_role("dialog")).to_have_count(0)
     assert server.call("POST", "/api/v1/users/read", {"email": ADA["email"]})["data"]["assigned_roles_only"]

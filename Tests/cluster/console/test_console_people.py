@@ -23,6 +23,8 @@ def change(page, level, application=None):
     if application:
         page.get_by_role("combobox", name="Application").select_option(label=application)
     press(page.get_by_role("dialog"), "Change")
+    if level != "No access":
+        press(page, "Close")
     expect(row_with(page, EMAIL)).to_contain_text(level)
 
 

@@ -256,10 +256,10 @@ class TestAdministration:
 
     def test_passwords_go_off_after_a_list_of_who_is_locked_out(self, visit, page):
         press(page, "Turn passwords off")
-        expect(page.get_by_role("dialog").get_by_role("listitem")).to_have_text(["carl@example.com"])
+        expect(page.get_by_role("dialog").locator("b")).to_have_text(["carl@example.com"])
         visit.look_twice(page, "sign-in-passwords")
         assert visit.log_in("carl@example.com")
-        press(page, "Turn off")
+        press(page, "Go on")
         expect(page.locator("#provider")).to_contain_text("Off: only people with full access")
         with opened(visit.browsing, visit.address("")) as own:
             press(own, "Use a password")
@@ -282,7 +282,7 @@ class TestAdministration:
         expect(row_with(page, "carl@example.com")).to_contain_text("passwords are off")
         visit.look_twice(page, "sign-in-people")
         press(ada, "Change")
-        expect(page.get_by_role("dialog")).to_contain_text("will be planox2/employee.")
+        expect(page.get_by_role("dialog")).to_contain_text("Single sign-on also gives planox2/employee.")
         visit.look_twice(page, "sign-in-user")
         press(page, "Cancel")
 
@@ -311,8 +311,11 @@ class TestAdministration:
         page.goto(visit.address("#/sign-in"))
         press(page, "Remove the mapping of staff to planox2/employee")
         press(page.get_by_role("dialog"), "Remove")
+        press(page, "Go on")
         expect(page.locator("#provider")).to_contain_text("No group has a role")
         press(page, "Remove the provider")
         press(page.get_by_role("dialog"), "Remove")
+        expect(page.locator(".access-changes")).to_contain_text("can log in with a password")
+        press(page, "Close")
         expect(page.get_by_role("button", name="Set up a provider")).to_be_visible()
         assert visit.log_in("carl@example.com")
