@@ -134,7 +134,9 @@ struct SignInBench {
         #expect(bench.directory.expiry(of: row) == DirectoryTests.time(13 + 72))
     }
 
-    @Test mutating func `the last administrator with a password cannot be linked`() throws {
+    @Test mutating func `under rules 5 the last administrator with a password cannot be linked`()
+        throws
+    {
         let ada = bench.addUser("ada@example.com", .administersCluster)
         let bob = bench.addUser("bob@example.com", .administersCluster)
         let session = bench.logIn(ada)
@@ -212,8 +214,13 @@ struct SignInBench {
     @Test(arguments: 0..<8 as Range<UInt64>)
     mutating func `altered commands are read or refused without a trap`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
+        bench.rules = seed % 2 == 0 ? .v5 : .v6
         let signIn = try bench.plan("ada", "ada@example.com", ["staff", "it"])
-        for change in [DirectoryChange.signIn(signIn), .setProvider(bench.directory.provider)] {
+        var provider = bench.directory.provider
+        if bench.rules == .v6 { provider?.carriesLinksSince = bench.now }
+        var move = UserChange(id: signIn.session.user)
+        move.identity = signIn.person.identity
+        for change in [DirectoryChange.signIn(signIn), .setProvider(provider), .updateUser(move)] {
             for _ in 0..<300 {
                 var bytes: [UInt8] = []
                 DirectoryCommand.Change.directory(change).append(to: &bytes)

@@ -67,6 +67,19 @@ struct OwnersTests {
 
     // MARK: By permission
 
+    @Test func `a session's lost permission counts from the moment it is proposed`() throws {
+        var node = try node()
+        #expect(try node.post("1", by: .ada).verdict == .appended)
+        var change = UserChange(id: UserID(0xa))
+        change.records = .liaison
+        node.command(.directory(.updateUser(change)), by: .administrator)
+        node.turn()
+        #expect(node.replica.log.openCommand != nil)
+        #expect(try node.post("2", by: .ada).verdict == .tokenRefused)
+        #expect(try node.post("3", by: .ada).verdict == .tokenRefused)
+        #expect(node.replica.ledger.directory.session(Author.ada.credential) != nil)
+    }
+
     @Test func `whoever may revise does, and the record says whose event it is`() throws {
         var node = try node()
         #expect(try node.post("1", by: .ada).verdict == .appended)

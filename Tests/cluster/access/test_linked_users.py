@@ -170,6 +170,9 @@ def test_passwords_off_spare_only_cluster_administrators(site):
     assert site.sign_in(password=PASSWORD)["data"]["user_id"] == ada["user_id"]
     first = {"id": site.cluster.admin_token.split("_")[2]}
     site.cluster.call("POST", "/api/v1/tokens/revoke", first, token=root["token"])
-    refused = site.sign_in(person={"sub": "root", "email": "root@example.test"}, password=PASSWORD)
-    assert "has to keep a password" in json.dumps(refused)
+    linked = site.sign_in(person={"sub": "root", "email": "root@example.test"}, password=PASSWORD)["data"]
+    root = site.log_in("root@example.test")["data"]
+    site.cluster.admin_token = linked["token"]
+    site.cluster.call("DELETE", "/v1/sso")
+    assert (site.standing(linked), site.standing(root)) == ("invalid-token", "usable")
     site.cluster.admin_token = root["token"]

@@ -72,7 +72,8 @@ def test_each_kind_of_refused_credential_has_its_reason(server):
     revoked_id, expired_id = (token.split("_")[2] for token in (revoked, expired))
     server.run("token", "revoke", revoked_id)
     server.run("user", "update", bob, "--record", "none")
-    assert server.ask("POST", CREATE, event("run-1"), suspended).status == 403
+    assert server.ask("POST", CREATE, event("run-1"), suspended).status == 401
+    assert sensitive(server.port, "sessions/create", login("bob@example.com", PASSWORD)).status == 403
     server.advance(8)
     for token in (revoked, expired, old, expired[:-43] + "A" * 43):
         assert server.ask("POST", CREATE, event("run-1"), token).status == 401
@@ -82,6 +83,7 @@ def test_each_kind_of_refused_credential_has_its_reason(server):
     rows = refusals(server)
     assert told(rows) == {
         ("sessions/refuse", "suspended", bob, "planox2"),
+        ("sessions/refuse", "unknown", "", ""),
         ("sessions/refuse", "expired", ada, "planox2"),
         ("tokens/refuse", "revoked", revoked_id, "planox2"),
         ("tokens/refuse", "expired", expired_id, "planox2"),

@@ -89,7 +89,7 @@ class TestColleague:
             expect(row_with(page, EMAIL)).to_contain_text("Editor of Web shop")
             change(page, "No access")
             own.reload()
-            expect(own.get_by_role("dialog")).to_contain_text("no access")
+            expect(own.get_by_role("dialog")).to_contain_text("Log in")
             log_in(own, EMAIL, password)
             expect(own.get_by_role("dialog").get_by_role("alert")).to_contain_text("This user has no access")
         change(page, "Viewer", "Web shop (shop)")

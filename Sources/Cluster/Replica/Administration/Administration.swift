@@ -209,7 +209,7 @@ struct Administration {
         _ command: ClusterCommand, _ stage: inout Request.Stage, olderClients: UInt32,
         _ log: inout ReplicatedLog, _ turn: inout Turn
     ) -> ClusterReply.Outcome? {
-        guard log.mayAdminister(command.author, wall: turn.wall) else {
+        guard log.mayAdminister(command, wall: turn.wall) else {
             return .refused(
                 .notAllowed, detail: "Only an administrator's token may do this.")
         }
@@ -336,13 +336,36 @@ extension Administration.Request.Wish {
 }
 
 extension ReplicatedLog {
-    /// Whether commands about the cluster may come in this name. Which of them a session may give,
-    /// its gateway judges.
-    fileprivate func mayAdminister(_ author: TokenID, wall: Timestamp) -> Bool {
-        guard let authority = ledger.directory.authority(of: author, application: "") else {
-            return false
+    /// Whether the command's author may still give it. Only a session's permissions can have changed
+    /// since its gateway checked them.
+    fileprivate func mayAdminister(_ command: ClusterCommand, wall: Timestamp) -> Bool {
+        allows { directory in
+            guard let authority = directory.authority(of: command.author, application: ""),
+                authority.mayAdminister, directory.standing(of: command.author, at: wall) == .usable
+            else { return false }
+            guard authority.kind == .session, let (resource, action) = command.permissionToChange
+            else { return true }
+            // The command does not say for which application the session acts.
+            return directory.applications.contains {
+                directory.authority(of: command.author, application: $0.slug)?.permits(
+                    resource, action) == true
+            }
         }
-        return authority.mayAdminister
-            && allows { $0.standing(of: author, at: wall) == .usable }
+    }
+}
+
+extension ClusterCommand {
+    /// nil for a command that only reads.
+    fileprivate var permissionToChange: (resource: String, action: String)? {
+        switch action {
+        case .transfer: ("cluster", "transfer")
+        case .seal: ("cluster", "backup")
+        case .raiseRules: ("cluster", "upgrade")
+        case .change(.add): ("members", "create")
+        case .change(.move): ("members", "update")
+        case .change(.promote): ("members", "promote")
+        case .change(.remove): ("members", "delete")
+        case .estimate, .holds, .members, .retention, .caseHolds, .coverage, .heldEvents: nil
+        }
     }
 }
