@@ -26,6 +26,7 @@ EXPIRING_ACTIONS: tuple[str, ...] = (
     "sessions/create_sso",
     "sessions/refuse",
     "sessions/refuse_sso",
+    "targets/test",
     "tokens/refuse",
 )
 # Such a record expires only when a newer one has replaced it.

@@ -29,7 +29,7 @@ RULE: dict[str, tuple[Any, ...]] = {
 }
 DELIVERY: dict[str, tuple[Any, ...]] = {"reminder_seconds": (0, 3_600), "include_notes": (True, True, False)}
 QUIET: tuple[dict[str, Any], ...] = (
-    {"until": "9000-01-01T00:00:00.000000Z"},
+    {"from": "9000-01-01T00:00:00.000000Z", "until": "9001-01-01T00:00:00.000000Z"},
     {"cron": "0 */2 * * *", "duration_seconds": 3_600, "time_zone": "Europe/Vienna"},
 )
 
@@ -107,7 +107,6 @@ def mute_or_unmute_monitor(world: World) -> None:
     if monitor.muted_until:
         send(world, f"{path}/unmute")
         monitor.muted_until = None
-        monitor.quiet_times = [quiet for quiet in monitor.quiet_times if "cron" in quiet]
     else:
         # Clocks move by whole hours, so none comes near this time.
         until: int = world.clock.latest() + world.random.choice((1, 60)) * times.HOUR + 50 * times.MINUTE
@@ -149,7 +148,8 @@ def fail_in_quiet_time(world: World) -> None:
     members: dict[str, Any] = {"query": f"script:{name}", "failures": 1, "interval_seconds": 0}
     create(world, "quiet", draw_members(world) | members)
     monitor: Monitor = world.model.monitors["quiet"]
-    add_quiet_time(world, monitor, {world.random.choice(("script_name", "host_name")): name} | QUIET[0])
+    end = {"until": times.to_text(world.clock.latest() + 30 * 24 * times.HOUR)}
+    add_quiet_time(world, monitor, {world.random.choice(("script_name", "host_name")): name} | end)
     expiry.await_log_time(world)
     now: str = times.to_text(world.clock.now())
     event: dict[str, Any] = {"unique_id": values.new_id(world), "start_time": now, "stop_time": now}

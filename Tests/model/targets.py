@@ -37,3 +37,4 @@ def check_targets(world):
         result = expect_status(world.change("POST", f"/v1/targets/{name}/test", {"kind": "json"}), 200).json
         has_arrived = len(world.receiver.deliveries(path)) > count
         expect((result["ok"], has_arrived), (True, True), "a test misses its target", "delivered")
+        world.sync()

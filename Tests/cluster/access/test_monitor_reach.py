@@ -10,7 +10,7 @@ OWNERS = {"shop": {"application": "shop"}, "payroll": {"application": "payroll"}
 MONITOR_CHANGES = [
     ("POST", "/update", {"failures": 5}),
     ("POST", "/mute", {"until": "2099-01-01T00:00:00Z"}),
-    ("POST", "/mute", {"host_name": "fm1", "until": "2099-01-01T00:00:00Z"}),
+    ("POST", "/mute", {"host_name": "fm1", "duration_seconds": 3600}),
     ("POST", "/unmute", None),
     ("POST", "/test", None),
     ("DELETE", "", None),

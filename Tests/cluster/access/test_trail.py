@@ -147,6 +147,7 @@ class TestEveryChange:
         body = {"secret": f"http://127.0.0.1:{cluster.port}/hidden"}
         walk("POST /v1/targets", body | {"name": "phone", "kind": "json"}, "", kind=(None, "json"))
         walk("PUT /v1/targets/{name}", body, "", "phone", secret=SECRET)
+        walk("POST /v1/targets/{name}/test", {}, "", "phone")
         walk("DELETE /v1/targets/{name}", None, "", "phone", kind=("json", None))
         assert "hidden" not in json.dumps(trail(cluster))
 
@@ -194,8 +195,9 @@ class TestEveryChange:
             muted_until=(None, until_time),
         )
         walk("POST /v1/monitors/{name}/unmute", {}, "shop", "imports", muted_until=(until_time, None))
-        planned = {"host_name": "fm1", "until": until_time}
+        planned = {"host_name": "fm1", "duration_seconds": 3600}
         muted = walk("POST /v1/monitors/{name}/mute", planned, "shop", "imports", host_name=(None, "fm1"))
+        assert "duration_seconds" not in walk.record["details"]["changes"]
         quiet = {"id": muted["quiet_times"][0]["id"]}
         walk(
             "POST /v1/monitors/{name}/remove-quiet-time",

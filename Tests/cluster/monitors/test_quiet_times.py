@@ -233,13 +233,13 @@ class TestOneServer:
         watch.run("mute", *weekly)
         watch.run("mute", *weekly)
         watch.run("mute", "--from", LATER, "--for", "1h")
-        watch.run("mute", "--host", "l1", "--until", LATER)
+        watch.run("mute", "--host", "l1", "--until", (datetime.now(UTC) + timedelta(400)).isoformat())
         assert "muted until" in watch.run("mute", "--for", "1h").output
         first, planned, _ = watch.quiet_times()
         assert (planned["active"], planned["ends_at"]) == (False, "2099-01-01T01:00:00.000000Z")
         for listing in (watch.run("show"), server.run("monitor", "list")):
             assert "everything, for 2 h at 0 2 * * 0 (Europe/Vienna), quiet " in listing.output
-            assert "host l1, quiet now until 209" in listing.output
+            assert "host l1, quiet now until 20" in listing.output
         assert "muted until" not in watch.run("unmute").output
         server.restart()
         assert [row["id"] for row in watch.quiet_times()] == [first["id"], planned["id"]]
@@ -264,6 +264,8 @@ class TestOneServer:
             ({"host_name": "a"}, "it is required"),
             ({"host_name": "", "until": LATER}, "at least one character"),
             ({"host_name": "a" * 256, "until": LATER}, "255 bytes"),
+            ({"host_name": "a", "until": LATER}, "400 days"),
+            ({"from": LATER, "until": "2100-02-05T00:00:01Z"}, "400 days"),
             ({"host": "a", "until": LATER}, "unknown member"),
             ({"from": LATER, "until": "2098-01-01T00:00:00Z"}, "after from"),
             ({"from": "2020-01-01T00:00:00Z", "duration_seconds": 60}, "in the future"),
