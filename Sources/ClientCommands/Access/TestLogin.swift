@@ -48,6 +48,14 @@ enum TestLogin {
         }
         let roles = answer.texts("roles", root)
         lines.append("roles: " + (roles.isEmpty ? "none" : roles.joined(separator: " ")))
+        let user = answer.optionalText("user", root) ?? ""
+        switch answer.optionalText("outcome", root) {
+        case "new_user": lines.append("user: a new one would be created")
+        case "existing_user": lines.append("user: \(user)")
+        case "needs_password":
+            lines.append("user: \(user), but only after giving that user's Daybook password once")
+        default: break
+        }
         return lines.map { Printable.text($0) + "\n" }.joined() + ProviderCommand.keptRights(answer)
     }
 

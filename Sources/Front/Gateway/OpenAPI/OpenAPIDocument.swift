@@ -9,6 +9,7 @@ package enum OpenAPIDocument {
         + "the query string; the body wins. Unknown parameters are ignored and named in the header "
         + "`Daybook-Ignored-Parameters`, or refused with `strict=true` or `Prefer: handling=strict`. "
         + "Lengths count bytes of UTF-8. "
+        + "A session acts for the application in the header `Daybook-Application`, if there is one. "
         + logDescription
     private static let logDescription: String =
         "Every response names its log in the header `Daybook-Log`, and a restore makes a new log. "

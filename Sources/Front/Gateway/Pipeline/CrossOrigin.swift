@@ -33,7 +33,7 @@ package enum CrossOrigin {
                 (
                     "Access-Control-Allow-Headers",
                     "Authorization, Content-Encoding, Content-Type, Idempotency-Key, X-Request-Id, "
-                        + "traceparent, Prefer, Daybook-Log, Last-Event-ID"
+                        + "traceparent, Prefer, Daybook-Application, Daybook-Log, Last-Event-ID"
                 ),
                 ("Access-Control-Max-Age", "\(preflightSeconds)"),
             ])

@@ -39,6 +39,10 @@ package enum Envelope {
             JSONWriter.appendRaw(",\"errors\":", to: &output)
             appendFaults(refusal.faults, to: &output)
         }
+        if let account = refusal.account {
+            JSONWriter.appendRaw(",\"account\":", to: &output)
+            account.append(to: &output)
+        }
         if let session = refusal.session {
             JSONWriter.appendRaw(",\"session\":", to: &output)
             output.append(contentsOf: session)
@@ -174,6 +178,7 @@ extension Envelope {
             .required("message", .text()), .optional("reason", .text()),
             .optional("data", code == 503 ? outcome : .object([], isOpen: true)),
             .optional("errors", .array(ParameterFault.schema)),
+            .optional("account", RefusedAccount.schema),
         ]
         return .named("Refusal\(code)", .object(members + commonMembers))
     }

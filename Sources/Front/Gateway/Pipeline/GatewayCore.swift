@@ -250,7 +250,7 @@ package struct GatewayCore {
         at time: Moment
     ) throws(Refusal) -> Credential {
         let token: [UInt8] = try Authenticator.token(head, bytes, for: route, parameters)
-        let credential: Credential = try authenticator.identify(token, at: time, state)
+        var credential = try authenticator.identify(token, at: time, state)
         if let expiry = credential.expiresAt, expiry <= time.wall { throw .tokenExpired(expiry) }
         try Authorization.requireKind(credential, for: route)
         credentialID = credential.id
@@ -262,6 +262,10 @@ package struct GatewayCore {
                 throw Refusal(.sessionExpired)
             }
             try Authorization.requireRecord(credential, for: route, state)
+            if let value = head.value("daybook-application", in: bytes), !value.isEmpty {
+                let slug = String(decoding: bytes.copy(value), as: UTF8.self)
+                credential = try Authorization.acting(credential, for: slug, state)
+            }
         }
         dailyUses.note(
             credential.id, user: credential.authority.user, at: time.wall, rules: state.logRules)

@@ -161,6 +161,8 @@ package struct Refusal: Error, Equatable, Sendable {
     package var redirect: String?
     /// The session that goes with it, as an object.
     package var session: [UInt8]?
+    /// The provider's account, if a sign-in is refused.
+    var account: RefusedAccount?
     /// For `invalid-content-type`: whether the coding is not taken, rather than the type.
     var isAboutCoding = false
     /// For `rate-limit-exceeded`: when it may be sent again.

@@ -9,7 +9,7 @@ enum SelfJSON {
         .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
         .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
         .optional("may_export_complete", .flag), .optional("time_zone", .text()),
-        .optional("linked", .flag),
+        .optional("linked", .flag), .optional("applications", .array(.text())),
     ])
 
     static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
@@ -23,6 +23,14 @@ enum SelfJSON {
             let names: [String] = [user.firstName, user.lastName].filter { !$0.isEmpty }
             object.member("name", names.joined(separator: " "), to: &body)
             object.member("linked", user.link != nil, to: &body)
+            // Until the upgrade is finished, another gateway may ignore `Daybook-Application`.
+            if let directory = state.directory, state.logRules >= .v6,
+                !credential.authority.administersCluster
+            {
+                let slugs = directory.applications.map(\.slug)
+                    .filter { !directory.roles(of: user, in: $0).isEmpty }
+                object.member("applications", slugs, to: &body)
+            }
         } else if let token = state.directory?.token(credential.id) {
             object.member("name", token.name, to: &body)
         }

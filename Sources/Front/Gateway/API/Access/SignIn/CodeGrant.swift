@@ -12,8 +12,8 @@ struct CodeGrant: Sendable {
 
     let provider: IdentityProvider
     private let secret: String
-    private let code: String
-    private let verifier: CodeVerifier
+    let code: String
+    let verifier: CodeVerifier
     private let issuerOfRedirect: String?
     private let time: Timestamp
 

@@ -32,8 +32,10 @@ package struct IDToken: Sendable {
         try require(
             Self.isIssuer(claims.text("iss") ?? "", issuer), "is not from this issuer (iss)")
         let audiences = claims.texts("aud")
+        let own = audiences.count { $0.utf8.elementsEqual(clientID.utf8) }
+        // Zitadel also names the project. `azp` then says which client the token was given to.
         try require(
-            !audiences.isEmpty && audiences.allSatisfy { $0.utf8.elementsEqual(clientID.utf8) },
+            own > 0 && (own == audiences.count || claims.has("azp")),
             "is not for this client alone (aud)")
         try require(
             !claims.has("azp") || equals("azp", clientID), "was given to another client (azp)")

@@ -19,10 +19,12 @@ struct ProviderClaims: Sendable {
     }
 
     /// Whether UserInfo is to be asked.
-    var isIncomplete: Bool { !isWithheld && (source(of: claim) == nil || text("email") == nil) }
+    var isIncomplete: Bool { !isWithheld && (sentValues == nil || text("email") == nil) }
 
     /// The values of the mapped claim.
-    var values: [String] { source(of: claim)?.texts(claim) ?? [] }
+    var values: [String] { sentValues ?? [] }
+
+    private var sentValues: [String]? { sources.compactMap { $0.texts(at: claim) }.first }
 
     mutating func add(userInfo: ProviderJSON) throws(ProviderProblem) {
         guard userInfo.text("sub")?.utf8.elementsEqual(subject.utf8) ?? false else {
@@ -32,23 +34,34 @@ struct ProviderClaims: Sendable {
     }
 
     /// Throws unless the claims are enough to decide on a sign-in.
-    func person(issuer: String) throws(ProviderProblem) -> ProviderPerson {
+    func person(at provider: IdentityProvider) throws(ProviderProblem) -> ProviderPerson {
         guard !isWithheld else {
             throw ProviderProblem(
                 "The provider left out the claim \(claim), as Entra ID does above 200 groups. Map "
                     + "the claim roles, or have it send only the groups of this application.")
         }
-        guard !sources.contains(where: { $0.flag("email_verified") == false }) else {
-            throw ProviderProblem("The provider has not verified the e-mail address.")
-        }
         let address = text("email") ?? (isOfEntra ? text("preferred_username") : nil)
         guard let email = address, NewNames.isAddress(email) else {
             throw ProviderProblem("The provider sent no usable e-mail address (email).")
         }
+        guard verification != .unverified || provider.acceptsUnverifiedAddresses else {
+            throw ProviderProblem(
+                "The provider has not verified the e-mail address \(email). Verify it there, or "
+                    + "ask an administrator to run `daybook sso set --accept-unverified-addresses`."
+            )
+        }
         let (first, last) = (name("given_name"), name("family_name"))
         return ProviderPerson(
-            identity: ProviderIdentity(issuer: issuer, subject: subject), email: email,
-            firstName: first ?? (last == nil ? name("name") : nil) ?? "", lastName: last ?? "")
+            identity: ProviderIdentity(issuer: provider.issuer, subject: subject), email: email,
+            firstName: first ?? (last == nil ? name("name") : nil) ?? "", lastName: last ?? "",
+            verification: verification)
+    }
+
+    /// Any source can deny that the address is verified. Only the one that gave it can confirm that.
+    private var verification: ProviderPerson.Verification {
+        if sources.contains(where: { $0.flag("email_verified") == false }) { return .unverified }
+        let source = sources.first { $0.text("email")?.isEmpty == false }
+        return source?.flag("email_verified") == true ? .verified : .unstated
     }
 
     /// Appends all of them as one object.
@@ -64,7 +77,7 @@ struct ProviderClaims: Sendable {
 
     /// Whether the mapped claim exists, but has to be fetched elsewhere (Core section 5.6.2).
     private var isWithheld: Bool {
-        source(of: claim) == nil
+        sentValues == nil
             && sources.contains { source in
                 let names = try? ProviderJSON(source.raw("_claim_names") ?? [], name: "")
                 return names?.has(claim) ?? false

@@ -67,15 +67,17 @@ package struct ProviderJSON: Sendable {
     }
 
     /// A string, or the strings in an array.
-    func texts(_ name: String) -> [String] {
-        guard let array = members[name], document.kind(array) == .array else {
-            return text(name).map { [$0] } ?? []
+    func texts(_ name: String) -> [String] { members[name].map(texts(of:)) ?? [] }
+
+    private func texts(of node: Int) -> [String] {
+        guard document.kind(node) == .array else {
+            return document.string(node, from: bytes.span).map { [$0] } ?? []
         }
         var texts: [String] = []
-        var next = document.firstChild(of: array)
+        var next = document.firstChild(of: node)
         while let element = next {
             if let text = document.string(element, from: bytes.span) { texts.append(text) }
-            next = document.next(after: element, in: array)
+            next = document.next(after: element, in: node)
         }
         return texts
     }
@@ -90,6 +92,24 @@ package struct ProviderJSON: Sendable {
     /// Some providers write `true` and `false` as strings.
     func flag(_ name: String) -> Bool? {
         members[name].flatMap(document.boolean) ?? text(name).flatMap { Bool($0.lowercased()) }
+    }
+
+    /// The strings of a member, or of a path such as `realm_access.roles`; nil if there is neither.
+    /// Names may have dots themselves, so the longest name counts at each level.
+    func texts(at path: String) -> [String]? {
+        var (members, rest) = (
+            members, path.split(separator: ".", omittingEmptySubsequences: false)
+        )
+        while true {
+            let found = rest.indices.reversed().lazy.compactMap { [members, rest] last in
+                members[rest[...last].joined(separator: ".")].map { (last, $0) }
+            }
+            guard let (last, node) = found.first else { return nil }
+            rest.removeFirst(last + 1)
+            if rest.isEmpty { return texts(of: node) }
+            guard document.kind(node) == .object else { return nil }
+            members = Self.members(of: node, in: document, bytes)
+        }
     }
 
     /// The member's JSON as it came.

@@ -30,6 +30,7 @@ package struct ProviderLogin: Sendable {
     /// Empty for the first in which the user gets a role.
     private let application: String
     private let password: String?
+    private let verifier: String
     private let response: LoginResponse
     private let entropy: Entropy
     private let source: RequestSource
@@ -58,6 +59,7 @@ package struct ProviderLogin: Sendable {
         }
         let login = ProviderLogin(
             provider: grant.provider, application: application, password: password,
+            verifier: grant.verifier.text,
             response: LoginResponse(redirect: nil, view: view, views: request.parameters.views),
             entropy: request.entropy(), source: request.source, requestID: request.id)
         do throws(Refusal) {
@@ -65,9 +67,12 @@ package struct ProviderLogin: Sendable {
         } catch {
             throw login.counted(error, of: nil, at: request.time, &limits)
         }
+        if grant.code.hasPrefix(LinkCode.prefix) {
+            return try login.resume(grant.code, at: request.time, state, &limits)
+        }
         var work = ProviderWork(on: .compatible) { client throws(ProviderProblem) in
             let claims = try grant.redeem(client)
-            return (try claims.person(issuer: grant.provider.issuer), claims.values)
+            return (try claims.person(at: grant.provider), claims.values)
         } then: { result, state, limits, time throws(Refusal) in
             switch result {
             case .success(let (person, values)):
@@ -82,7 +87,40 @@ package struct ProviderLogin: Sendable {
         return .askProvider(work)
     }
 
+    /// Continues a sign-in that has waited for a password.
+    private func resume(
+        _ code: String, at time: Moment, _ state: GatewayState, _ limits: inout RateLimits
+    ) throws(Refusal) -> RequestPlan {
+        // Once no password is needed, the code alone would give a session.
+        guard let key = state.targetSite.key,
+            let link = LinkCode(code, verifier: verifier, provider, key: key, at: time.wall),
+            (try? command(link.person, link.values, proven: nil, at: time.wall, state)) == nil
+        else {
+            let refusal = Refusal(.invalidToken, "This sign-in is no longer valid. Sign in again.")
+            throw counted(refusal, of: nil, at: time, &limits)
+        }
+        return try decide(link.person, link.values, at: time, state, &limits)
+    }
+
+    /// Decides on the provider's statement, and names the account in a refusal.
     private func admit(
+        _ person: ProviderPerson, _ values: [String], at time: Moment, _ state: GatewayState,
+        _ limits: inout RateLimits
+    ) throws(Refusal) -> RequestPlan {
+        do throws(Refusal) {
+            return try decide(person, values, at: time, state, &limits)
+        } catch {
+            var refusal = error
+            refusal.account = RefusedAccount(email: person.email)
+            if error == Refusal(signIn: .emailRegistered), let key = state.targetSite.key {
+                refusal.account?.linkCode = LinkCode(person, values: values).text(
+                    verifier: verifier, provider, key: key, random: entropy.salt, at: time.wall)
+            }
+            throw refusal
+        }
+    }
+
+    private func decide(
         _ person: ProviderPerson, _ values: [String], at time: Moment, _ state: GatewayState,
         _ limits: inout RateLimits
     ) throws(Refusal) -> RequestPlan {
@@ -102,11 +140,9 @@ package struct ProviderLogin: Sendable {
         guard refusal.status == .emailAlreadyRegistered, let owner else {
             throw counted(refusal, of: nil, at: time, &limits)
         }
-        guard let stored = owner.password else {
-            let advice = LinkAdvice.text(for: owner, person, state)
-            throw counted(Refusal(refusal.status, advice), of: owner.id, at: time, &limits)
+        guard let stored = owner.password, let password else {
+            throw counted(refusal, of: owner.id, at: time, &limits)
         }
-        guard let password else { throw counted(refusal, of: owner.id, at: time, &limits) }
         let attempt = try LoginAttempt.count(
             person.email, user: owner.id, application: application, from: source,
             address: source.address, at: time, hash: state.hash, &limits)
@@ -132,14 +168,15 @@ package struct ProviderLogin: Sendable {
                 person, values: values, session: session, proven: proven, rules: state.logRules,
                 at: now)
         } catch {
-            throw Refusal(signIn: error)
+            throw Refusal(signIn: error, of: person, state)
         }
         var plan = CommandPlan(
             command: DirectoryCommand(
                 request: entropy.request, author: id, change: .directory(.signIn(signIn))),
             record: signIn.record, surface: .compatible)
         if let denial = signIn.denial {
-            let refusal = Refusal(signIn: denial == .suspended ? .keptOut : .noRole)
+            var refusal = Refusal(signIn: denial == .suspended ? .keptOut : .noRole)
+            refusal.account = RefusedAccount(email: person.email)
             plan.then = .respond(state.refuse(refusal, on: .compatible, requestID: requestID))
         } else {
             let token = TokenText(kind: .session, id: id, secret: entropy.secret).text
@@ -157,5 +194,18 @@ package struct ProviderLogin: Sendable {
         )
         limits.refusedAttempts.count(attempt, at: time.wall)
         return refusal
+    }
+}
+
+extension Refusal {
+    /// The refusal of this person's sign-in. It asks for a password only if there is one.
+    init(signIn objection: DirectoryObjection, of person: ProviderPerson, _ state: GatewayState) {
+        if objection == .emailRegistered, let owner = state.directory?.user(email: person.email),
+            owner.password == nil
+        {
+            self.init(.emailAlreadyRegistered, LinkAdvice.text(for: owner, person, state))
+        } else {
+            self.init(signIn: objection)
+        }
     }
 }

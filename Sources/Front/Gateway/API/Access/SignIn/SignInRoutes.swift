@@ -56,20 +56,15 @@ enum SignInRoutes {
         summary: "Redeem the provider's code, and show its claims and the roles that they give",
         permission: ("cluster", "settings"), body: .parameters, parameters: CodeGrant.parameters,
         options: .unrecorded,
-        response: .json(
-            .object([
-                .required("claims", .object([], isOpen: true)), .required("roles", .array(.text())),
-                .required("kept_rights", AccessStatus.groupSchema),
-                .optional("problem", .text()),
-            ]))
+        response: .json(SignInTest.schema)
     ) { request, bytes, state, _ throws(Refusal) in
         try ProviderRoutes.requireAdministrator(request)
         try request.readBody(bytes)
         let grant = try CodeGrant(&request, state)
         let work = ProviderWork(on: .native) { client throws(ProviderProblem) in
             try grant.redeem(client)
-        } then: { result, state, _, _ throws(Refusal) in
-            .respond(tested(result, grant.provider, state.directory))
+        } then: { result, state, _, time throws(Refusal) in
+            .respond(SignInTest(result, grant.provider, at: time.wall, state).response(state))
         }
         return .askProvider(work)
     }
@@ -98,40 +93,5 @@ enum SignInRoutes {
             object.close(to: &output)
         }
         return Response(status: 200, contentType: Envelope.contentType, body: body)
-    }
-
-    private static func tested(
-        _ result: Result<ProviderClaims, ProviderProblem>, _ provider: IdentityProvider,
-        _ directory: Directory?
-    ) -> Response {
-        var body: [UInt8] = []
-        var object = JSONObjectWriter(to: &body)
-        object.name("claims", to: &body)
-        if case .success(let claims) = result {
-            claims.append(to: &body)
-        } else {
-            body += "{}".utf8
-        }
-        var roles: [RoleAssignment] = []
-        var user: UserRow?
-        do throws(ProviderProblem) {
-            let claims = try result.get()
-            let person = try claims.person(issuer: provider.issuer)
-            user =
-                directory?.user(identity: person.identity) ?? directory?.user(email: person.email)
-            roles = provider.roles(for: claims.values)
-            guard !roles.isEmpty else {
-                throw ProviderProblem(
-                    claims.values.isEmpty
-                        ? "The provider sent no text in the claim \(provider.claim)."
-                        : "No value of the claim \(provider.claim) is mapped to a role.")
-            }
-        } catch {
-            object.member("problem", error.text, to: &body)
-        }
-        KeptRights.addMember(of: user.map { [$0] } ?? [], in: directory, &object, to: &body)
-        object.member("roles", roles.map { "\($0.application)/\($0.role)" }, to: &body)
-        object.close(to: &body)
-        return .json(body)
     }
 }
