@@ -25,6 +25,11 @@ export class Refusal extends Error {
    * @type {{ attr: string, detail: string } | undefined}
    */
   fault;
+  /**
+   * The provider's account with which a login was refused. `link_code` continues that login with a password.
+   * @type {{ email: string, link_code?: string } | undefined}
+   */
+  account;
 
   /**
    * @param {number} status
@@ -46,9 +51,10 @@ export class Refusal extends Error {
 
 /**
  * `asksOneNode`: events are read from one node, without a majority; it had heard from the others at `heardAt`.
- * @type {{ token: string, login: () => Promise<void>, asksOneNode: boolean, heardAt: Date | null }}
+ * `application`: the one for which requests act; empty for that of the login.
+ * @type {{ token: string, application: string, login: () => Promise<void>, asksOneNode: boolean, heardAt: Date | null }}
  */
-export const session = { token: "", login: async () => {}, asksOneNode: false, heardAt: null };
+export const session = { token: "", application: "", login: async () => {}, asksOneNode: false, heardAt: null };
 
 /** The gateway's address as the browser sees it, without a final slash. Behind a proxy it may have a path. */
 export function baseURL() { return new URL("..", location.href).href.replace(/\/$/, ""); }
@@ -161,7 +167,7 @@ function stopAtOtherLog() {
  */
 async function request(path, options, token) {
   /** @type {Record<string, string>} */
-  const headers = { ...options.headers, Authorization: `Bearer ${token}` };
+  const headers = { ...session.application && { "Daybook-Application": session.application }, ...options.headers, Authorization: `Bearer ${token}` };
   if (log) headers["Daybook-Log"] = log;
   if (options.body) headers["Content-Type"] = "application/json";
   const isStale = session.asksOneNode && path.startsWith("/v1/events");
@@ -219,7 +225,7 @@ export function onResponse(observer) { observe = observer; }
 
 /**
  * @param {string} path
- * @param {{ method?: string, body?: object, signal?: AbortSignal }} [options]
+ * @param {{ method?: string, body?: object, signal?: AbortSignal, headers?: Record<string, string> }} [options]
  * @returns {Promise<Row>}
  */
 export async function ask(path, options) {

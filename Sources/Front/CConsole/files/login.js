@@ -2,7 +2,7 @@
 
 import { Refusal, baseURL, faultText, settings, storageKey } from "./api.js";
 import { make } from "./dom.js";
-import { actionForm, checkbox, errorText, field, openDialog, showFields } from "./forms.js";
+import { actionForm, checkbox, errorText, field, openDialog, showFields, withCode } from "./forms.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
@@ -21,8 +21,11 @@ const LOGIN_ERRORS = {
   "user-requires-role": "You have no access to Daybook. Ask an administrator to give you access under Settings > People.",
 };
 
-/** The application that was last typed at a login in this browser. */
+/** The application that was last chosen, or typed at a login, in this browser. */
 export const lastApplication = () => localStorage.getItem(storageKey("application")) ?? "";
+
+/** @param {string} slug */
+export function rememberApplication(slug) { localStorage.setItem(storageKey("application"), slug); }
 
 /** @param {string} path @param {RequestInit} options */
 async function request(path, options) {
@@ -55,7 +58,8 @@ export async function callPublicRoute(route, type, content, token) {
   const wait = response.headers.get("Retry-After");
   if (response.status === 429 && wait) throw new Refusal(429, body.status, `Too many attempts. Try again in ${wait} s.`);
   if (error) throw new Refusal(response.status, `${error.attr} ${error.message}`, faultText(error));
-  throw new Refusal(response.status, body.status ?? "", LOGIN_ERRORS[body.status] ?? body.message ?? `The server responded with HTTP ${response.status}.`);
+  const message = LOGIN_ERRORS[body.status] ?? body.message ?? `The server responded with HTTP ${response.status}.`;
+  throw Object.assign(new Refusal(response.status, body.status ?? "", message), { account: body.account });
 }
 
 /**
@@ -80,10 +84,11 @@ export async function changePassword(token, password, newPassword) {
 
 /**
  * Who has this token; empty if the server does not say. Unlike `ask`, it never asks for a login.
- * @param {string} token @returns {Promise<Row>}
+ * @param {string} token @param {string} application empty for that of the login @returns {Promise<Row>}
  */
-export function readSelf(token) {
-  return request("/v1/self", { headers: { Authorization: `Bearer ${token}` } }).then((response) => (response.ok ? response.json() : {})).catch(() => ({}));
+export function readSelf(token, application) {
+  const headers = { Authorization: `Bearer ${token}`, "Daybook-Application": application };
+  return request("/v1/self", { headers }).then((response) => (response.ok ? response.json() : {})).catch(() => ({}));
 }
 
 /** @param {string} token */
@@ -99,7 +104,7 @@ export async function validateToken(token) {
   return token;
 }
 
-/** A login is for one application. Only somebody with roles in several has to name it. */
+/** The application in which a login begins. */
 function applicationChoice() {
   const label = field("application", "Application (usually empty)", "", { autocapitalize: "none", autocomplete: "off" });
   label.hidden = true;
@@ -120,7 +125,7 @@ async function logInWithPassword(given, preferred) {
   const typed = typedApplication(given);
   try {
     const token = await logIn(typed || preferred || ANY_APPLICATION);
-    if (typed) localStorage.setItem(storageKey("application"), typed);
+    if (typed) rememberApplication(typed);
     return token;
   } catch (error) {
     if (!isWrongApplication(error) || !(typed || preferred)) throw error;
@@ -197,7 +202,7 @@ export async function askForLogin(isOver, notice, provider) {
       dialog.remove();
       return done({ token, remembers: given.has("remember") });
     }, (error) => loginError(error, provider));
-    const lead = notice ? make("p", { role: "status" }, notice) : isOver && make("p", { class: "soft" }, "Log in again to continue where you were.");
+    const lead = notice ? make("p", { role: "status" }, withCode(notice)) : isOver && make("p", { class: "soft" }, "Log in again to continue where you were.");
     const { dialog } = openDialog(isOver ? "Your session is over" : "Log in to Daybook", [lead, form, !isOver && help], "");
     // Browsers let a second Escape close a dialog whatever its listener says.
     dialog.addEventListener("cancel", (event) => event.preventDefault());

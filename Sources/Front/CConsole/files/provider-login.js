@@ -1,21 +1,20 @@
 // The way to the OpenID Connect provider and back. Meanwhile, this tab alone keeps the state and the verifier.
 
-import { Refusal, baseURL, storageKey } from "./api.js";
+import { Refusal, baseURL, settings, storageKey } from "./api.js";
 import { make } from "./dom.js";
 import { copyBlock, errorText, field, formDialog, openDialog, withCode } from "./forms.js";
-import { callPublicRoute, createSession } from "./login.js";
+import { callPublicRoute, createSession, rememberApplication } from "./login.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ purpose: "login" | "link" | "test", application?: string, remembers?: boolean }} Intent
+ * @typedef {{ purpose: "login" | "test", application?: string, remembers?: boolean }} Intent
  * @typedef {{ intent: Intent | null, grant: Row, error: string, address: string }} Arrival without an intent, this tab did not ask for it
  */
 
 const PENDING = storageKey("provider-login");
+const ASKS_FOR_ACCOUNT = storageKey("ask-for-account");
 
 let arrival = takeArrival();
-/** Whether the next login links an existing user. It is a login of its own, because a code works once. */
-let needsLink = false;
 
 /** Where the provider has to send people back. */
 export function consoleAddress() { return `${location.origin}${location.pathname}`; }
@@ -47,9 +46,12 @@ export async function readProvider() {
   if (!offer.configured) return null;
   return {
     label: offer.label || "your company's account", allowsPasswords: offer.passwords,
-    visit: (application, remembers) => visitProvider({ purpose: needsLink ? "link" : "login", application, remembers }),
+    visit: (application, remembers) => visitProvider({ purpose: "login", application, remembers }),
   };
 }
+
+/** Until a login succeeds, the provider is to ask who logs in, rather than continue its own session. */
+export function forgetAccount() { localStorage.setItem(ASKS_FOR_ACCOUNT, "true"); }
 
 /**
  * Leaves the console for the provider's login page.
@@ -62,7 +64,10 @@ export async function visitProvider(intent) {
     throw new Error(`Single sign-on works only at ${redirect}. Open that address and log in there.`);
   }
   sessionStorage.setItem(PENDING, JSON.stringify({ state, verifier, intent, fragment: location.hash }));
-  location.assign(url);
+  // Google has a chooser of accounts. Many other providers ignore or refuse `select_account`.
+  const prompt = new URL(url).host === "accounts.google.com" ? "select_account" : "login";
+  const asks = intent.purpose === "login" && localStorage.getItem(ASKS_FOR_ACCOUNT);
+  location.assign(asks ? `${url}&prompt=${prompt}` : url);
 }
 
 /** The response to a test login, once. */
@@ -81,36 +86,47 @@ export async function finishProviderLogin() {
   const { intent, grant, error, address } = arrival;
   arrival = null;
   if (!intent) return showUnexpected(address);
+  forgetAccount();
   if (error) throw new Error(error);
   const { application = "", remembers = false } = intent;
-  const password = intent.purpose === "link" ? await askForLinkPassword() : undefined;
-  if (password === "") return null;
-  try {
-    return { token: await createSession({ ...grant, password, application, remember_me: remembers }, "sessions/create_sso"), remembers };
-  } catch (refusal) {
-    const code = refusal instanceof Refusal ? refusal.code : "";
-    needsLink = ["email-already-registered", "invalid-password"].includes(code);
-    throw new Error(refusalText(code, application) ?? `You are not logged in. ${errorText(refusal)}`, { cause: refusal });
-  }
+  const redeem = (/** @type {Row} */ more) => createSession({ ...grant, ...more, application, remember_me: remembers }, "sessions/create_sso");
+  const token = await redeem({}).catch((refusal) => linkUser(refusal, redeem)).catch((refusal) => {
+    throw new Error(refusalText(refusal, application), { cause: refusal });
+  });
+  if (!token) return null;
+  localStorage.removeItem(ASKS_FOR_ACCOUNT);
+  if (application && application !== (await settings()).application) rememberApplication(application);
+  return { token, remembers };
 }
 
-/** @param {string} code @param {string} application @returns {string | undefined} */
-function refusalText(code, application) {
+/** @param {unknown} refusal @param {string} application */
+function refusalText(refusal, application) {
+  const { code, account } = refusal instanceof Refusal ? refusal : { code: "", account: undefined };
   if (code.startsWith("application ")) return `There is no application "${application}". Leave the field empty, and Daybook finds yours.`;
-  return {
-    "email-already-registered": "A Daybook user already has your e-mail address. Log in once more, and enter your Daybook password when asked. That links the two.",
-    "invalid-password": "The Daybook password is wrong, so nothing was linked. Log in once more to try again.",
-    "user-requires-role": `Your account gives you no access to ${application ? `the application "${application}"` : "Daybook"}. Ask your administrator.`,
-  }[code];
+  const reason = code === "user-requires-role" ? `Your account gives you no access to ${application ? `the application "${application}"` : "Daybook"}. Ask your administrator.` : errorText(refusal);
+  return account ? `You could not log in as ${account.email}. ${reason} To use another account, log in again.` : `You are not logged in. ${reason}`;
 }
 
-/** @returns {Promise<string>} empty if the user cancels */
-async function askForLinkPassword() {
-  let password = "";
-  await formDialog("Link your Daybook user", "Link", [field("password", "Your Daybook password", "", { type: "password", autocomplete: "current-password", required: true })],
-    () => "From now on you log in with your company's account. Your Daybook password stops working, and you are logged out everywhere else. If you forgot it, ask an administrator for a new one.",
-    async (given) => { password = String(given.get("password")); });
-  return password;
+/**
+ * Asks for the password of the user who has the account's address. Throws the refusal if no password can help.
+ * @param {Refusal} refusal @param {(more: Row) => Promise<string>} redeem
+ * @returns {Promise<string>} the session's token; empty if the user cancels
+ */
+async function linkUser(refusal, redeem) {
+  if (!refusal.account?.link_code) throw refusal;
+  const { email, link_code: code } = refusal.account;
+  let result = Promise.resolve("");
+  await formDialog("Link your Daybook user", "Link", [
+    make("p", null, `A Daybook user already has your e-mail address, ${email}. Enter its password once to link the two. If you forgot it, ask an administrator for a new one.`),
+    field("password", "Your Daybook password", "", { type: "password", autocomplete: "current-password", required: true }),
+  ], () => "From now on you log in with your company's account, and you are logged out everywhere else. Unless you have full access, your Daybook password stops working.",
+  async (given) => {
+    const attempt = redeem({ code, password: String(given.get("password")) });
+    // The dialog stays open only if another attempt can help.
+    await attempt.catch((error) => { if (error.code === "invalid-password" || [0, 429, 503].includes(error.status)) throw error; });
+    result = attempt;
+  });
+  return result;
 }
 
 /** @param {string} address at which the browser arrived */

@@ -5,7 +5,7 @@ import { roleText } from "./access.js";
 import { ask } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, plural, say } from "./dom.js";
-import { copyBlock, errorText, field, formDialog, sectionHead, select } from "./forms.js";
+import { checkbox, copyBlock, errorText, field, formDialog, sectionHead, select, withCode } from "./forms.js";
 import { agreed, show, table } from "./lists.js";
 import { consoleAddress, takeTestArrival, visitProvider } from "./provider-login.js";
 import { SAVE_KEY } from "./targets.js";
@@ -81,7 +81,8 @@ function settingsList(provider) {
   const secret = provider.secret_readable ? "stored encrypted"
     : make("span", { class: "bad" }, "This server cannot decrypt it. Copy the file genesis.target-key to this server, or choose Change and enter the secret again.");
   return definitions([["Issuer", provider.issuer], ["Client ID", provider.client_id], ["Client secret", secret], ["Redirect address", provider.redirect_uri],
-    ["Scopes", provider.scopes.join(" ")], ["A login lasts", plural(provider.session_hours, "hour")]]);
+    ["Scopes", provider.scopes.join(" ")], ["A login lasts", plural(provider.session_hours, "hour")],
+    ["Unverified addresses", provider.accept_unverified_addresses ? "accepted" : "refused"]]);
 }
 
 /** @param {Row | null} test */
@@ -92,8 +93,10 @@ function testSection(test) {
   return make("section", { id: "test-login" }, sectionHead("Test login", make("button", { onclick: begin }, "Test a login")), alert,
     !test && make("p", null, "See what the provider tells Daybook about you, and which roles you would get. The test changes nothing."),
     test?.isOutdated && make("p", { class: "warn" }, "The settings have changed since this test."),
-    test?.problem && make("p", { class: "bad" }, test.problem),
-    test?.roles?.length > 0 && make("p", null, "You would get ", make("b", null, test?.roles.join(", ")), "."),
+    test?.problem && make("p", { class: "bad" }, test.outcome && "This login would be refused. ", withCode(test.problem)),
+    test?.outcome === "new_user" && make("p", null, "A new user would be created for you."),
+    test?.user && make("p", null, `You would log in as ${test.user}${test.outcome === "needs_password" ? ", after entering that user's Daybook password once" : ""}.`),
+    !test?.problem && test?.roles?.length > 0 && make("p", null, "You would get ", make("b", null, test?.roles.join(", ")), "."),
     keptRights(test?.kept_rights),
     claims.length > 0 && definitions(claims));
 }
@@ -106,7 +109,9 @@ async function editProvider(provider) {
     field("scopes", "Scopes (change only if your provider asks for others)", provider.scopes?.join(" ") ?? "openid email profile", { required: true, ...VERBATIM }),
     select("auth_method", "How the secret is sent (keep auto unless logins fail)", ["auto", "client_secret_basic", "client_secret_post"].map((name) => [name, name]), provider.auth_method ?? "auto"),
     make("div", { class: "side-by-side" }, field("session_hours", "Hours that a login lasts", provider.session_hours ?? "12", { type: "number", min: 1, max: 168, required: true }),
-      select("record", "Kind of user (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")));
+      select("record", "Kind of user (matters only to programmers)", RECORDS.map((record) => [record, record]), provider.record ?? "employee")),
+    checkbox("accept_unverified_addresses", "Accept unverified e-mail addresses", Boolean(provider.accept_unverified_addresses)),
+    make("p", { class: "soft" }, "Authentik needs this. People may then appear under an address that is not theirs, but never get another person's user."));
   // A browser cannot point at a field that is folded away.
   further.addEventListener("invalid", () => further.setAttribute("open", ""), true);
   /** @type {Row | undefined} */
@@ -117,12 +122,14 @@ async function editProvider(provider) {
       field("client_secret", isNew ? "Client secret" : "Client secret, if it is to change", "", { type: "password", autocomplete: "new-password", required: isNew })),
     field("claim", "Group claim", provider.claim ?? "groups", { required: true, ...VERBATIM }),
     make("p", { class: "soft" }, "For Microsoft Entra ID, enter “roles”. For Google, enter “hd”. For most others, keep “groups”."),
-    field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }), further,
+    field("label", "Name on the login button, after “Log in with”", provider.label, { autocomplete: "off" }),
+    !isNew && checkbox("carry_links", "People have new accounts at the provider: for 14 days, find their users by e-mail address (except administrators)"), further,
   ], (given) => (isNew || String(given.get("issuer")).trim() === provider.issuer ? `The secret is stored encrypted, and is never shown again.${isNew ? ` ${SAVE_KEY}` : ""}`
     : "A new issuer needs a new client secret."),
   async (given) => {
     const members = Object.fromEntries([...given].map(([name, value]) => [name, String(value).trim()]));
-    saved = await change("PUT", { ...members, client_secret: members.client_secret || undefined, scopes: members.scopes.split(/\s+/), session_hours: Number(members.session_hours) });
+    const flags = { accept_unverified_addresses: given.has("accept_unverified_addresses"), carry_links: given.has("carry_links") || undefined };
+    saved = await change("PUT", { ...members, ...flags, client_secret: members.client_secret || undefined, scopes: members.scopes.split(/\s+/), session_hours: Number(members.session_hours) });
     if (!saved) throw new Error("Nothing was changed.");
     say("Saved");
   });
@@ -149,7 +156,7 @@ function addMapping(provider, roles, test) {
   role.lastElementChild?.setAttribute("required", "");
   return formDialog("Give a group a role", "Add", [
     field("value", `Group, as the provider writes it in “${provider.claim}”`, "", { required: true, list: "claim-values", ...VERBATIM }),
-    make("datalist", { id: "claim-values" }, [test?.claims?.[provider.claim] ?? []].flat().map((value) => make("option", { value }))), role,
+    make("datalist", { id: "claim-values" }, [test?.claims?.[provider.claim] ?? test?.values ?? []].flat().map((value) => make("option", { value }))), role,
   ], () => "Everybody in this group gets the role at their next login.", (given) => {
     const [application, slug] = String(given.get("role")).split("/");
     return changeMapping((mapping) => [...mapping, { value: String(given.get("value")).trim(), application, role: slug }]);

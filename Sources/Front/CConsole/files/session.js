@@ -3,8 +3,8 @@
 import { Refusal, ask, call, session, settings, shareLogout, storageKey } from "./api.js";
 import { find, make } from "./dom.js";
 import { errorText, field, formDialog, newPassword, newPasswordFields, openDialog } from "./forms.js";
-import { askForLogin, changePassword, createSession, readSelf, validateToken } from "./login.js";
-import { finishProviderLogin, readProvider } from "./provider-login.js";
+import { askForLogin, changePassword, createSession, lastApplication, readSelf, rememberApplication, validateToken } from "./login.js";
+import { finishProviderLogin, forgetAccount, readProvider } from "./provider-login.js";
 
 const [TOKEN, SELF] = [storageKey("token"), storageKey("self")];
 
@@ -43,8 +43,8 @@ export async function begin() {
   const known = sessionStorage.getItem(SELF);
   if (known) {
     // The page need not wait for what was true a moment ago.
-    self = JSON.parse(known);
-    learn().then(() => { if (String(self.permissions) !== String(JSON.parse(known).permissions)) location.reload(); }, () => {});
+    adopt(JSON.parse(known));
+    learn().then(() => { if (!hasSameAccess(JSON.parse(known))) location.reload(); }, () => {});
   } else {
     await learn().catch((error) => { if (!(error instanceof Refusal) || error.status !== 503) throw error; });
   }
@@ -83,17 +83,37 @@ async function isFirstVisit() {
   return call("users/index", { "page.size": 1 }).then((page) => page.results.length === 0, () => false);
 }
 
+/** @param {Record<string, any>} next a response of /v1/self */
+function adopt(next) {
+  self = next;
+  session.application = self.applications ? self.application : "";
+  sessionStorage.setItem(SELF, JSON.stringify(self));
+}
+
+/** @param {Record<string, any>} other */
+function hasSameAccess(other) { return ["application", "permissions"].every((name) => String(other[name]) === String(self[name])); }
+
+/** @param {string} application empty for that of the login */
+function askSelf(application) { return ask("/v1/self", { headers: { "Daybook-Application": application } }); }
+
+/** The user in this tab's application, or else in the remembered one, as long as they have a role there. */
+async function findSelf() {
+  const own = await askSelf("");
+  const open = own.applications ?? [];
+  const chosen = [self.application, lastApplication(), own.application, ...open].find((slug) => open.includes(slug));
+  return chosen && chosen !== own.application ? askSelf(chosen) : own;
+}
+
 async function learn() {
   try {
-    self = await ask("/v1/self");
+    adopt(await findSelf());
   } catch (error) {
     if (!(error instanceof Refusal) || error.status !== 403) throw error;
     // The session of a suspended user still exists, but can do nothing.
     notice = error.message;
     await session.login();
-    self = await ask("/v1/self");
+    adopt(await findSelf());
   }
-  sessionStorage.setItem(SELF, JSON.stringify(self));
   showName();
 }
 
@@ -102,6 +122,20 @@ function showName() {
   button.textContent = self.name || self.email || "Token";
   button.hidden = false;
   button.onclick = showMenu;
+  Object.assign(find("switcher"), { textContent: `${self.application} ▾`, hidden: otherApplications().length === 0, onclick: showMenu });
+}
+
+function otherApplications() { return /** @type {string[]} */ (self.applications ?? []).filter((slug) => slug !== self.application); }
+
+/**
+ * Opens the start page of another application. Other tabs stay in theirs.
+ * @param {string} slug
+ */
+async function switchTo(slug) {
+  sessionStorage.setItem(SELF, JSON.stringify(await askSelf(slug)));
+  rememberApplication(slug);
+  history.replaceState(null, "", location.pathname);
+  location.reload();
 }
 
 /** @param {string} token @param {boolean} remembers */
@@ -117,9 +151,9 @@ async function logIn() {
   notice = "";
   keep(token, remembers);
   if (!isKnown()) return;
-  const next = await readSelf(token);
-  if (next.email && ["email", "application", "permissions"].every((name) => String(next[name]) === String(self[name]))) {
-    self = next;
+  const next = await readSelf(token, lastApplication() === session.application ? session.application : "");
+  if (next.email && next.email === self.email && hasSameAccess(next)) {
+    adopt(next);
     dispatchEvent(new Event("login"));
     return;
   }
@@ -142,6 +176,7 @@ function showMenu() {
   const closing = (/** @type {() => unknown} */ act) => () => { dialog.close(); act(); };
   const { dialog } = openDialog(`You are ${self.name || self.email || "logged in with a token"}`, [
     make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `Application: ${self.application}` : "This login covers all applications."),
+    otherApplications().map((slug) => make("p", null, make("button", { class: "link", onclick: closing(() => switchTo(slug)) }, `Switch to ${slug}`))),
     may("tokens/create") && make("p", null, make("a", { href: "#/welcome", onclick: () => dialog.close() }, "First steps")),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: closing(logOut) }, "Log out"),
       self.kind === "session" && !self.linked && make("button", { onclick: closing(askForPassword) }, "Change password"),
@@ -150,7 +185,8 @@ function showMenu() {
 
 async function logOut() {
   const { token } = session;
-  if (self.kind === "session") await ask("/api/v1/sessions/delete", { body: { token } }).catch(() => {});
+  if (self.kind === "session") await ask("/api/v1/sessions/delete", { body: { token }, headers: { "Daybook-Application": "" } }).catch(() => {});
+  if (self.linked) forgetAccount();
   shareLogout(token);
   keep("", false);
   location.reload();
