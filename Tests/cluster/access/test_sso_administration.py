@@ -112,6 +112,7 @@ class TestCommands:
     def test_a_test_login_shows_claims_and_roles_and_creates_nobody(self, server, provider):
         code, output = try_login(server, provider)
         assert code == 0 and '"groups": ["staff"]' in output and f"roles: {ROLE}" in output, output
+        assert "user: a new one would be created" in output, output
         provider.person = ADA | {"groups": ["guests"]}
         code, output = try_login(server, provider)
         assert code == 1 and "guests" in output and "roles: none" in output, output

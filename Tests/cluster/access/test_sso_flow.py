@@ -38,7 +38,7 @@ SPOILED = [
     *(({"id_token": {name: None}}, f"({name})") for name in ("iss", "aud", "nonce", "exp", "iat", "sub")),
     *(({"id_token": {name: "other"}}, f"({name})") for name in ("iss", "aud", "azp", "nonce", "exp", "nbf")),
     ({"id_token": {"iss": "accounts.google.com"}}, "(iss)"),
-    ({"id_token": {"aud": [CLIENT_ID, "other"], "azp": CLIENT_ID}}, "(aud)"),
+    ({"id_token": {"aud": ["other"], "azp": CLIENT_ID}}, "(aud)"),
     ({"id_token": {"sub": "s" * 256}}, "(sub)"),
     ({"skew": -420}, "(exp)"),
     ({"skew": 420}, "(iat)"),

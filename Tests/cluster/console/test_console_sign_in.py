@@ -11,6 +11,7 @@ from support.console_histories import MARKUP
 from support.console_visit import PASSWORD, Visit, press, row_with
 from support.glewlwyd import CLIENT_ID, CLIENT_SECRET, USER_PASSWORD, glewlwyd
 from support.nginx import nginx
+from support.wire import event
 
 LOG_IN = "Log in with Acme"
 UNEXPECTED = "This login did not begin in this tab"
@@ -166,6 +167,34 @@ class TestState:
             expect(page.get_by_role("dialog")).to_contain_text(f"The provider refused the login: {MARKUP}")
             assert token_of(page) == ""
 
+    def test_a_refusal_names_its_reason_and_another_account_can_switch_applications(self, visit):
+        server = visit.server
+        server.call("POST", "/api/v1/users/create", {"email": "bob@example.com", "records": ["employee"]})
+        roles = {"planoorder": "liaison", "planox2": "administrator"}
+        mapping = [{"value": "staff", "application": slug, "role": role} for slug, role in roles.items()]
+        server.call("PUT", "/v1/sso", {"mapping": mapping})
+        server.append([event("run", application="planox2", script_name="Nightly import")])
+        with opened(visit.browsing, visit.address("")) as page:
+            log_in(page, "bob")
+            expect(page.get_by_role("dialog")).to_contain_text(re.compile("as bob@example.com.*no password"))
+            visit.look(page, "sign-in-refused")
+            log_in(page, "ada")
+            press(page, "planoorder ▾")
+            visit.look(page, "sign-in-applications")
+            press(page, "Switch to planox2")
+            expect(page.locator("#switcher")).to_have_text("planox2 ▾")
+            page.get_by_role("link", name="Events", exact=True).click()
+            expect(page.locator("main")).to_contain_text("Nightly import")
+
+            press(page, "Ada")
+            press(page, "Log out")
+            log_in(page, "ada")
+            expect(page.locator("#switcher")).to_have_text("planox2 ▾")
+            server.call("PUT", "/v1/sso", {"mapping": mapping[:1]})
+            page.reload()
+            expect(page.locator("main")).to_contain_text("There are no events that you can see")
+            expect(page.locator("#switcher")).to_be_hidden()
+
 
 class TestAdministration:
     @pytest.fixture(scope="class")
@@ -243,14 +272,13 @@ class TestAdministration:
         with opened(visit.browsing, visit.address("")) as own:
             log_in(own, "bob")
             expect(own.get_by_role("dialog")).to_contain_text("already has your e-mail address")
-            visit.look_twice(own, "sign-in-registered")
-            for password in ("not-the-password", PASSWORD):
-                press(own, LOG_IN)
-                go_on(own)
-                own.get_by_label("Your Daybook password").fill(password)
-                assert token_of(own) == "" and visit.log_in("bob@example.com")
-                visit.look_twice(own, "sign-in-link")
-                press(own, "Link")
+            own.get_by_label("Your Daybook password").fill("not-the-password")
+            press(own, "Link")
+            expect(own.get_by_role("alert")).to_have_text("The password is wrong.")
+            assert token_of(own) == "" and visit.log_in("bob@example.com")
+            visit.look_twice(own, "sign-in-link")
+            own.get_by_label("Your Daybook password").fill(PASSWORD)
+            press(own, "Link")
             expect(own.locator("#user")).to_have_text("Bob")
         assert not visit.log_in("bob@example.com")
 
