@@ -1,6 +1,6 @@
 // Names for the subjects of administrative records. The log has only ids and hashes, so that it keeps no name that may have to be erased.
 
-import { ask, list } from "./api.js";
+import { ask, call, list } from "./api.js";
 import { listAll } from "./directory.js";
 import { make } from "./dom.js";
 import { canCheck } from "./proof.js";
@@ -18,6 +18,8 @@ const kindOf = (/** @type {string} */ action) => (/^sessions\/(refuse|.*_sso)$/.
 const HOLD_PAGES = 20;
 /** Dismissals whose script is looked up for one page of records, with a request each. */
 const SCRIPT_LOOKUPS = 30;
+/** Users who are looked up for one page of records, if they cannot be listed. Further ones are shown by their id. */
+const USER_LOOKUPS = 50;
 
 /** @param {AbortSignal} signal */
 async function readHolds(signal) {
@@ -59,6 +61,8 @@ export class Subjects {
    * @type {string[]}
    */
   #people = [];
+  /** @type {Set<string>} */
+  #requestedUsers = new Set();
 
   /**
    * Reads the present names that the user may see. Without them, as in an outage, ids are shown.
@@ -82,8 +86,29 @@ export class Subjects {
       if (held) this.#names.set(`event ${subject}`, { text: held, href: eventAddress(held) });
       if (action === "tokens/create" && details?.name) this.#names.set(`token ${subject}`, { text: details.name });
     }
+    if (may("users/read") && !may("users/index")) await this.#readUsers(records, signal);
     const dismissals = records.filter(({ action, details }) => action.startsWith("scripts/") && details?.sequence !== undefined);
     if (canCheck()) await Promise.allSettled(dismissals.slice(0, SCRIPT_LOOKUPS).map(({ details }) => this.#learnScript(details.sequence, signal)));
+  }
+
+  /**
+   * Takes the names of writers, because the list of users lacks those who have left the application.
+   * @param {Row[]} records
+   */
+  learnWriters(records) {
+    for (const { written_by: writer = "", written_by_name: text } of records) {
+      const [, user] = writer.split("/");
+      if (user && text && !this.#names.has(`user ${user}`)) this.#names.set(`user ${user}`, { text });
+    }
+  }
+
+  /** @param {Row[]} records @param {AbortSignal} signal */
+  async #readUsers(records, signal) {
+    const ids = new Set(records.filter(({ action, subject }) => kindOf(action) === "user" && /^[0-9a-f]{16}$/.test(subject)).map(({ subject }) => subject));
+    await Promise.allSettled([...ids].filter((id) => !this.#requestedUsers.has(id)).slice(0, USER_LOOKUPS).map(async (id) => {
+      this.#requestedUsers.add(id);
+      this.#names.set(`user ${id}`, { text: (await call("users/read", { id }, signal)).email });
+    }));
   }
 
   /**

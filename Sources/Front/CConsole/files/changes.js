@@ -40,6 +40,7 @@ async function readRecords(filter, until, subjects, signal) {
     const batch = await list(`/v1/events?${parameters}&newest=${BATCH}${end === undefined ? "" : `&until=${end}`}`, signal);
     oldest = batch.length < BATCH ? undefined : batch[0];
     const wanted = batch.reverse().filter((record) => record.action && (filter.all || filter.kind === "logins" || !isRoutine(record)));
+    subjects.learnWriters(batch);
     await subjects.learn(wanted, signal);
     records.push(...wanted.filter(isFound));
     if (!oldest) break;

@@ -5,17 +5,20 @@ package import Records
 
 // Invariants:
 // - a name is the one of now and is kept nowhere, so a deleted user's is gone with the user
+// - a reader of an application's users sees who wrote its rows, whatever roles the writer has now
 // - a row is otherwise as the node made it, whatever the node's release
 
 /// Puts `written_by_name` beside `written_by` into rows, for one reader.
 package struct WriterNames {
     private enum Key: Hashable {
         case token(TokenID)
-        case user(UserID)
+        /// `isInScope`: the reader may read the users of the row's application.
+        case user(UserID, isInScope: Bool)
     }
 
     /// What stands in front of a writer's id.
     private let opening = Array(",\"written_by\":\"".utf8)
+    private let applicationOpening: [UInt8] = .init(",\"application\":\"".utf8)
 
     private let directory: Directory
     /// Whose e-mail addresses the reader may know; nil: nobody's.
@@ -58,7 +61,7 @@ package struct WriterNames {
         output.reserveCapacity(rows.count + rows.count / 8)
         var copied = 0
         var start = 0
-        // Mostly one writer has many rows in turn: from `opening` on they end alike.
+        // Mostly one writer has many rows in turn: from their application on they end alike.
         var known = (end: 0..<0, idEnd: 0, place: 0..<0)
         while start < rows.count {
             let end = bytes.lineFeed(from: start, end: rows.count)
@@ -68,9 +71,12 @@ package struct WriterNames {
                     start = end + 1
                     continue
                 }
+                let slug = application(
+                    endingAt: id.lowerBound - opening.count, from: start, in: bytes)
                 known = (
-                    id.lowerBound - opening.count..<end, end - id.upperBound,
-                    place(of: id, in: bytes)
+                    max(start, slug.lowerBound - applicationOpening.count)..<end,
+                    end - id.upperBound,
+                    place(of: id, application: slug, in: bytes)
                 )
             }
             let idEnd = end - known.idEnd + 1
@@ -101,11 +107,26 @@ package struct WriterNames {
         return nil
     }
 
+    /// The slug in the member that ends at `end`; empty if that member is not `application`.
+    private func application(endingAt end: Int, from start: Int, in bytes: Span<UInt8>) -> Range<
+        Int
+    > {
+        guard let comma = bytes.lastOffset(of: UInt8(ascii: ","), in: start..<end),
+            comma + applicationOpening.count < end,
+            bytes.equals(applicationOpening.span, in: comma..<(comma + applicationOpening.count))
+        else { return end..<end }
+        return (comma + applicationOpening.count)..<(end - 1)
+    }
+
     /// Where `members` has that of the writer with this id.
-    private mutating func place(of id: Range<Int>, in bytes: Span<UInt8>) -> Range<Int> {
+    private mutating func place(of id: Range<Int>, application: Range<Int>, in bytes: Span<UInt8>)
+        -> Range<Int>
+    {
         let key: Key
         if let user = Writer.user(bytes, id) {
-            key = .user(user)
+            let isInScope = addresses?.sees(
+                String(decoding: bytes.copy(application), as: UTF8.self))
+            key = .user(user, isInScope: isInScope ?? false)
         } else if let token = Writer.credential(bytes, id) {
             key = .token(token)
         } else {
@@ -125,10 +146,11 @@ package struct WriterNames {
     private func name(of key: Key) -> String {
         switch key {
         case .token(let id): return directory.token(id)?.name ?? ""
-        case .user(let id):
+        case .user(let id, let isInScope):
             guard let user = directory.user(id) else { return "" }
             let names = [user.firstName, user.lastName].filter { !$0.isEmpty }
-            guard names.isEmpty, let addresses, addresses.sees(user, in: directory) else {
+            guard names.isEmpty, let addresses, isInScope || addresses.sees(user, in: directory)
+            else {
                 return names.joined(separator: " ")
             }
             return user.email
