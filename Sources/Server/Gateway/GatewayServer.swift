@@ -41,6 +41,8 @@ package final class GatewayServer {
     /// Passwords that are hashed or wait for it.
     var hashCount: Int = 0
     let accessLog: AccessLog?
+    /// The earliest time at which another refused origin is logged.
+    var nextOriginWarning: Instant?
     /// The worker of the readers that compute.
     let computations: WorkerThreads
     let features: Features

@@ -26,13 +26,31 @@ extension GatewayServer {
         let origin = CrossOrigin.allowed(
             head, bytes.span, by: configuration.settings.allowedOrigins)
         connection.http.allowedOrigin = origin
-        let preflight = origin.flatMap { _ in CrossOrigin.preflight(head, bytes.span, .standard) }
+        let preflight =
+            origin == nil
+            ? refusalOfOrigin(connection, now: now)
+            : CrossOrigin.preflight(head, bytes.span, .standard)
         let answer =
             refusal ?? refusalOfPlainHTTP(connection) ?? preflight
             ?? core.refusalOfOtherLog(head, in: bytes.span, requestID: connection.requestID)
         guard let answer else { return true }
         respond(answer, on: connection, now: now)
         return false
+    }
+
+    /// Browsers hide the response to a preflight from the page, so it is also logged, once a minute.
+    private func refusalOfOrigin(_ connection: ClientConnection, now: Instant) -> Response? {
+        guard connection.http.head.method == .options else { return nil }
+        let (head, bytes) = (connection.http.head, connection.http.bytes)
+        guard let advice = CrossOrigin.advice(head, bytes.span, .standard) else { return nil }
+        if nextOriginWarning.map({ $0 <= now }) ?? true {
+            nextOriginWarning = now.advanced(byNanoseconds: 60_000_000_000)
+            log.write(.warning, "refused a preflight request", [("why", advice)])
+        }
+        return core.state.refuse(
+            Refusal(.permissionDenied, advice),
+            on: Route.Surface(ofPath: head.path, in: bytes.span),
+            requestID: connection.requestID)
     }
 
     /// The status is 503, because clients keep their events after it, and drop them after a 400.

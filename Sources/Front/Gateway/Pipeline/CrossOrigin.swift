@@ -7,6 +7,8 @@ package import HTTPWire
 package enum CrossOrigin {
     /// Seconds for which a browser need not ask again.
     private static let preflightSeconds = 600
+    /// A longer origin is not quoted in advice.
+    private static let originBytes: Int = 270
 
     /// The request's `Origin`, where it is one of `origins`.
     package static func allowed(
@@ -14,6 +16,22 @@ package enum CrossOrigin {
     ) -> String? {
         guard !origins.isEmpty, let range = head.value("origin", in: bytes) else { return nil }
         return origins.first { bytes.equals($0.utf8Span.span, in: range) }
+    }
+
+    /// Advice for a preflight whose origin is not allowed; nil for any other request.
+    package static func advice(_ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router) -> String?
+    {
+        guard preflight(head, bytes, router) != nil, let range = head.value("origin", in: bytes)
+        else { return nil }
+        // Anybody can send the header, and the advice may be pasted into a shell.
+        let origin = String(decoding: bytes.copy(range), as: UTF8.self)
+        let isQuotable =
+            range.count <= originBytes && origin.hasPrefix("http")
+            && origin.allSatisfy {
+                $0.isASCII && ($0.isLowercase || $0.isNumber || ":/.-[]".contains($0))
+            }
+        return "A web page on another origin was refused. If the page is yours, start Daybook with "
+            + "--allowed-origin \(isQuotable ? origin : "ORIGIN")"
     }
 
     /// The answer to a browser that asks what a page may send; nil for any other request, and where
