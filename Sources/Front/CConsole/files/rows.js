@@ -58,6 +58,15 @@ export function notesLine(row, members, wanted) {
  */
 export function isLate(row) { return Date.parse(row.recorded_at) - Date.parse(row.stop_time_utc ?? row.start_time_utc) > 3600000; }
 
+/**
+ * A time with a year widens its column.
+ * @param {string} style @param {string | undefined} time @param {string | undefined} title
+ */
+function timeCell(style, time, title) {
+  const text = time ? moment(time) : "";
+  return make("td", { class: /\d{4}/.test(text) ? `${style} with-year` : style, title }, text);
+}
+
 /** @param {Row} row @param {Query} query */
 export function eventRow(row, query) {
   const wanted = needles(query);
@@ -73,8 +82,8 @@ export function eventRow(row, query) {
     "data-late": !isByStart(query) && isLate(row), tabindex: isGone ? null : 0, onclick: isGone ? null : open, onauxclick: isGone ? null : open,
     onkeydown: (/** @type {KeyboardEvent} */ event) => { if (event.key === "Enter" && event.target === event.currentTarget && !isGone) location.hash = eventAddress(row.unique_id); },
   },
-  make("td", { class: "time", title: `Recorded ${whole(row.recorded_at)}` }, moment((isByStart(query) && row.start_time_utc) || row.recorded_at)),
-  make("td", { class: "time started", title: row.start_time_utc && `Started ${whole(row.start_time_utc)}` }, row.start_time_utc && moment(row.start_time_utc)),
+  timeCell("time", (isByStart(query) && row.start_time_utc) || row.recorded_at, `Recorded ${whole(row.recorded_at)}`),
+  timeCell("time started", row.start_time_utc, row.start_time_utc && `Started ${whole(row.start_time_utc)}`),
   make("td", { class: "script", title: row.script_name }, isGone ? make("i", { class: "soft" }, row.erased ? "erased" : "removed")
     : make("a", { href: eventAddress(row.unique_id), tabindex: -1 }, marked(row.script_name, wanted.script_name))),
   make("td", { class: "host" }, marked(row.host_name ?? "", wanted.host_name)),

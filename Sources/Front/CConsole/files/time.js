@@ -180,10 +180,12 @@ export function shownClock(schedule, timeZone) {
   } catch {
     // The browser does not know every zone that the server knows.
   }
-  const times = [...schedule.matchAll(/(\d\d?):(\d\d)/g)].map(([, hour, minute]) => (Number(hour) * 60 + Number(minute)) * 60000 + shift)
-    .map((time) => `${new Date(time).toISOString().slice(11, 16)}${time < 0 ? " the day before" : time >= DAY ? " the next day" : ""}`);
+  const times = [...schedule.matchAll(/( to )?(\d\d?):(\d\d)/g)].map(([, separator = ", ", hour, minute], index) => {
+    const time = (Number(hour) * 60 + Number(minute)) * 60000 + shift;
+    return `${index ? separator : ""}${new Date(time).toISOString().slice(11, 16)}${time < 0 ? " the day before" : time >= DAY ? " the next day" : ""}`;
+  });
   const isAllDay = times.length === 1 && /every (hour|(\d+ )?minute)/.test(schedule);
-  return shift && times.length && !isAllDay ? `, which is ${times.join(", ")} in ${zoneName().split(",")[0]}` : "";
+  return shift && times.length && !isAllDay ? `, which is ${times.join("")} in ${zoneName().split(",")[0]}` : "";
 }
 
 /**
