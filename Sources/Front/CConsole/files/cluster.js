@@ -7,7 +7,7 @@ import { withCode } from "./forms.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { ownProblemsSection } from "./own-problems.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
-import { may } from "./session.js";
+import { may, who } from "./session.js";
 import { size, spaceSection } from "./space.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -66,7 +66,7 @@ export async function showCluster(signal) {
 function summaryParts(cluster) {
   const found = tasks(cluster);
   return [make("h1", null, sentence(cluster)), make("p", { class: "lead" }, outlook(cluster)),
-    found.length ? make("section", null, make("h2", null, "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : "",
+    found.length ? make("section", null, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : "",
     isSingle(cluster) ? "" : make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster)))];
 }
 

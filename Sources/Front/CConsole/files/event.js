@@ -144,7 +144,8 @@ function proof(row) {
     try {
       const [text, key] = await Promise.all([`/tlog/proof?sequence=${row.sequence}`, "/tlog/vkey"].map(async (path) => (await send(path)).text()));
       if (canCheck()) await check(text, key, row.leaf_hash);
-      const said = canCheck() ? "This event carries a valid signature from Daybook. To give an auditor proof that events are unchanged, export a signed archive. "
+      const advice = may("events/export") ? "To give an auditor proof that events are unchanged, export a signed archive. " : "";
+      const said = canCheck() ? `This event carries a valid signature from Daybook. ${advice}`
         : "The browser can check this only over HTTPS. Save the proof, and check it with the command daybook verify. ";
       result.replaceChildren(said, make("button", { onclick: () => offer(`event-${row.sequence}.tlog-proof`, [text]) }, "Save the proof"));
     } catch (error) {

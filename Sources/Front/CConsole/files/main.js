@@ -10,7 +10,7 @@ import { showEvents } from "./events.js";
 import { showExport } from "./exports.js";
 import { showNotifications, showSinks } from "./lists.js";
 import { showMonitors } from "./monitors.js";
-import { showNavigation, showSettings, startPage } from "./navigation.js";
+import { mayOpen, showNavigation, showSettings, startPage } from "./navigation.js";
 import { isOut, onOutage, outage, tell } from "./outage.js";
 import { showPeople } from "./people.js";
 import { watchProblemCount } from "./problem-count.js";
@@ -49,6 +49,8 @@ const PAGES = {
   welcome: showWelcome,
 };
 
+const NO_ACCESS = "Your access does not include this page.";
+
 let current = new AbortController();
 let health = 0;
 
@@ -68,6 +70,7 @@ async function show() {
     part.setAttribute("aria-busy", "true");
   }
   try {
+    if (!mayOpen(page)) throw new Refusal(403, "", NO_ACCESS);
     const shown = PAGES[page](new URLSearchParams(query.join("?")), signal, rest.join("/"));
     tell();
     await shown;
@@ -107,7 +110,7 @@ async function fail(error, signal) {
   const requestID = refusal.status !== 403 && !isNoEvent && refusal.requestID;
   const title = refusal.status === 403 ? "You may not see this" : isNoEvent ? "There is no such event"
     : refusal.status === 429 ? "Too many requests" : isPassing ? "Waiting for the server" : "That did not work";
-  const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? "Your access does not include this page." : refusal.message.replace("this unique_id", "this ID"));
+  const text = make("p", null, who().email && refusal.message.startsWith("The token does not hold") ? NO_ACCESS : refusal.message.replace("this unique_id", "this ID"));
   find("main").replaceChildren(make("div", { class: "empty", id: "failure" }, make("h1", null, title), text,
     refusal.status === 403 && make("p", null, "An administrator can give you access under Settings > People."),
     requestID && make("p", null, "If you ask for help, quote this request ID: ", make("code", null, requestID)),

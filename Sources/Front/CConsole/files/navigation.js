@@ -8,14 +8,17 @@ import { may } from "./session.js";
  * @typedef {{ name: string, title: string, needs?: string[], also?: string[], purpose?: string }} Entry
  */
 
+const RECORDING = ["tokens/create", "audit_events_fmp/create"];
+const RETAINING = ["holds/index", "audit_events_fmp/erase", "compactions/index"];
+
 /** @type {Entry[]} */
 const SECTIONS = [
   { name: "people", title: "People", needs: ["users/index"], also: ["sign-in", "token"], purpose: "Choose which people and programs may use Daybook." },
-  { name: "retention", title: "Retention", needs: ["holds/index", "audit_events_fmp/erase", "compactions/index"], purpose: "Choose how long events are kept, protect them from deletion, or erase personal data." },
+  { name: "retention", title: "Retention", needs: RETAINING, purpose: "Choose how long events are kept, protect them from deletion, or erase personal data." },
   { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "See who changed settings, and who exported or erased events." },
   { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "See which other systems, such as Splunk, get a copy of new events." },
   { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "See warnings from Daybook itself, such as an alert that could not be delivered." },
-  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, how much disk space is left, and how to back it up." },
+  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, and how much disk space is left." },
 ];
 
 /** Of two entries with one title, the first that the user may see is the tab. @type {Entry[]} */
@@ -26,6 +29,21 @@ const TABS = [
   { name: "monitors", title: "Alerts", needs: ["monitors/index"] },
   { name: "settings", title: "Settings", also: SECTIONS.flatMap(({ name, also = [] }) => [name, ...also]) },
 ];
+
+/**
+ * Pages that load without a request that the server would refuse. Each needs one of these permissions.
+ * @type {Record<string, string[]>}
+ */
+const GUARDED_PAGES = {
+  export: ["events/export"],
+  connect: RECORDING,
+  welcome: [...RECORDING, "users/create", "applications/update"],
+  retention: [...RETAINING, "holds/create", "compactions/create"],
+  token: ["tokens/index"],
+};
+
+/** @param {string} page */
+export const mayOpen = (page) => GUARDED_PAGES[page]?.some(may) ?? true;
 
 /** @param {Entry[]} entries */
 function offered(entries) {

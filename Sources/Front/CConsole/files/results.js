@@ -224,6 +224,7 @@ function noEvents() {
   const title = make("p", null, who().application ? "There are no events that you can see." : "There are no events.");
   // An event that is posted with an administrator's token has no application, so colleagues would not see it.
   if (may("tokens/create")) return make("div", { class: "empty" }, title, make("p", { class: "actions" }, make("a", { class: "button", href: "#/welcome" }, "Connect a script")));
+  if (!may("audit_events_fmp/create")) return make("div", { class: "empty" }, title);
   const event = `{"unique_id":"first","script_name":"Hello","host_name":"me","file_name":"none","start_time":"${new Date().toISOString()}"}`;
   return make("div", { class: "empty" }, title, make("p", null, "To send a first one, put your application's token in DAYBOOK_TOKEN and run:"),
     make("pre", null, `curl -H "Authorization: Bearer $DAYBOOK_TOKEN" -H 'Content-Type: application/json' \\\n  -d '${event}' \\\n  ${baseURL()}/api/v1/audit_events_fmp/create`));

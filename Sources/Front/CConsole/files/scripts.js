@@ -4,6 +4,7 @@ import { call } from "./api.js";
 import { dateLabel, guarded, runsLegend, smallBars } from "./day-charts.js";
 import { find, make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
+import { mayOpen } from "./navigation.js";
 import { PROBLEMS, ProblemList, findings, problemBadge, timeElement } from "./problems.js";
 import { failureReader, failureSection, failuresAddress } from "./recent-failures.js";
 import { keepFresh, newestOnly, replaceKeepingFocus } from "./refresh.js";
@@ -48,7 +49,7 @@ export async function showScripts(parameters, signal) {
   const problems = new ProblemList(reload, true);
   const first = await read().catch((error) => explainOlderRelease(error, "Scripts"));
   if (!first) return;
-  if (isEmptyStore(first, filter) && !first.expired && !first.may_lack && location.hash.length <= "#/".length) return location.replace("#/welcome");
+  if (mayOpen("welcome") && isEmptyStore(first, filter) && !first.expired && !first.may_lack && location.hash.length <= "#/".length) return location.replace("#/welcome");
   const apply = async () => {
     if (signal.aborted) return;
     filter.offset = "";
@@ -57,7 +58,7 @@ export async function showScripts(parameters, signal) {
   };
   draw(first);
   find("main").replaceChildren(make("div", { class: "page-head" }, make("h1", null, "Scripts"), status,
-    ["tokens/create", "audit_events_fmp/create"].some(may) && make("a", { href: "#/connect" }, "Connect a server or job"), filterForm(filter, first, apply, signal)),
+    mayOpen("connect") && make("a", { href: "#/connect" }, "Connect a server or job"), filterForm(filter, first, apply, signal)),
     keepFresh(reload, signal), problems.undoBanner, results);
 }
 
@@ -109,7 +110,7 @@ function filterForm(filter, report, apply, signal) {
 function overview(report, filter, problems) {
   if (isEmptyStore(report, filter)) {
     return [make("div", { class: "empty" }, make("p", null, "There are no runs to show yet."),
-      make("p", { class: "actions" }, make("a", { class: "button", href: "#/welcome" }, "Record the first run"), make("a", { class: "button", href: "#/events" }, "Show the events")))];
+      make("p", { class: "actions" }, mayOpen("welcome") && make("a", { class: "button", href: "#/welcome" }, "Record the first run"), make("a", { class: "button", href: "#/events" }, "Show the events")))];
   }
   const kinds = Object.keys(PROBLEMS);
   const shown = filter.problem ? findings(report.scripts, "details", filter.problem)
@@ -118,7 +119,7 @@ function overview(report, filter, problems) {
   return [
     make("div", { class: "answers" }, failureCount(report.failures, filter), kinds.map((problem) => answer(problem, report, filter))),
     shown.length > 0 && make("div", { class: "title" }, make("h2", null, "Problems now")), problems.table(shown),
-    report.other_incidents > 0 && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `See ${plural(report.other_incidents, "more open alert")} under Alerts`)),
+    report.other_incidents > 0 && may("monitors/index") && make("p", { class: "banner notice" }, make("a", { href: "#/monitors" }, `See ${plural(report.other_incidents, "more open alert")} under Alerts`)),
     further.length > 0 && make("p", { class: "further" }, further.map((problem) => make("a", { href: filterAddress({ ...filter, problem }) },
       `${PROBLEMS[problem].label}: show all ${report.counts[problem].toLocaleString("en")}`))),
     report.complete && !report.other_incidents && report.counts.scripts > 0 && kinds.every((problem) => !report.counts[problem]) && make("p", { id: "no-problems", class: "soft" },
