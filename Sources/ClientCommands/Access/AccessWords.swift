@@ -1,4 +1,5 @@
 import JSON
+import Records
 
 /// What users may do, in the words of `--access`. For terminals: programs get records and roles.
 struct AccessWords {
@@ -51,6 +52,8 @@ struct AccessWords {
     }
 
     private func text(role name: String) -> String {
+        let parts = name.split(separator: "/")
+        if parts.count == 2, parts[1] == AuditorRole.slug { return "auditor of \(parts[0])" }
         guard let role = roles.first(where: { "\($0.application)/\($0.slug)" == name }),
             let level = role.level
         else { return "role \(name)" }

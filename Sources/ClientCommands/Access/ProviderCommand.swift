@@ -11,6 +11,7 @@ package enum ProviderCommand {
             details: """
                 Only the given settings change. With --issuer, --client-id or --new-secret, the client
                 secret is read from a prompt or standard input. Requires an administrator token.
+                --map takes a role, or else a level: viewer, auditor, editor or administrator.
                 For a provider inside your network, first start the gateways with --sink-allow HOST,
                 and with --sink-ca FILE if its certificate is from a private authority.
                 """,
@@ -103,6 +104,7 @@ package enum ProviderCommand {
             + (stored.isTrue("configured", root) ? "" : KeyReminder.text) + nextStep(arguments)
             + CarriedLinkLines.newClient(from: stored, to: changed)
         write(changed, as: words, arguments)
+        if !arguments.all("map").isEmpty { warnOfOwnAuditors(changed) }
         if !isShown { AccessChanges.show(changed, arguments) }
         return .done
     }
@@ -139,6 +141,18 @@ package enum ProviderCommand {
     private static func write(_ response: JSONAnswer, as words: String, _ arguments: Arguments) {
         StandardStream.output.write(
             arguments.isSet("json") ? response.raw(response.document.root) + "\n" : words)
+    }
+
+    /// Warns of mapped roles that only share the Auditor level's name.
+    private static func warnOfOwnAuditors(_ answer: JSONAnswer) {
+        let rows = answer.elements("mapping", answer.document.root).filter {
+            answer.text("role", $0) == "auditor"
+        }
+        for slug in Set(rows.map { Printable.text(answer.text("application", $0)) }).sorted() {
+            StandardStream.error.write(
+                "\(slug)/auditor is a role that was created here, and may allow changes. "
+                    + "For the Auditor level, map \(slug)/\(AuditorRole.slug)\n")
+        }
     }
 
     private static func nextStep(_ arguments: Arguments) -> String {

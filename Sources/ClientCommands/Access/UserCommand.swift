@@ -10,7 +10,8 @@ package enum UserCommand {
             details: """
                 --access says what the person may do. A viewer reads and searches events. An editor
                 also records and corrects them. An administrator also erases them, and manages
-                tokens, roles and settings.
+                tokens, roles and settings. An auditor is a viewer who also follows and exports events,
+                and sees who changed settings.
                 The access is for one application, which is a group of events with its own users.
                 If you have added no application, leave out --application: the built-in planox2 is used.
                 On a terminal, --access asks for the password unless you give --password-file.
@@ -76,7 +77,7 @@ package enum UserCommand {
     private static let userFlags: [Flag] = [
         .value(
             "access", "LEVEL",
-            "viewer, editor or administrator; none removes all rights and blocks logins"
+            "viewer, auditor, editor or administrator; none removes all rights and blocks logins"
         )
         .withoutVariable,
         .value("application", "SLUG", "the application that --access is for, such as planox2"),
@@ -309,9 +310,9 @@ package enum UserCommand {
             if namesApplication { throw UsageError("--application needs --access") }
             return nil
         }
-        guard ["viewer", "editor", "administrator", "none"].contains(level) else {
+        guard ["viewer", "auditor", "editor", "administrator", "none"].contains(level) else {
             throw UsageError(
-                "--access must be viewer, editor, administrator or none, not \"\(level)\"")
+                "--access must be viewer, auditor, editor, administrator or none, not \"\(level)\"")
         }
         let others: [String] = ["record", "role", "cluster-administrator", "assigned-roles-only"]
         if let other = others.first(where: { !arguments.all($0).isEmpty }) {

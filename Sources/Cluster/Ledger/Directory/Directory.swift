@@ -80,8 +80,11 @@ package struct Directory: Equatable, Sendable {
         }
     }
 
+    /// A stored role, or the application's `AuditorRole`.
     package func role(_ assignment: RoleAssignment) -> RoleRow? {
-        offset(of: assignment).map { roles[$0] }
+        if let offset = offset(of: assignment) { return roles[offset] }
+        guard assignment.role == AuditorRole.slug else { return nil }
+        return application(assignment.application).map { AuditorRole.row(of: $0.slug) }
     }
 
     /// Where `roles` has this one.

@@ -179,13 +179,13 @@ extension Directory {
             else { throw .full }
             try grant(row, author)
         case .updateRole(let name, _, let permissions, let reach):
-            guard var role = role(name) else { throw .unknownRole }
+            guard var role = role(name), offset(of: name) != nil else { throw .unknownRole }
             try grant(role, author)
             role.permissions = permissions ?? role.permissions
             role.reach = reach ?? role.reach
             try grant(role, author)
         case .deleteRole(let name):
-            guard let role = role(name) else { throw .unknownRole }
+            guard let role = role(name), offset(of: name) != nil else { throw .unknownRole }
             let holders: UserRow.Group = .role(application: name.application, slug: name.role)
             guard !userTable.hasRow(in: holders), !mappableRoles.contains(name) else {
                 throw .inUse

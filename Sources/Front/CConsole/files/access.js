@@ -1,12 +1,16 @@
-// Viewer, Editor and Administrator: the choice in a user's form, and its words. The server knows the roles behind them.
+// Viewer, Auditor, Editor and Administrator: the choice in a user's form, and its words. The server knows the roles behind them.
 
 import { applicationName } from "./directory.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {{ level: string, application?: string }} Access */
 
+/** Every application has this role, and the server does not list it. */
+const AUDITOR_ROLE = "built-in-auditor";
+
 /** The levels that are for one application. */
 export const LEVELS = [
   { value: "viewer", title: "Viewer", hint: "Can look at the scripts and events of one application, but cannot change anything." },
+  { value: "auditor", title: "Auditor", hint: "Like a Viewer, but can also export events, and see who changed settings." },
   { value: "editor", title: "Editor", hint: "Like a Viewer, but can also add and correct events." },
   { value: "administrator", title: "Administrator", hint: "Like an Editor, but can also erase the application's events, and let other people see them." },
 ];
@@ -30,7 +34,18 @@ export function accessOf(user, roles) {
 }
 
 /** @param {string} name `application/role` @param {Row[]} roles */
-const findRole = (name, roles) => roles.find((role) => `${role.application}/${role.slug}` === name);
+function findRole(name, roles) {
+  const [application, slug] = name.split("/");
+  return slug === AUDITOR_ROLE ? { application, slug, access: "auditor" } : roles.find((role) => role.application === application && role.slug === slug);
+}
+
+/**
+ * The roles that can be given, as `application/role`.
+ * @param {Row[]} roles the stored ones
+ */
+export function roleNames(roles) {
+  return [...new Set(roles.flatMap(({ application, slug }) => [`${application}/${slug}`, `${application}/${AUDITOR_ROLE}`]))].sort();
+}
 
 /**
  * "Viewer of Orders (planox2)", or the role's own name if it is no level.

@@ -1,7 +1,7 @@
 // The page on which an administrator sets up the OpenID Connect provider, tests it, and turns passwords off.
 
 import { changeAccess, showAccessChanges } from "./access-changes.js";
-import { roleText } from "./access.js";
+import { roleNames, roleText } from "./access.js";
 import { ask } from "./api.js";
 import { listAll } from "./directory.js";
 import { make, plural, say } from "./dom.js";
@@ -151,7 +151,7 @@ async function changeMapping(edit) { return change("PUT", { mapping: edit((await
 
 /** @param {Row} provider @param {Row[]} roles @param {Row | null} test whose values are proposed */
 function addMapping(provider, roles, test) {
-  const names = roles.map((role) => `${role.application}/${role.slug}`).sort();
+  const names = roleNames(roles);
   const role = select("role", "Gives the role", [["", "Choose …"], ...names.map((name) => /** @type {[string, string]} */ ([name, roleText(name, roles, { rows: [] })]))]);
   role.lastElementChild?.setAttribute("required", "");
   return formDialog("Give a group a role", "Add", [

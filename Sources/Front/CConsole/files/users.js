@@ -1,7 +1,7 @@
 // Adding, changing and deleting users.
 
 import { accessSummary, changeAccess, showAccessChanges } from "./access-changes.js";
-import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel } from "./access.js";
+import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel, roleNames } from "./access.js";
 import { call, list } from "./api.js";
 import { applicationName, applicationsNote } from "./directory.js";
 import { make, say } from "./dom.js";
@@ -116,7 +116,7 @@ async function emptinessText(slug, { applications, authority }, signal) {
 /** @param {Row | null} user @param {People} people */
 export async function editUser(user, people) {
   const { users, roles, applications, authority } = people;
-  const names = roles.map((role) => `${role.application}/${role.slug}`);
+  const names = roleNames(roles);
   const changesAll = !user || authority.administersCluster || !changesOnlyRoles(users, roles);
   const before = user ? accessOf(user, roles) : { level: LEVELS[0].value };
   const mayChoose = changesAll || user?.assigned_roles_only;

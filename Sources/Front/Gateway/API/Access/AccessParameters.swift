@@ -7,7 +7,11 @@ enum AccessParameters {
     static func slug(_ parameters: inout ParameterReader) -> String? {
         guard let slug = parameters.text(.slug) else { return nil }
         if Permission.isWord(Substring(slug)) { return slug }
-        parameters.fault(.slug, .notAllowed, "lower-case letters, digits and underscores")
+        let detail =
+            slug == AuditorRole.slug
+            ? "this is a built-in role, which cannot be changed"
+            : "lower-case letters, digits and underscores"
+        parameters.fault(.slug, .notAllowed, detail)
         return nil
     }
 

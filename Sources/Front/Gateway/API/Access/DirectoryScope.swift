@@ -45,8 +45,9 @@ enum DirectoryScope {
 
     /// The users for whom `sees` is true.
     func users(in directory: Directory) -> RowSelection<UserRow> {
-        let groups: [UserRow.Group]? =
-            slugs == nil ? nil : Directory.groups(holding: roles(in: directory))
+        let groups = slugs.map {
+            Directory.groups(holding: roles(in: directory) + $0.map(AuditorRole.row))
+        }
         return RowSelection(directory.userTable, in: groups)
     }
 

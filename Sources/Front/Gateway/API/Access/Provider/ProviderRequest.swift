@@ -178,14 +178,30 @@ struct ProviderRequest {
                 reader.fault(.mapping, .wrongType, form)
                 return nil
             }
-            guard state.directory?.role(row.role) != nil else {
-                let name = "\(row.role.application)/\(row.role.role)"
-                reader.fault(.mapping, .unknownID, "no such role: \(name.prefix(130))")
-                return nil
-            }
-            rows.append(row)
+            guard let role = role(named: row.role, &reader, state) else { return nil }
+            rows.append(RoleMapping(value: row.value, role: role))
         }
         return rows
+    }
+
+    /// The role with this name, or else that of the level with this name; nil after a fault.
+    private static func role(
+        named name: RoleAssignment, _ reader: inout ParameterReader, _ state: GatewayState
+    ) -> RoleAssignment? {
+        let level = state.directory?.role(name) == nil ? AccessLevel(rawValue: name.role) : nil
+        let role = RoleAssignment(application: name.application, role: level?.roleSlug ?? name.role)
+        guard state.directory?.role(role) != nil else {
+            let text = "\(name.application)/\(name.role)"
+            reader.fault(.mapping, .unknownID, "no such role: \(text.prefix(130))")
+            return nil
+        }
+        if let obstacle = level?.obstacle(in: role.application, state)
+            ?? role.upgradeObstacle(state)
+        {
+            reader.fault(.mapping, .notAllowed, obstacle)
+            return nil
+        }
+        return role
     }
 
     private static func row(_ node: Int, _ document: JSONDocument, _ bytes: Span<UInt8>)

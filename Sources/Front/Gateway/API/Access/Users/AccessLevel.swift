@@ -1,11 +1,11 @@
 import Ledger
 import Records
 
-/// Viewer, editor or administrator of one application: a plain name for one of its first roles.
+/// Viewer, auditor, editor or administrator of one application: a plain name for one of its roles.
 enum AccessLevel: String, CaseIterable {
-    case viewer, editor, administrator
+    case viewer, auditor, editor, administrator
 
-    /// nil if the role is none of the three, or was changed to allow more than its level promises.
+    /// nil if the role is no level, or was changed to allow more than its level promises.
     init?(_ role: RoleRow) {
         guard let level = Self.allCases.first(where: { $0.roleSlug == role.slug }),
             role.reach == .own, !level.allowsMore(role)
@@ -16,16 +16,19 @@ enum AccessLevel: String, CaseIterable {
     var roleSlug: String {
         switch self {
         case .viewer: "liaison"
+        case .auditor: AuditorRole.slug
         case .editor: "employee"
         case .administrator: "administrator"
         }
     }
 
     /// Why this level cannot be given in the application; nil if it can.
-    func obstacle(in application: String, _ directory: Directory) -> String? {
+    func obstacle(in application: String, _ state: GatewayState) -> String? {
         let name: String = "\(application)/\(roleSlug)"
-        guard let role = directory.role(RoleAssignment(application: application, role: roleSlug))
+        let assignment = RoleAssignment(application: application, role: roleSlug)
+        guard let role = state.directory?.role(assignment)
         else { return "\(rawValue) stands for the role \(name), which does not exist" }
+        if let obstacle = assignment.upgradeObstacle(state) { return obstacle }
         if role.reach == .all {
             return "\(rawValue) stands for the role \(name), which reaches all applications. "
                 + "Limit it first: daybook role update \(name) --reach own"
@@ -35,12 +38,20 @@ enum AccessLevel: String, CaseIterable {
             + "If that is intended, assign the role itself"
     }
 
-    /// An administrator may hold any permission, such as `monitors/*` by name.
+    /// An administrator may hold any permission, such as `monitors/*` by name. The auditor's role is fixed.
     private func allowsMore(_ role: RoleRow) -> Bool {
-        guard self != .administrator else { return false }
+        guard self == .viewer || self == .editor else { return false }
         let first: RoleRow? = Directory.rolesWithReach(of: role.application)
             .first { $0.slug == roleSlug }
         return !Set(role.permissions).isSubset(of: first?.permissions ?? [])
+    }
+}
+
+extension RoleAssignment {
+    /// Why the role cannot be given yet; nil if it can. Older releases do not know the auditor's role.
+    func upgradeObstacle(_ state: GatewayState) -> String? {
+        role == AuditorRole.slug && state.logRules < .v6
+            ? "run `daybook upgrade finish` first" : nil
     }
 }
 

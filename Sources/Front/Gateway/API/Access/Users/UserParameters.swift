@@ -176,15 +176,16 @@ struct UserParameters {
         guard parts.count == 2, let level = AccessLevel(rawValue: parts[1]) else {
             return parameters.fault(
                 .access, .unrecognized,
-                "APPLICATION/viewer, APPLICATION/editor, APPLICATION/administrator or none")
+                AccessLevel.allCases.map { "APPLICATION/\($0.rawValue)" }.joined(separator: ", ")
+                    + " or none")
         }
-        guard let directory = state.directory, directory.application(parts[0]) != nil else {
+        guard state.directory?.application(parts[0]) != nil else {
             return parameters.fault(.access, .unknownID, "there is no application \(parts[0])")
         }
         guard state.logRules >= .v5 else {
             return parameters.fault(.access, .notAllowed, "run `daybook upgrade finish` first")
         }
-        if let obstacle = level.obstacle(in: parts[0], directory) {
+        if let obstacle = level.obstacle(in: parts[0], state) {
             return parameters.fault(.access, .notAllowed, obstacle)
         }
         change.limit(
@@ -225,6 +226,10 @@ struct UserParameters {
                 application: String(parts[0]), role: String(parts[1]))
             guard state.directory?.role(role) != nil else {
                 parameters.fault(.roles, .unknownID, "no such role: \(name)")
+                return nil
+            }
+            if let obstacle = role.upgradeObstacle(state) {
+                parameters.fault(.roles, .notAllowed, obstacle)
                 return nil
             }
             if !roles.contains(role) { roles.append(role) }
