@@ -69,10 +69,10 @@ class TestWrittenBy:
             assert "--written-by" in server.run(*words, "--written-by", writer, code=2).stderr
         assert text not in server.log()
 
-    def test_a_query_keeps_its_meaning_and_points_to_the_flag(self, server):
+    def test_a_query_keeps_its_meaning_and_points_to_the_flag(self, server, tokens):
         for writer in ("0123456789abcdef", "abcdef0123456789"):
             assert "--written-by" in server.run("search", "-q", f"written_by:{writer}", code=None).stderr
-        server.post("quoting", notes=["written_by:0123456789abcdef"])
+        server.append([event("quoting", notes=["written_by:0123456789abcdef"])], tokens[0]["token"])
         assert server.run("search", "-q", "written_by:0123456789abcdef", "--json").json["unique_id"] == "quoting"
 
     def test_only_repeated_tries_with_the_secret_of_a_revoked_token_are_reported(self, server, tokens):
