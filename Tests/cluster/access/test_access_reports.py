@@ -123,6 +123,7 @@ class TestReports:
         told = server.run("sso", "set", "--issuer", issuer, input=CLIENT_SECRET).stderr
         assert f"{EMAIL}:\n  can no longer log in" in told and BOB not in told
 
+    @pytest.mark.long_only
     def test_many_users_are_counted_and_share_a_paragraph(self, server):
         for number in range(1_001):
             api(server, "users/create", email=f"{number}@example.test", records=["client"])

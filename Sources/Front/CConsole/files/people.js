@@ -17,7 +17,7 @@ import { RECORDS_NOTE, deleteUser, editUser } from "./users.js";
 
 /** @param {Row} user @param {import("./login.js").Provider | null} provider */
 function loginRemark(user, provider) {
-  if (user.linked) return provider ? remark(`logs in with ${provider.label}`) : remark("needs a password: single sign-on was removed", "warn");
+  if (user.linked && !user.has_password) return provider ? remark(`logs in with ${provider.label}`) : remark("needs a password: single sign-on was removed", "warn");
   if (user.has_password === false) return remark("no password: cannot log in", "warn");
   return provider && !provider.allowsPasswords && !user.cluster_administrator && remark(`passwords are off: has to log in with ${provider.label}`, "warn");
 }
