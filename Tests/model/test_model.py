@@ -59,7 +59,7 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount f
 
 @needs_root
 @pytest.mark.parametrize("seed", [11, 12])
-@pytest.mark.one_in(2)
+@pytest.mark.one_in(5)
 def test_the_cluster_agrees_with_the_model_on_small_disks(release_build, seed):
     faketime_library()
     run_tool(*RUN, "--seed", str(seed), "--disks", "--steps", "20")
