@@ -27,7 +27,7 @@ def read_time(text: str, zone: str) -> int:
 
 
 def holds(name, value, entry, zone="UTC"):
-    if name in (*EXACT, "outcome"):
+    if name in (*EXACT, "outcome", "written_by"):
         return entry.row.get(name) == value
     if name in NEGATED:
         return entry.row.get(name.removeprefix("not_")) != value
@@ -101,6 +101,8 @@ class Query(NamedTuple):
             and set(attributes) <= set(SEARCHED)
             and (not text or text.tree is not None)
         )
+        if "written_by" in parameters:
+            conditions = [*conditions, ("written_by", parameters["written_by"])]
         zone: str = parameters.get("time_zone", "UTC") if parameters.get("filters_in_time_zone") else "UTC"
         return cls(tuple(conditions), term, attributes, valid, text, Context(zone=zone))
 
@@ -157,6 +159,6 @@ class Query(NamedTuple):
             return None if self.meets(entry, WITHOUT_CONTENT) else False
         if entry.state != "live" and self.needs_content:
             return False
-        if not self.meets(entry, CONDITIONS) or not self.tree.holds(entry, self.context):
+        if not self.meets(entry, (*CONDITIONS, "written_by")) or not self.tree.holds(entry, self.context):
             return False
         return not self.term or any(contains(entry, name, self.term) for name in self.attributes)

@@ -89,6 +89,9 @@ VIEW = one_of("none", "summary", "full")
 UNIQUE_ID = condition("unique_id")
 QUERY: dict[str, Parameter] = {
     "q": Parameter(drawn_queries.for_read),
+    "written_by": Parameter(
+        lambda world: values.choice(world, [world.any_credential().id]), lambda value: value != "unknown"
+    ),
     "query_time": Parameter(drawn_queries.query_time, conditions.is_valid_query_time),
 }
 REPLAY = {name: condition(name) for name in conditions.CONDITIONS} | {
