@@ -18,6 +18,7 @@ from support.guides import guide, replaced
 from support.harness import until
 from support.ports import allocate
 from support.restoring import restore
+from support.two_applications import create_user, log_in
 from support.wire import ask, bearer
 
 STOP = {"stop_time": "2026-11-24T03:12:00Z", "notes": [{"outcome": "failed"}]}
@@ -280,8 +281,6 @@ class TestCopies:
         server = copies.server
         other = server.run("token", "create", "--application", "planoorder", "--json").json["token"]
         assert server.ask("DELETE", f"{SUBSCRIPTIONS}/plain?application=planox2", token=other).status == 403
-        own = server.run("token", "create", "--kind", "admin", "--application", "planox2", "--json").json["token"]
-        assert "has no application" in server.run("subscription", "delete", "/plain", token=own, code=1).stderr
         server.run("subscription", "delete", "planox2/plain")
         assert "plain" not in [row["name"] for row in copies.call("GET")["subscriptions"]]
         server.run("subscription", "delete", "plain")
@@ -299,3 +298,13 @@ def test_an_older_gateway_and_an_unfinished_upgrade_refuse_removals(start_cluste
     assert "upgrade finish" in server.run("replay", "--removals", code=3).stderr
     for target, body in ((SUBSCRIPTIONS, COPY), ("/v1/sinks", sink)):
         assert server.ask("POST", target, body).json["reason"] == "upgrade-unfinished"
+
+
+def test_a_session_does_not_delete_its_own_subscription_in_place_of_a_namesake(start_cluster):
+    server = start_cluster(serve=True)
+    create_user(server, "ada", cluster_administrator=True)
+    session = log_in(server, "ada", "planox2")
+    for token in (server.admin_token, session):
+        server.call("POST", SUBSCRIPTIONS, {"name": "plain"}, token=token)
+    assert "has no application" in server.run("subscription", "delete", "/plain", token=session, code=1).stderr
+    assert len(server.call("GET", "/v1/cluster/subscriptions")["subscriptions"]) == 2
