@@ -128,6 +128,16 @@ def test_a_page_of_an_allowed_origin_may_send_the_preference_and_read_the_header
     assert (response.status, response.header("access-control-expose-headers")) == (422, "*")
 
 
+def test_the_preflight_of_another_origin_names_the_flag_in_the_response_and_the_log(server):
+    for origin, named in ((ORIGIN, ORIGIN), ("https://a.example; true", "ORIGIN")):
+        asked = [("Origin", origin), ("Access-Control-Request-Method", "POST")]
+        for target in ("/v1/events", "/api/v1/audit_events_fmp/create"):
+            response = ask(server.port, "OPTIONS", target, headers=asked)
+            assert (response.status, response.header("access-control-allow-origin")) == (403, None)
+            assert f'--allowed-origin {named}"'.encode() in response.body
+    until(lambda: f"--allowed-origin {ORIGIN}" in server.log(), 60, "the refusal is logged")
+
+
 def test_the_held_response_is_bounded_and_its_status_covers_the_lines_left_out(cluster):
     before = resident_bytes(cluster.pid(GATEWAY))
     response = bulk(cluster, b"{}\n" * 400_000 + json_lines([event("d-0")]))
