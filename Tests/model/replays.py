@@ -125,14 +125,15 @@ def check_replay(world, read):
     required, optional, ranges = expected_rows(model, read, query)
     newest = given.get("newest")
     rows, start = [unwrap(row) for row in response.lines], given.get("from", 0)
-    # `newest` counts only events.
-    rows = without_removals(model, read, rows)
+    # `newest` counts the rows about removals only together with `include_removed`.
+    events = without_removals(model, read, rows)
+    rows = rows if given.get("include_removed") else events
     if newest is not None and len(rows) >= newest:
         expect(len(rows), newest, "a replay has more rows than `newest`")
         start = rows[0]["sequence"] if rows else model.end
         required = [sequence for sequence in required if sequence >= start]
     gaps.check_replay(model, read, query, response, start)
-    rows = horizon.check_ranges(rows, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
+    rows = horizon.check_ranges(events, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
     compare_rows(model, rows, required, optional, members(read))
     drawn_queries.count_use(world, "replay", query, len(required))
     told = horizon.from_headers(response)
@@ -150,7 +151,9 @@ def check_followed(world, read, query):
                 fixed: Query = query.at(stream.headers.get(QUERY_TIME), read.given)
                 required, optional, ranges = expected_rows(world.model, read, fixed)
                 if (newest := read.given.get("newest")) is not None:
-                    required = required[-newest:] if newest and not optional and not ranges[1] else []
+                    counts_removals = read.given.get("removals") and read.given.get("include_removed")
+                    has_other_rows = optional or ranges[1] or counts_removals
+                    required = required[-newest:] if newest and not has_other_rows else []
                 rows = stream.rows_through(required[-1]) if required else []
         except (OSError, wire.Closed):
             return False
