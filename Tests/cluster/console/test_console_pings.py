@@ -141,7 +141,7 @@ class TestPings:
     def test_the_key_is_listed_and_never_shown_again(self, visit, page):
         key = page.locator("#ping-key").inner_text()
         page.goto(visit.address("#/people"))
-        expect(row_with(page, "db1")).to_contain_text("Ping key")
+        expect(row_with(page, "Ping key").get_by_role("link", name="db1", exact=True)).to_be_visible()
         page.go_back()
         page.get_by_label(HOST).fill("db1")
         expect(page.locator("#ping")).to_contain_text("db1 has a key already")

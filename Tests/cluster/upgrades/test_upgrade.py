@@ -255,6 +255,16 @@ def check_refuses_newer_reads(cluster, export_reason, query_reason):
     check_export(cluster, is_counted=False)
 
 
+def check_nodes_refuse_written_by(cluster):
+    if cluster.origin.protocol not in range(QUERY_PROTOCOL, WRITTEN_BY_PROTOCOL):
+        return
+    for response in (
+        cluster.ask("GET", f"/v1/events?written_by={'0' * 16}"),
+        cluster.ask("POST", "/api/v1/audit_events_fmp/counts", {"written_by": "0" * 16}),
+    ):
+        assert response.status == 503 and b"older release" in response.body
+
+
 def check_refuses_written_by(cluster):
     if cluster.origin.protocol not in range(QUERY_PROTOCOL, WRITTEN_BY_PROTOCOL):
         return
@@ -299,7 +309,7 @@ class RollingUpgrade:
         cluster.binaries["cli"] = BINARY
         load.until_more(200)
         assert "older release" in cluster.finish(code=1)
-        check_refuses_written_by(cluster)
+        check_nodes_refuse_written_by(cluster)
         if cluster.origin.protocol >= QUERY_PROTOCOL:
             check_serves_newer_reads(cluster)
         else:

@@ -78,7 +78,7 @@ export class TokenTables {
   #nameCell(token) {
     const refusal = this.#refusals.get(token.id);
     return make("span", null, make("a", { href: tokenAddress(token.id) }, token.name || token.id), remark(tokenStart(token), "soft mono"),
-      token.maker_deleted && remark("made by a deleted user", "warn"),
+      token.maker_deleted && !token.revoked_at && remark("made by a deleted user", "warn"),
       refusal && remark(`still tried, and refused: ${moment(refusal.details.last_at)}${refusal.client_address ? `, from ${refusal.client_address}` : ""}`, "warn"));
   }
 

@@ -30,7 +30,7 @@ export async function showToken(id, signal) {
   const advice = token.revoked_at ? "It is revoked." : id === who().id ? "To replace it, log in with a password or another token." : "If it has leaked, replace it, and check what was done with it.";
   show(`Token ${token.name || id}`, `Its ID is ${id}. ${advice}`, facts, tables.loadRefusals(draw, signal),
     sectionHead("Events that it wrote", may("administration/replay") && make("a", { href: `#/changes?token=${id}&all=on` }, "Its changes of settings, exports and erasures")), events,
-    may("events/export") && make("div", null, make("p", { class: "soft" }, "This command exports them all:"), commandBlock(`daybook export --written-by ${id} --out written.csv`, "Command", "export-written")));
+    may("events/export") && make("div", { class: "admin" }, make("p", { class: "soft" }, "This command exports them all:"), commandBlock(`daybook export --written-by ${id} --out written.csv`, "Command", "export-written")));
   if (!may("audit_events_fmp/index") || !may("audit_events_fmp/history")) return events.replaceChildren(make("p", { class: "empty" }, "You may not see the history of events."));
   return listWritten(id, events, signal);
 }
@@ -59,7 +59,7 @@ async function listWritten(id, place, signal) {
       const checkedFrom = newest.next ? newest.results.at(-1)?.sequence : 0;
       place.replaceChildren(table(["Recorded", "Event", "Script", "Host", "Version"], rows.map((row) => [
         moment(row.recorded_at), make("a", { href: eventAddress(row.unique_id) }, row.unique_id), row.script_name, row.host_name,
-        `${row.revision}${row.sequence >= checkedFrom && !current.has(row.sequence) ? ", not the current one" : ""}`]), "It wrote none of the events that you may see."),
+        `${row.revision}${row.sequence >= checkedFrom && !current.has(row.sequence) ? ", not the current one" : ""}`]), "Nothing that it wrote was found among the events that you may see."),
       notes(Object.entries(LACKS).map(([reason, text]) => reasons.has(reason) && text), "warn") || "",
       all.next ? make("button", { onclick: () => load([all, newest]) }, "Show earlier ones") : "");
     } catch (error) {

@@ -202,7 +202,7 @@ export async function replaceToken(token, tokens) {
   if (!await agreed(`Replace ${name || "the token"} (${tokenStart(token)})?`, "Replace", make("div", null, make("p", null, effect), survivorsNote(token, tokens)))) return false;
   const made = await call("tokens/create", wanted).catch((error) => inform("The token was not replaced", [changeError(error), "The old token still works. If it has leaked, revoke it."]));
   if (!made) return true;
-  const news = await call("tokens/revoke", { id }).then(() => make("p", null, "The old token is revoked."),
+  const news = await call("tokens/revoke", { id }).then(() => make("p", null, "The old token is revoked. This is the new one."),
     (error) => make("p", { class: "bad", role: "alert" }, `The old token, ${tokenStart(token)}, may still work: revoke it in the list. ${changeError(error)}`));
   await showSecret({ ...wanted, ...made }, news);
   return true;
