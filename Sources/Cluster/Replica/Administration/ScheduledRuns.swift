@@ -68,7 +68,9 @@ struct ScheduledRuns {
     /// One period after the schedule's previous run began, and not before the last run of any kind
     /// has been over for as long as it took, or an hour. nil: at once.
     private func nextRun(_ schedule: ActiveSchedule, _ log: ReplicatedLog) -> Timestamp? {
-        guard let last = log.ledger.retention.lastResult else { return nil }
+        guard let last = log.ledger.retention.lastResult, last.run > schedule.since else {
+            return nil
+        }
         // Each run writes entries, which the next one has to read.
         let duration = Int(last.endedAt.microseconds - last.startedAt.microseconds)
         let rested = last.endedAt.advanced(
