@@ -221,6 +221,8 @@ class TestWithoutTheProvider:
         assert sign_in(server, provider).status == 200
         told = server.run("sso", "set", "--new-secret", "--map", f"it={ROLE}", input=CLIENT_SECRET).stdout
         assert "no longer mapped: " in told and "only a sign-in checks the secret" in told
+        provider.person = ADA | {"groups": ["it"]}
+        assert sign_in(server, provider).status == 200
         assert ADA["email"] in server.run("sso", "delete", code=1).stderr
         assert settings(server)["configured"]
         email, command = server.run("sso", "delete", "--confirm").stdout.splitlines()[-1].strip().split(": ")
