@@ -90,7 +90,7 @@ def test_each_kind_of_refused_credential_has_its_reason(server):
         ("tokens/refuse", "wrong-secret", expired_id, "planox2"),
         ("tokens/refuse", "unknown", "", ""),
     }
-    assert total(rows) == 6
+    assert total(rows) == 7
     assert holding(server.directory, b"some-other-secret", revoked[-43:].encode()) == []
 
 
