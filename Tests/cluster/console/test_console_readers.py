@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 from support.console_browser import download
 from support.console_visit import PASSWORD, press, resize, row_with
@@ -11,6 +12,7 @@ from support.wire import event
 OLD = event("old", application="planox2", start_time="2023-09-28T08:00:00Z")
 
 
+@pytest.mark.cluster(flags=("--checkpoint-every-s", "1"))
 class TestReaders:
     def test_a_viewer_is_offered_nothing_that_would_be_refused(self, visit):
         visit.add_user("kim@example.com", records=None, access="planox2/viewer")
