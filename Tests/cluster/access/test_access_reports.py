@@ -84,6 +84,16 @@ class TestReports:
         follow(server, told, "still has the role employee")
         server.run("can", BOB, "events/replay", "--application", "planox2", code=1)
 
+    def test_a_new_reach_is_reported_as_it_acts_on_each_permission(self, server):
+        permissions = ["events/export", "sinks/index", "cluster/backup", "tokens/index"]
+        api(server, "roles/create", application="planox2", slug="mixed", permissions=permissions, reach="all")
+        api(server, "users/create", email="cy@example.test", records=["liaison"], roles=["planox2/mixed"])
+        told = server.run("role", "update", "planox2/mixed", "--reach", "own").stderr
+        assert "loses events/export for other applications" in told and "cannot use sinks/index" in told
+        assert "keeps cluster/backup for the whole cluster" in told and "keeps tokens/index in planox2" in told
+        told = server.run("role", "update", "planox2/mixed", "--reach", "all").stderr
+        assert "gains events/export, sinks/index for all applications" in told
+
     def test_users_whom_the_caller_may_not_read_are_only_counted(self, server):
         token = api(server, "tokens/create", kind="admin", permissions=["roles/*", "users/update"])["token"]
         change = {"application": "planox2", "slug": "reader", "permissions": ["roles/*"]}

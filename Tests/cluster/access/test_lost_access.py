@@ -116,7 +116,8 @@ class TestSessions:
         linked, direct = site.sign_in("root", password=PASSWORD), site.log_in("root")
         site.server.call("POST", "/v1/cluster/seal", token=direct["data"]["token"])
         change = {"id": "root@example.test", "cluster_administrator": False, "session_view": "full"}
-        site.server.call("POST", "/api/v1/users/update", change, token=direct["data"]["token"])
+        demoted = site.server.call("POST", "/api/v1/users/update", change, token=direct["data"]["token"])
+        assert "loses the password" in str(demoted["data"]["access_changes"]["summary"])
         assert (site.replay_status(linked), site.replay_status(direct)) == (200, 401)
         assert site.log_in("root")["status"] == "user-has-no-password"
 

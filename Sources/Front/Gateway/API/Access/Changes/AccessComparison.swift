@@ -9,6 +9,7 @@ import Records
 
 /// A user's rights in one application, before and after a change.
 struct ApplicationDifference {
+    let before: Authority
     let after: Authority
     let gains: [String]
     let loses: [String]
@@ -157,7 +158,8 @@ struct AccessComparison {
                 || role.permissions.contains(where: taken.mayGrant)
         }
         return ApplicationDifference(
-            after: new, gains: new.permissions(beyond: old), loses: old.permissions(beyond: new),
+            before: old, after: new,
+            gains: new.permissions(beyond: old), loses: old.permissions(beyond: new),
             oldRoles: holding.old.isEmpty
                 ? [] : oldUser.map { before.roles(of: $0, in: slug) } ?? [],
             newRoles: holding.new.isEmpty

@@ -12,6 +12,8 @@ struct AccessSentence: Hashable {
 
 /// Says in words what a change does to one user. The sentences leave out their subject.
 struct AccessSentences {
+    private typealias Wording = (verb: String, suffix: String)
+
     /// Names in one sentence, and tokens of one user; the others are counted.
     private static let nameLimit: Int = 20
 
@@ -29,6 +31,10 @@ struct AccessSentences {
 
     func all(withTokens: Bool) -> [AccessSentence] {
         var sentences = login + unlinking
+        if row.old?.password != nil, row.user.needsProvider {
+            sentences.append(
+                .init("loses the password, which a linked user has only with full access"))
+        }
         if row.endedSessions > 0 { sentences.append(.init("is logged out of open sessions")) }
         sentences += rights.map { AccessSentence($0) }
         if row.login.isOpen { sentences += row.keeps.map(kept) }
@@ -60,6 +66,8 @@ struct AccessSentences {
             case .password: .init("can log in with a password")
             case .provider:
                 .init("can log in by single sign-on, while in a group that gives a role")
+            case .providerIfMapped where !row.mayBeLockedOut:
+                .init("can log in by single sign-on, if that shows a group that gives a role")
             case .providerIfMapped:
                 .init("is locked out, unless the next sign-in shows a group that gives a role")
             case .providerIfCarried:
@@ -130,20 +138,55 @@ struct AccessSentences {
             if new.isEmpty { return ["loses access as \(old)"] }
             return [old.isEmpty ? "gains access as \(new)" : "was \(old), and is now \(new)"]
         }
-        let isWide = { (permission: String) in part.after.reaching.contains(permission) }
-        let isHeld = { (permission: String) in part.after.mayGrant(permission) }
         let lost = RoleRow(
-            application: "", slug: "", name: "", permissions: part.loses.filter { !isHeld($0) })
+            application: "", slug: "", name: "",
+            permissions: part.loses.filter { !Self.holds(part.after, $0) })
         let rest = Set(part.after.permissions.filter(lost.mayGrant)).sorted()
-        let kinds: [(verb: String, permissions: [String], suffix: String)] = [
-            ("gains", part.gains.filter { !isWide($0) }, ""),
-            ("gains", part.gains.filter(isWide), " for all applications, by a role"),
-            ("loses", lost.permissions, rest.isEmpty ? "" : " except \(Self.list(rest))"),
-            ("loses", part.loses.filter(isHeld), " for other applications, and keeps that"),
-        ]
-        return kinds.filter { !$0.permissions.isEmpty }.map { verb, permissions, suffix in
-            "\(verb) \(Self.list(permissions.map { $0 == "*" ? "an administrator's rights" : $0 }))\(suffix)"
+        var groups: [(wording: Wording, names: [String])] = []
+        for permission in part.gains + part.loses {
+            let wording: Wording =
+                lost.permissions.contains(permission)
+                ? ("loses", rest.isEmpty ? "" : " except \(Self.list(rest))")
+                : Self.wording(ofHeld: permission, part)
+            let name = permission == "*" ? "an administrator's rights" : permission
+            if let offset = groups.firstIndex(where: { $0.wording == wording }) {
+                groups[offset].names.append(name)
+            } else {
+                groups.append((wording, [name]))
+            }
         }
+        return groups.map { "\($0.wording.verb) \(Self.list($0.names))\($0.wording.suffix)" }
+    }
+
+    /// The words around a permission that is new, or has another reach than before.
+    private static func wording(ofHeld permission: String, _ part: ApplicationDifference) -> Wording
+    {
+        let isWide = part.after.reaching.contains(permission)
+        let wasHeld = holds(part.before, permission)
+        let verb = wasHeld ? "keeps" : "gains"
+        let words = permission.split(separator: "/").map(String.init)
+        let effect = words.count == 2 ? ReachEffect(on: (words[0], words[1])) : .limitsEvents
+        let events = permission == "*" ? " over events" : ""
+        switch effect {
+        case .alwaysOwn: return (verb, "")
+        case .alwaysAll: return (verb, " for the whole cluster, by a role")
+        case .needsAll where !isWide: return ("cannot use", ", because the reach is not all")
+        case .needsAll, .limitsEvents, .limitsObjects:
+            if part.loses.contains(permission) {
+                return ("loses", "\(events) for other applications, and keeps that")
+            }
+            guard isWide else { return ("gains", "") }
+            let also = wasHeld || events.isEmpty ? events : ", which hold\(events)"
+            return ("gains", "\(also) for all applications, by a role")
+        }
+    }
+
+    /// Whether the authority has the permission, with any reach.
+    private static func holds(_ authority: Authority, _ permission: String) -> Bool {
+        Authority(
+            id: authority.id, kind: .session, user: nil, application: authority.application,
+            permissions: [permission], reaching: [], isOfCluster: false
+        ).permissions(beyond: authority).isEmpty
     }
 
     private static func names(_ roles: [RoleRow]) -> String {

@@ -34,13 +34,15 @@ enum PermittedReach: String {
             guard !operation.routes.isEmpty, credential.session != nil else { throw error }
             return .oneself
         }
-        if ["monitors", "scripts", "targets", "holds", "notifications"].contains(
-            permission.resource)
-            || permission == ("cluster", "subscriptions")
-        {
+        let authority = credential.authority
+        switch ReachEffect(on: permission) {
+        case .limitsObjects:
             return try credential.reach(to: permission, state).coversAll ? .all : .own
+        case .limitsEvents:
+            return authority.reach(permission.resource, permission.action) == .all ? .all : .own
+        case .needsAll, .alwaysAll: return .all
+        case .alwaysOwn: return authority.isOfCluster ? .all : .own
         }
-        return ofHeld(permission, by: credential.authority)
     }
 
     /// Without the permission to revise, a token revises its application's events, and users their own.
@@ -51,15 +53,29 @@ enum PermittedReach: String {
         guard state.knowsOwners else { return .all }
         return credential.authority.kind == .session ? .oneself : .own
     }
+}
 
-    private static func ofHeld(
-        _ permission: Route.Permission, by authority: Authority
-    ) -> PermittedReach {
+/// The effect of a role's reach on one of its permissions.
+enum ReachEffect {
+    case limitsEvents, limitsObjects
+    /// The permission allows nothing with the reach `own`.
+    case needsAll
+    /// The permission covers the cluster, or the role's application, with either reach.
+    case alwaysAll, alwaysOwn
+
+    init(on permission: Route.Permission) {
         let (resource, action) = permission
         if ["audit_events_fmp", "events", "administration"].contains(resource) {
-            return authority.reach(resource, action) == .all ? .all : .own
+            self = .limitsEvents
+        } else if ["monitors", "scripts", "targets", "holds", "notifications"].contains(resource)
+            || permission == ("cluster", "subscriptions")
+        {
+            self = .limitsObjects
+        } else if ObjectReach.needsAll(resource) {
+            self = .needsAll
+        } else {
+            self = Permission.isOfCluster(resource, action) ? .alwaysAll : .alwaysOwn
         }
-        return authority.isOfCluster || Permission.isOfCluster(resource, action) ? .all : .own
     }
 }
 
