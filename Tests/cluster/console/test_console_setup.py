@@ -151,6 +151,8 @@ def test_a_user_without_a_password_cannot_log_in_and_forms_offer_only_what_is_al
         expect(page.get_by_label("New password")).to_have_count(0)
         page.get_by_label("planox2/liaison", exact=True).check()
         press(page.get_by_role("dialog"), "Change")
+        expect(page.locator(".access-changes")).to_contain_text("still has the role employee")
+        press(page, "Close")
         expect(row_with(page, "dan@example.com")).to_contain_text("Viewer of")
         press(page, "Make a token")
         expect(page.get_by_role("radio")).to_have_count(4)

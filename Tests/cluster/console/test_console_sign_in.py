@@ -288,6 +288,9 @@ class TestAdministration:
         visit.look_twice(page, "sign-in-passwords")
         assert visit.log_in("carl@example.com")
         press(page, "Go on")
+        # The session began after the question, so the result differs from it.
+        expect(page.locator(".access-changes").last).to_contain_text("is logged out")
+        press(page, "Close")
         expect(page.locator("#provider")).to_contain_text("Off: only people with full access")
         with opened(visit.browsing, visit.address("")) as own:
             press(own, "Use a password")
