@@ -73,6 +73,13 @@ class TestAuditor:
         assert server.ask("POST", "/api/v1/sessions/delete", {"id": boss.split("_")[2]}, auditor).status != 200
         assert server.ask("GET", "/v1/self", token=boss).status == 200
 
+    def test_an_auditor_of_several_applications_logs_in_and_has_no_other_role(self, server, auditor):
+        roles = [f"shop/{ROLE}", f"payroll/{ROLE}"]
+        made = api(server, "users/create", email="both@example.com", password=PASSWORD, roles=roles)
+        assert [row["application"] for row in made["access_changes"]["users"][0]["applications"]] == ["payroll", "shop"]
+        registration = {"token": log_in(server, "both", "payroll"), "first_name": "A", "last_name": "B"}
+        assert sensitive(server.port, "users/client_register", registration).status == 403
+
     def test_the_role_cannot_be_changed(self, server, auditor):
         for action in ("create", "update", "delete"):
             body = {"application": "shop", "slug": ROLE, "permissions": ["*"]}

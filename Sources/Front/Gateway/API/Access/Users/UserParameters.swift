@@ -41,6 +41,13 @@ struct UserParameters {
 
     /// The user that `users/create` makes of them, still without a password.
     func newUser(_ state: GatewayState) -> UserRow {
+        var change = change
+        // Without a record, an auditor would have to register as a client, and could then write.
+        if change.records == nil,
+            change.roles?.contains(where: { $0.role == AuditorRole.slug }) == true
+        {
+            (change.records, change.hasAssignedRolesOnly) = (.liaison, true)
+        }
         var row = UserRow(id: change.id, email: change.email ?? "")
         row.firstName = change.firstName ?? ""
         row.lastName = change.lastName ?? ""
