@@ -29,6 +29,19 @@ enum CarriedLinkLines {
         return text + single
     }
 
+    /// The doctor's warning about links that no sign-in carries over; nil if there are none.
+    static func warning(_ answer: JSONAnswer) -> String? {
+        guard let links = answer.member("links", answer.document.root),
+            let users = answer.member("not_carried", links),
+            let count = Int(answer.text("count", users)), count > 0
+        else { return nil }
+        let cause =
+            answer.member("until", links) == nil
+            ? "since the issuer changed" : "with a new account at the provider"
+        return "\(Counted.text(count, "user")) cannot sign in \(cause), until linked again. "
+            + "`daybook sso show` names them, and says how."
+    }
+
     /// The advice after a change of the client id alone; otherwise empty.
     static func newClient(from old: JSONAnswer, to new: JSONAnswer) -> String {
         func isSame(_ name: StaticString) -> Bool {

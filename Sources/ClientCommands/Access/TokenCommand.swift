@@ -127,6 +127,8 @@ package enum TokenCommand {
         let arguments: Arguments = try arguments.resolvingName(in: [.tokens])
         try revoke(arguments.positional[0], arguments)
         StandardStream.output.write("revoked \(arguments.positional[0])\n")
+        // Revoking needs no permission to list tokens.
+        try? warnOfSurvivors(of: arguments.positional[0].lowercased(), arguments)
         if (try? wasLastFullToken(arguments.positional[0], arguments)) == true {
             Warnings.print(
                 "warning: that was the last administrator's token with full access and no expiry. If "
@@ -134,6 +136,38 @@ package enum TokenCommand {
             )
         }
         return .done
+    }
+
+    /// Names the working tokens that an administrator's token made, directly or through others.
+    private static func warnOfSurvivors(of id: String, _ arguments: Arguments) throws {
+        var isAdministrator = false
+        try DirectoryCall.pages("tokens", arguments, filters: ["kind:admin"]) { answer, rows in
+            if rows.contains(where: { answer.text("id", $0) == id }) { isAdministrator = true }
+        }
+        guard isAdministrator else { return }
+        var made: [String: [String]] = [:]
+        var working: [String: String] = [:]
+        try DirectoryCall.pages("tokens", arguments) { answer, rows in
+            for row in rows {
+                made[answer.text("made_by", row), default: []].append(answer.text("id", row))
+                let expiry = RFC3339.timestamp(answer.text("expires_at", row))
+                if answer.member("revoked_at", row) == nil,
+                    expiry.map({ Timestamp.now < $0 }) ?? true
+                {
+                    working[answer.text("id", row)] = answer.text("name", row)
+                }
+            }
+        }
+        var pending = [id]
+        while let next = pending.popLast() {
+            pending += made.removeValue(forKey: next) ?? []
+            guard next != id, let name = working[next] else { continue }
+            Warnings.print(
+                Printable.text("made with it, and still working: token \(next) (\(name))"))
+        }
+        Warnings.print(
+            "Users and settings that it made stay. If it has leaked, check them: "
+                + "daybook replay --resource administration --written-by \(id)")
     }
 
     private static func wasLastFullToken(_ id: String, _ arguments: Arguments) throws -> Bool {

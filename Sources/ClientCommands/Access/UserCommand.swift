@@ -88,7 +88,8 @@ package enum UserCommand {
             "record", "KIND",
             "instead of --access, give a built-in role in every application: liaison (reads), client (records), "
                 + "employee (does both and corrects), or none; may be repeated"),
-        .repeated("role", "APP/ROLE", "additional role, or none to remove all; may be repeated"),
+        .repeated(
+            "role", "APP/ROLE", "replaces the assigned roles; none removes all; may be repeated"),
         .toggle("remember-me", "the user's sessions do not expire"),
         .toggle(
             "cluster-administrator",

@@ -116,6 +116,9 @@ struct GatewayVisit {
             let answer = try? JSONAnswer(
                 client.answer(to: HTTPRequest(target: "/v1/sso?check=true")))
         else { return diagnosis.unseen.append("sign-in at \(endpoint.url)") }
+        if let warning = CarriedLinkLines.warning(answer), !diagnosis.warnings.contains(warning) {
+            diagnosis.warnings.append(warning)
+        }
         guard let problem = answer.optionalText("problem", answer.document.root) else {
             return diagnosis.lookedAt.append(
                 "sign-in: the provider answers \(endpoint.url) (only `daybook sso test` checks "

@@ -94,6 +94,21 @@ class TestReports:
         told = server.run("role", "update", "planox2/mixed", "--reach", "all").stderr
         assert "gains events/export, sinks/index for all applications" in told
 
+    def test_one_command_removes_all_assigned_roles_that_stay(self, server):
+        roles = ["planox2/liaison", "planoorder/liaison"]
+        user = api(server, "users/create", email="di@example.test", records=["liaison"], roles=roles, password=PASSWORD)
+        follow(server, server.run("user", "update", user["id"], "--assigned-roles-only").stderr, "still has the assigned")
+        assert api(server, "users/read", id=user["id"])["roles"] == []
+
+    def test_a_revocation_names_what_the_token_made(self, server):
+        made = [api(server, "tokens/create", kind="admin")]
+        for _ in range(2):
+            made.append(server.call("POST", "/api/v1/tokens/create", {"kind": "admin"}, token=made[-1]["token"])["data"])
+        api(server, "tokens/revoke", id=made[1]["id"])
+        told = server.run("token", "revoke", made[0]["id"]).stderr
+        assert made[2]["id"] in told and made[1]["id"] not in told
+        assert made[1]["id"] in follow(server, told, "check them").stdout
+
     def test_users_whom_the_caller_may_not_read_are_only_counted(self, server):
         token = api(server, "tokens/create", kind="admin", permissions=["roles/*", "users/update"])["token"]
         change = {"application": "planox2", "slug": "reader", "permissions": ["roles/*"]}
@@ -132,6 +147,8 @@ class TestReports:
         assert sign_in(server, provider).status == 200
         told = server.run("sso", "set", "--issuer", issuer, input=CLIENT_SECRET).stderr
         assert f"{EMAIL}:\n  can no longer log in" in told and BOB not in told
+        assert "--sso-subject SUB" in told
+        assert "1 user cannot sign in" in server.run("doctor", code=None).stdout
 
     @pytest.mark.long_only
     def test_many_users_are_counted_and_share_a_paragraph(self, server):

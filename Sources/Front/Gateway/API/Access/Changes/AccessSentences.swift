@@ -21,6 +21,8 @@ struct AccessSentences {
     /// Stands for the user in commands.
     let operand: String
     let provider: IdentityProvider?
+    /// Whether the log's rules let a link move to another account.
+    var movesLinks: Bool = false
 
     private var update: String { "daybook user update \(operand)" }
 
@@ -37,7 +39,7 @@ struct AccessSentences {
         }
         if row.endedSessions > 0 { sentences.append(.init("is logged out of open sessions")) }
         sentences += rights.map { AccessSentence($0) }
-        if row.login.isOpen { sentences += row.keeps.map(kept) }
+        if row.login.isOpen { sentences += keptAssigned + row.keeps.compactMap(kept) }
         return sentences + (withTokens ? tokens : [])
     }
 
@@ -63,6 +65,10 @@ struct AccessSentences {
         let giveAccess = "\(update) --access LEVEL --application SLUG"
         let sentence: AccessSentence =
             switch row.login {
+            case .password where row.user.records.isEmpty:
+                .init(
+                    "can only register as a client, which gives the role client in every application. To give access instead",
+                    command: giveAccess)
             case .password: .init("can log in with a password")
             case .provider:
                 .init("can log in by single sign-on, while in a group that gives a role")
@@ -87,6 +93,12 @@ struct AccessSentences {
                 .init(
                     "\(cannot) with a password, and needs a group that gives a role at the provider. To turn passwords on",
                     command: "daybook sso set --passwords")
+            case .otherProvider where provider != nil && movesLinks:
+                .init(
+                    "\(cannot), because their link to the earlier issuer is not carried over"
+                        + (row.oldLogin == .providerIfCarried ? " after this change" : "")
+                        + ". To link the account that their refused sign-in shows",
+                    command: "\(update) --sso-subject SUB")
             case .otherProvider:
                 .init(
                     "\(cannot), because their provider is no longer used. To give them a password"
@@ -196,17 +208,28 @@ struct AccessSentences {
         }.joined(separator: " and ")
     }
 
-    private func kept(_ source: AccessSource) -> AccessSentence {
+    /// One command removes them all, because a second --role would bring back what the first removed.
+    private var keptAssigned: [AccessSentence] {
+        let names = row.user.roles.map(AccessSource.assigned).filter { row.keeps.contains($0) }
+            .compactMap(\.roleName)
+        guard !names.isEmpty else { return [] }
+        let others = row.user.roles.filter { !row.keeps.contains(.assigned($0)) }
+        let (noun, pronoun) = names.count == 1 ? ("role", "it") : ("roles", "them")
+        return [
+            .init(
+                "still has the assigned \(noun) \(Self.list(names)). To remove \(pronoun)",
+                command: update + Self.flags(others))
+        ]
+    }
+
+    private func kept(_ source: AccessSource) -> AccessSentence? {
         let name = source.roleName ?? ""
         return switch source {
         case .clusterAdministrator:
             .init(
                 "still has full access, as a cluster administrator. To remove it",
                 command: "\(update) --cluster-administrator=false")
-        case .assigned(let role):
-            .init(
-                "still has the assigned role \(name). To remove it",
-                command: update + Self.flags(row.user.roles.filter { $0 != role }))
+        case .assigned: nil
         case .group:
             .init(
                 "still has the role \(name) through a group. Leaving the group at the provider ends it at "

@@ -12,8 +12,11 @@ enum AccessSummary {
     /// Users to whom the same happens share a paragraph.
     static func paragraphs(_ report: AccessReport, withTokens: Bool) -> [Paragraph] {
         func sentences(_ row: UserDifference, _ operand: String) -> [AccessSentence] {
-            AccessSentences(row: row, operand: operand, provider: report.comparison.after.provider)
-                .all(withTokens: withTokens)
+            AccessSentences(
+                row: row, operand: operand, provider: report.comparison.after.provider,
+                movesLinks: report.comparison.rules >= .v6
+            )
+            .all(withTokens: withTokens)
         }
         var groups: [(lines: [AccessSentence], rows: [UserDifference])] = []
         for row in report.users {
