@@ -5,7 +5,8 @@ import json
 
 from model import APPLICATIONS
 from support.mock_provider import ADA
-from violations import expect, expect_status
+from support.wire import bearer
+from violations import Violation, expect, expect_status
 
 GROUPS = ("staff", "it", "cn=audit,dc=example")
 
@@ -15,8 +16,14 @@ def draw_groups(world):
 
 
 def set_provider(world):
-    """Sets it up, gives it another mapping, or now and then removes it."""
+    """Sets it up, gives it another mapping, or now and then removes it.
+
+    An open session goes on if its groups still give one of its roles. Otherwise it ends for good.
+    """
     model = world.model
+    groups = draw_groups(world)
+    roles = mapped_roles(world, groups)
+    token = sign_in(world, groups) if roles else None
     if model.mapping is not None and world.random.random() < 0.25:
         expect_status(world.change("DELETE", "/v1/sso"), 200)
         model.mapping = None
@@ -29,7 +36,24 @@ def set_provider(world):
         expect_status(world.change("PUT", "/v1/sso", body | {"mapping": mapping}), 200)
         model.mapping = mapping
     world.sync()
+    status = 200 if set(roles) & set(mapped_roles(world, groups)) else 401
+    check_session(world, token, status)
     check_provider(world)
+    if status == 401:
+        check_session(world, token, status)
+
+
+def mapped_roles(world, groups):
+    rows = world.model.mapping or []
+    return sorted({f"{row['application']}/{row['role']}" for row in rows if row["value"] in groups})
+
+
+def check_session(world, token, status):
+    if token:
+        world.wait(
+            lambda: world.request(None, "GET", "/v1/self", headers=bearer(token)).status == status,
+            Violation("equal", f"a session does not get {status} after a change of the provider"),
+        )
 
 
 def visit(world):
@@ -38,15 +62,17 @@ def visit(world):
 
 
 def check_provider(world):
-    """A test login and a real one give the roles of the model's mapping."""
     mapping = world.model.mapping
     expect(world.get("/v1/sso").json.get("mapping"), mapping, "another mapping is stored")
     told = expect_status(world.request(None, "GET", "/v1/sso/login"), 200).json
     expect(told["configured"], mapping is not None, "the login page is misinformed")
-    if mapping is None:
-        return
-    groups = draw_groups(world)
-    roles = sorted({f"{row['application']}/{row['role']}" for row in mapping if row["value"] in groups})
+    if mapping is not None:
+        sign_in(world, draw_groups(world))
+
+
+def sign_in(world, groups):
+    """A test login and a real one give the roles of the model's mapping. Returns the session's token, if any."""
+    roles = mapped_roles(world, groups)
     world.provider.person = ADA | {"groups": groups}
     world.provider.skew = world.clock.offset / 1e6
     retries = world.retries
@@ -57,6 +83,8 @@ def check_provider(world):
     # A request that was sent again has found its code used.
     if world.retries == retries:
         expect(tested["roles"], roles, "a test login shows other roles")
+        expect(tested["outcome"] == "refused", not roles, "a test login decides otherwise")
         given = answer["data"]["user"]["mapped_roles"] if answer.get("data") else answer["status"]
         expect(given, roles or "user-requires-role", "a sign-in gives other roles")
     world.sync()
+    return (answer.get("data") or {}).get("token")
