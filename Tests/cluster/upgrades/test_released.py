@@ -184,11 +184,25 @@ def test_events_that_were_posted_before_are_duplicates(store):
 
 
 @each_store()
-def test_the_hold_is_in_force_and_a_user_logs_in(store):
+def test_the_hold_is_in_force(store):
     assert len(store.run("hold", "list", "--json").rows) == 1
+
+
+@each_store()
+def test_the_user_and_the_tokens_have_their_rights(store):
     login = {"email": EMAIL, "password": store.read("pw"), "application": APPLICATION}
     response = sensitive(store.port, "sessions/create", login)
     assert response.status == 200, response.body
+    known = {"unique_id": read_rows(store.recording / "search.ndjson.xz")[0]["unique_id"]}
+    reads = [("POST", f"/api/v1/audit_events_fmp/{action}", known) for action in ("read", "history", "index")]
+    reads.append(("GET", "/v1/events?until=1"))
+    listings = [("POST", f"/api/v1/{resource}/index", {}) for resource in ("users", "roles", "tokens")]
+    listings.append(("GET", "/v1/cluster/members"))
+    # The user of 0.1.0 also has the role `administrator`, which then covered the cluster.
+    session = (response.json["data"]["token"], store.recording == BY_VERSION["0.1.0"].recording)
+    for token, administers in (session, (store.token, False), (store.admin_token, True)):
+        allowed = [request for request in reads + listings if store.ask(*request, token=token).status == 200]
+        assert allowed == (reads + listings if administers else reads)
 
 
 @each_store(since="0.2.0")
