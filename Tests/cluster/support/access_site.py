@@ -114,8 +114,9 @@ class AccessSite:
             user.has_password &= user.is_administrator
             self.logins[email] = "password" if user.has_password else "provider"
             self.sessions.append(Session(email, True, self.application_of(data["token"]), data["token"]))
-        elif user and user.issuer == model.issuer and not roles:
-            user.groups, user.mapped = set(), set()
+        elif user and user.issuer == model.issuer:
+            # A refused sign-in also replaces the mapped roles.
+            user.groups, user.mapped = groups, roles
         # A sign-in has no report.
         self.reported |= {(email, slug): model.rights(email, slug) for slug in APPLICATIONS}
 
