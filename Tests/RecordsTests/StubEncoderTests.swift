@@ -32,7 +32,7 @@ import Testing
             prefix
             + (try event.record(
                 revision: Revision(7), salt: Array(16...31), writtenBy: writtenBy))
-        RecordLayout.put(foreignOwner: owner, at: 3, in: &bytes)
+        RecordLayout.put(foreignOwner: owner, isLateStart: false, at: 3, in: &bytes)
         let record = try RecordView(decoding: bytes.span, at: 3, end: bytes.count)
         var leaf = Leaf(hash: SHA256())
         let leafEntry = leaf.entry(
