@@ -166,7 +166,7 @@ class TestPeople:
         expect(row_with(page, "new@example.com").locator(uses)).to_have_text("no use recorded")
         for name in ("eva@example.com", "you are using it"):
             expect(row_with(page, name).locator(uses)).to_have_text(re.compile(r"^\d+ \w+ \d{4} \(UTC\)$"))
-        expect(page.get_by_text("made by a deleted user")).to_have_count(1)
+        expect(page.get_by_role("row").filter(has_text="sender").get_by_text("made by a deleted user")).to_have_count(1)
         visit.look(page, "last-use")
 
     def test_a_widened_role_says_who_gains_what(self, visit, server, page):
@@ -182,7 +182,7 @@ class TestPeople:
         dialog.get_by_label("Events of").select_option("all")
         press(dialog, "Change")
         gain = "1 user with the role exporter may now also use, in all applications: events/export"
-        expect(dialog.get_by_role("listitem")).to_have_text(["gains events/export for all applications, by a role in planox2"])
+        expect(dialog.get_by_role("listitem")).to_have_text(["gains events/export for all applications, by a role in planoorder"])
         visit.look(page, "role-gains")
         press(dialog, "Close")
         page.get_by_role("link", name="Changes").click()
