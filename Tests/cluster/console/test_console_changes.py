@@ -166,7 +166,7 @@ class TestPeople:
         expect(row_with(page, "new@example.com").locator(uses)).to_have_text("no use recorded")
         for name in ("eva@example.com", "you are using it"):
             expect(row_with(page, name).locator(uses)).to_have_text(re.compile(r"^\d+ \w+ \d{4} \(UTC\)$"))
-        expect(page.get_by_role("row").filter(has_text="sender").get_by_text("made by a deleted user")).to_have_count(1)
+        expect(page.get_by_text("made by a deleted user")).to_have_count(1)
         visit.look(page, "last-use")
 
     def test_a_widened_role_says_who_gains_what(self, visit, server, page):
