@@ -164,7 +164,7 @@ class TestUsers:
     def test_an_update_shows_a_user_only_while_the_author_may_read_the_user(self, server):
         session, user = log_in(server, "ada", "shop"), {"id": "other@example.com"}
         assert api(server, "users/update", session, **user, roles=["shop/application"])["phone"] == "555 0100"
-        assert list(api(server, "users/update", session, **user, roles=[])) == ["id"]
+        assert list(api(server, "users/update", session, **user, roles=[])) == ["id", "access_changes"]
         blind = api(server, "tokens/create", kind="admin", permissions=["users/update"])["token"]
         assert list(api(server, "users/update", blind, **user, roles=[])) == ["id"]
 

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 from support.console_browser import download, look_for
 from support.console_visit import PASSWORD, press, row_with
+from support.harness import until
 from support.wire import event, json_lines
 
 MARCH = {"application": "planox2", "script_name": "Imported", "start_time": "2020-03-05T10:00:00Z"}
@@ -135,6 +136,13 @@ class TestFirstAttempts:
             page.get_by_label("Password", exact=True).fill(PASSWORD)
             press(page, "Log in")
             expect(row_with(page, "Imported").first).to_be_visible()
+
+        def reasons():
+            rows = visit.server.replay("resource=administration")
+            return [row["details"]["reason"] for row in rows if row["action"] == "sessions/refuse"]
+
+        # The ended session's refusal takes the first round of records, so the login's comes later.
+        until(lambda: "suspended" in reasons(), 120, "the refused login is recorded", 1)
         with visit.page(visit.server.admin_token, "#/changes") as page:
             for text in ("set to No access", "given again", "Viewer of planox2"):
                 expect(page.locator(".changes")).to_contain_text(text)
@@ -236,7 +244,7 @@ class TestFirstAttempts:
         with visit.page(visit.server.admin_token, f"#/export?{period}") as page:
             download(page, "complete")
             page.goto(visit.address("#/changes"))
-            expect(row_with(page, "Exported events")).to_contain_text("complete signed archive of events that")
+            expect(row_with(page, "Exported events").first).to_contain_text("complete signed archive of events that")
 
     def test_a_target_says_how_its_name_is_saved_and_what_is_wrong_with_its_url(self, visit):
         with visit.page(visit.server.admin_token, "#/monitors") as page:
