@@ -288,7 +288,11 @@ def test_entra(site, provider):
     assert user(site, answer)["email"] == "ada@corp.test"
 
     site.call("PUT", "/v1/sso", {"claim": "groups"})
+    assert not works(site, answer)
+    provider.person["groups"] = ["staff"]
+    answer = sign_in(site, provider)
     before = rows(site, "users")
+    del provider.person["groups"]
     provider.person["_claim_names"] = {"groups": "src1"}
     provider.person["_claim_sources"] = {"src1": {"endpoint": f"{provider.origin}/groups"}}
     assert "above 200 groups" in sign_in(site, provider).json["message"]
