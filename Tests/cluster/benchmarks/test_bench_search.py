@@ -50,5 +50,5 @@ def test_two_programs_are_measured_live_on_copies_of_one_store(search, scratch):
 def test_three_nodes_under_posts_answer_the_queries_about_distinct_scripts(search):
     done = search("--nodes", "3", "--posting", "20", "--scripts", "1000", "--query", "--json")
     result = done.json["programs"][0]
-    assert len(result["questions"]) == 11
+    assert len(result["questions"]) == 12
     assert result["posting"]["posts_per_second"] > 0
