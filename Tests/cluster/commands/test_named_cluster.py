@@ -157,7 +157,9 @@ class TestNotices:
             "status",
             "settings",
             "hold list",
-            "compact --dry-run",
             "erase --search drill --dry-run --json",
         ):
             assert user.run(*command.split(), DAYBOOK_AS="prod").stderr == "", command
+        assert user.run("compact", "--dry-run", DAYBOOK_AS="prod").stderr == (
+            "note: a search as of a past moment cannot show the earlier versions that this removes\n"
+        )
