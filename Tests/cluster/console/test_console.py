@@ -169,7 +169,7 @@ class TestEvents:
             held.click()
             expect(page.locator("tbody tr").first).to_contain_text("One of many")
             console.append(*(event(f"more-{number}", script_name="One of more") for number in range(100)))
-            expect(page.locator("tbody tr").first).to_contain_text("One of more")
+            expect(page.locator("tbody tr").first).to_have_attribute("data-id", "more-99")
             expect(page.locator("tbody tr")).to_have_count(30)
             page.get_by_role("button", name="Show more").click()
             expect(page.locator("tbody tr")).to_have_count(80)
