@@ -47,6 +47,8 @@ package struct ReplicaSettings: Sendable {
     package var uncompressedSegments: Int?
     /// nil: no column files are written, and every read scans.
     package var columns: ColumnSettings?
+    /// Threads that run reads at the same time.
+    package var readerCount: Int = 1
     /// Entries and chunks of segments that came from peers before this start, for the status.
     package var repairedEntries: UInt64 = 0
     package var repairedChunks: UInt64 = 0
