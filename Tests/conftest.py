@@ -5,6 +5,7 @@ import contextlib
 import os
 import signal
 import subprocess
+import zlib
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ pytest.register_assert_rewrite("support")
 
 from support.amounts import LONG, ROUND, SAMPLE
 from support.harness import ROOT
+from support.rotation import resting_files
 
 # The files that take longest start first, so that none of them runs alone at the end.
 SLOWEST = (
@@ -49,6 +51,7 @@ worker_pids: list[int] = []
 
 def pytest_addoption(parser):
     parser.addoption("--long", action="store_true", help="run the long checks, in full")
+    parser.addoption("--rotate", action="store_true", help="run only this round's third of the slow files")
     parser.addoption("--no-build", action="store_true", help="take what is built")
     parser.addoption("--pictures", type=Path, metavar="DIR", help="save pictures of the console's screens")
 
@@ -124,16 +127,25 @@ def mark_samples(items):
         if marker := item.get_closest_marker("one_in"):
             item.add_marker("long")
             counts[item.function] += 1
-            if (counts[item.function] + ROUND) % marker.args[0]:
+            # The offset spreads tests with a single case over the rounds.
+            offset = zlib.crc32(item.originalname.encode())
+            if (counts[item.function] + offset + ROUND) % marker.args[0]:
                 item.add_marker("long_only")
+
+
+def deselect(config, items, is_left_out):
+    config.hook.pytest_deselected(items=[item for item in items if is_left_out(item)])
+    items[:] = [item for item in items if not is_left_out(item)]
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(session, config, items):
     mark_samples(items)
     if not config.getoption("long"):
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("long_only")])
-        items[:] = [item for item in items if not item.get_closest_marker("long_only")]
+        deselect(config, items, lambda item: item.get_closest_marker("long_only"))
+    if config.getoption("rotate"):
+        resting = resting_files(ROUND)
+        deselect(config, items, lambda item: item.path in resting)
     result = yield
     ranks = {f"test_{name}": rank for rank, name in enumerate(SLOWEST)}
     items[:] = sorted(

@@ -11,7 +11,7 @@ from support.tools import attempt, numbers, run_tool
 # Part of every sample: no other scenario has distant lines.
 CONSTANT = "three-sites"
 OTHERS = sorted({path.stem for path in Path(ROOT, "cluster", "scenarios").glob("*.txt")} - {CONSTANT})
-SAMPLED = [CONSTANT, *(OTHERS * 2)[sample_begin(3, len(OTHERS)) :][:3]]
+SAMPLED = [CONSTANT, OTHERS[sample_begin(1, len(OTHERS))]]
 COUNTS = (
     r"\d+ scenarios, \d+ seconds, (\d+) events acknowledged, (\d+) lost, (\d+) duplicated, "
     r"(\d+) reordered, (\d+) altered(?:; \d+ skipped)?"

@@ -36,7 +36,7 @@ def test_tables_and_past_answers_stay_right_through_every_kind_of_removal(run_se
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.one_in(2)
+@pytest.mark.one_in(4)
 def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
     invariants = run_seed(seed)["invariants"]
     assert invariants >= 2

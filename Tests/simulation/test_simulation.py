@@ -5,7 +5,7 @@ import pytest
 from support.amounts import sample_begin
 from support.tools import numbers, run_tool
 
-ZOO_PARTS = 4
+ZOO_PARTS = 7
 
 
 @pytest.fixture

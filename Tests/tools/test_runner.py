@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from checks.sessions import started
 from checks.totals import Totals
+from support import rotation
 from support.harness import HERE, ROOT, is_running, until
 from support.swift_testing import passed_tests
 from support.tools import attempt
@@ -163,6 +164,13 @@ def test_ctrl_c_lets_a_worker_clean_up(run_pytest, tmp_path):
 
 def test_long_tests_are_not_counted_as_selected(run_pytest):
     assert "/ 1 selected" in run_pytest(STEPS, "-k", "test_alone").stdout
+
+
+def test_each_rotating_file_exists_and_runs_once_in_a_period():
+    rounds = [rotation.resting_files(number) for number in range(rotation.PERIOD)]
+    for pattern in rotation.PATTERNS:
+        runs = {sum(file not in resting for resting in rounds) for file in rotation.CLUSTER.glob(pattern)}
+        assert runs == {1}, pattern
 
 
 def test_a_build_sees_a_terminal_and_its_progress_becomes_lines():

@@ -120,7 +120,7 @@ class TestDocument:
                 assert response.status == 401, route
 
 
-@pytest.mark.long
+@pytest.mark.one_in(2)
 @pytest.mark.parametrize("who", ["application", "administrator"])
 @pytest.mark.parametrize("surface", SURFACES)
 def test_schemathesis_finds_nothing(cluster, scratch, amounts, surface, who):

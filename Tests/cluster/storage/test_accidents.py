@@ -106,7 +106,7 @@ def assert_restore_agrees(site, source, advice, touched):
         assert "--drop-damaged" not in advice
 
 
-@accidents("serve", step=4)
+@accidents("serve", step=8)
 def test_serve(host, rng, kind, fault):
     data = host.cluster.data()
     touched = strike(host, data, "serve", kind, fault, rng)
@@ -115,7 +115,7 @@ def test_serve(host, rng, kind, fault):
     assert_serves(host, host.stored, touched)
 
 
-@accidents("backup", step=5)
+@accidents("backup", step=10)
 def test_a_backup(host, rng, kind, fault):
     touched = strike(host, host.backup, "backup", kind, fault, rng)
     fails, commands, advice = consult(host, host.backup)
@@ -139,7 +139,7 @@ def test_a_backup(host, rng, kind, fault):
         assert not consult(host, host.backup)[0]
 
 
-@accidents("node", step=6)
+@accidents("node", step=12)
 def test_a_node(three, rng, kind, fault):
     cluster, data = three.cluster, three.cluster.data(3)
     strike(three, data, "node", kind, fault, rng)

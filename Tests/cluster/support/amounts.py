@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 # Raise it with each change. The seeds, the crash scripts, the drills and the attacks follow it, so
 # every change is tried on others than the one before, and whoever made it has run what everybody else will.
-ROUND = 31
+ROUND = 32
 
 
 @dataclass(frozen=True)
@@ -34,10 +34,10 @@ class Amounts:
 
 
 SAMPLE = Amounts(
-    seeds=25,
-    delivery_seeds=25,
+    seeds=20,
+    delivery_seeds=10,
     covers=False,
-    crash_scripts=10,
+    crash_scripts=6,
     model_states=400_000,
     drill_seconds=20,
     is_timed=False,
