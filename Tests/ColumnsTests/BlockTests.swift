@@ -48,7 +48,7 @@ struct BlockTests {
             let found = try compare(
                 events.filter(recorded: BlockTrial.recorded), trial, block, settings)
             (certain, undecided) = (certain + found.certain, undecided + found.undecided)
-            #expect(block.cache.byteCount <= cacheBytes)
+            #expect(block.loader.cache.withLock({ $0.byteCount }) <= cacheBytes)
         }
         #expect(certain > 8_000 && undecided < certain / 2)
     }
@@ -60,9 +60,9 @@ struct BlockTests {
         let block: ColumnBlock = BlockTrial.open(trial.encoded)
         #expect(block.header.pages.count >= 5)
         #expect(try compare(notes("\(10_000_019 + 2_345 * 7_919)"), trial, block).certain == 1)
-        #expect(block.cache.statistics.searchedPages == 1)
+        #expect(block.loader.statistics.searchedPages == 1)
         // Flags, filters and the page.
-        #expect(block.cache.statistics.loadedSections == 3)
+        #expect(block.loader.statistics.loadedSections == 3)
     }
 
     @Test func `the record decides for very long notes, and after many matches inside letters`()

@@ -41,9 +41,9 @@ struct BlockTrial {
     }
 
     static func open(_ encoded: EncodedBlock, cacheBytes: Int = 1 << 24) -> ColumnBlock {
-        ColumnBlock(
-            encoded.header, in: .memory(encoded.bytes),
-            SectionCache(disk: SimulatedDisk(), byteLimit: cacheBytes))
+        let loader = SectionLoader(
+            disk: SimulatedDisk(), cache: NoLock(SectionCache(byteLimit: cacheBytes)))
+        return ColumnBlock(loader.register(encoded.header, in: .memory(encoded.bytes)), loader)
     }
 
     /// Changes sections and the header as `input` says, with the right checksums, and reads all of
@@ -88,7 +88,7 @@ struct BlockTrial {
         var forged = EncodedBlock(header: encoded.header)
         forged.header.sections = []
         for (number, section) in encoded.header.sections.enumerated() {
-            let bytes: [UInt8] = (try? original.cache.load(section, from: original.storage)) ?? []
+            let bytes: [UInt8] = (try? original.loader.load(section, from: original.storage)) ?? []
             forged.append(section: change(bytes, number), zstd)
         }
         var header: [UInt8] = []

@@ -24,7 +24,7 @@ struct ColumnFileTests {
         let (archive, disk): (Manifest, SimulatedDisk) = (node.archive, SimulatedDisk())
         let segment: SegmentDescriptor = archive.segments[1]
         let original: [UInt8] = try #require(node.node.disk.contents(of: segment.columns))
-        let cache = SectionCache(disk: disk, byteLimit: 0)
+        let loader = SectionLoader(disk: disk, cache: NoLock(SectionCache(byteLimit: 0)))
         disk.replace(segment.columns, with: original)
         let sections: [Section] = try #require(
             ColumnDirectory.load(segment, of: archive, from: disk)
@@ -34,7 +34,7 @@ struct ColumnFileTests {
             guard let section = sections.first(where: { $0.stored.contains(offset) }) else {
                 return ColumnDirectory.load(segment, of: archive, from: disk) != nil
             }
-            return (try? cache.load(section, from: .file(segment.columns))) != nil
+            return (try? loader.load(section, from: .file(segment.columns))) != nil
         }
         #expect(isReadable(at: 0) && isReadable(at: original.count - 1))
         var unnoticed: [Int] = []

@@ -16,8 +16,13 @@ package struct ArchiveSource<D: Disk>: EntrySource {
     package let stubs: StubCache = .init()
 
     package init(disk: D, columns settings: ColumnSettings? = nil) {
+        self.init(disk: disk, sharing: settings.map { SharedColumns($0) })
+    }
+
+    /// The source of one of several readers.
+    package init(disk: D, sharing shared: SharedColumns?) {
         self.disk = disk
-        columns = settings.map { ColumnStore(disk: disk, settings: $0) }
+        columns = shared.map { ColumnStore(disk: disk, sharing: $0) }
         reader = LogReader(disk: disk)
         archive = ArchiveReader(disk: disk)
         revisions = LaterRevisions(disk: disk)

@@ -1,5 +1,5 @@
 import PeerWire
-import Records
+package import Records
 import SegmentLog
 
 // Invariants:
@@ -84,6 +84,12 @@ package final class Bookmarks {
     package init() {}
 
     package var heldBytes: Int { saved.reduce(0) { $0 + $1.heldBytes } }
+
+    /// The sequences at which a slice would find a bookmark.
+    package var positions: [Sequence] { saved.map(\.next) }
+
+    /// The position at which the job would use one.
+    package static func position(for job: ReadJob) -> Sequence { job.request.from }
 
     /// For when files are removed: the entries may have erased events.
     package func removeAll() { saved.removeAll() }

@@ -56,14 +56,14 @@ package struct NodeConfiguration: Sendable {
     }
 }
 
-/// A running node: one event loop that owns all sockets and the replica, one log-writer thread, one
-/// reader thread. Not Sendable: made and run on one thread.
+/// A running node: one event loop that owns all sockets and the replica, one log-writer thread, a
+/// pool of readers. Not Sendable: made and run on one thread.
 package final class NodeServer {
     enum Message: Sendable {
         case written(Int)
         case failed(DiskError)
         case maintained(Result<MaintenanceReport, ReadFailure>)
-        case read(ReaderThread.Result)
+        case read(ReaderPool.Result)
         case surveyed(SpaceSurvey.Result?, setAside: [FoundStore]?)
         case stop
     }
@@ -84,7 +84,7 @@ package final class NodeServer {
     let connections: NodeConnections
     let logThread: LogThread
     private(set) var inProcessPort: InProcessPort?
-    let reader: ReaderThread
+    let readers: ReaderPool
     let maintenance: MaintenanceThread
     private let space: SpaceThread
     private let commitMarks: CommitMarkThread
@@ -163,8 +163,8 @@ package final class NodeServer {
             directory: configuration.directory, manifest: recovered.catalogue.archive,
             index: index, budget: configuration.settings.budget, clients: clientWrites, room: room
         ) { inbox.put(.maintained($0)) }
-        reader = try ReaderThread(
-            directory: configuration.directory, columns: configuration.settings.columns
+        readers = try ReaderPool(
+            directory: configuration.directory, settings: settings, clients: clientWrites
         ) { inbox.put(.read($0)) }
         space = try SpaceThread(directory: configuration.directory) {
             inbox.put(.surveyed($0, setAside: $1))
@@ -294,7 +294,7 @@ package final class NodeServer {
     /// The room of a removed file comes back when nobody has it open.
     private func letGoOfFiles() {
         for source in sources { source.closeFiles() }
-        reader.jobs.put(.letGo)
+        readers.put(.letGo)
         logThread.letGo()
     }
 
@@ -310,7 +310,7 @@ package final class NodeServer {
         logThread.stop()
         maintenance.stop()
         commitMarks.stop(storing: read { $0.commitMark })
-        reader.jobs.put(.stop)
+        readers.put(.stop)
     }
 
     /// A leader hands over before it stops, so that nobody has to wait for an election; at most for
@@ -332,7 +332,7 @@ package final class NodeServer {
         case .maintained(.success(let report)):
             if report.mayRemoveFiles { letGoOfFiles() }
             if case .compaction(.swapped(_, let manifest, _)) = report {
-                reader.jobs.put(.follow(manifest))
+                readers.put(.follow(manifest))
             }
             replica.maintained(report, &turn)
         case .maintained(.failure(.corrupt(let file, _, .indexTable))): reopen(file)
@@ -353,7 +353,7 @@ package final class NodeServer {
         }
     }
 
-    /// Hands tasks to the log writer, frames to the sockets and reads to the reader.
+    /// Hands tasks to the log writer, frames to the sockets and reads to the readers.
     private func carryOut(now: Instant) throws {
         if !turn.tasks.isEmpty {
             clientWrites.note(turn.tasks, now: now)
@@ -362,8 +362,8 @@ package final class NodeServer {
         for frames in turn.frames {
             connections.send(frames.bytes, to: frames.destination, for: self, now: now)
         }
-        for read in turn.reads { reader.jobs.put(.rows(read)) }
-        for fetch in turn.fetches { reader.jobs.put(.fetch(fetch)) }
+        for read in turn.reads { readers.put(.rows(read)) }
+        for fetch in turn.fetches { readers.put(.fetch(fetch)) }
         for task in turn.maintenance { maintenance.tasks.put(task) }
         for notice in turn.notices { write(notice) }
         let failure = turn.failure

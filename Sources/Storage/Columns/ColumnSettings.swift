@@ -1,6 +1,6 @@
 /// The sizes that columns are written and read with. Only tests change more than `memoryBytes`.
 package struct ColumnSettings: Equatable, Sendable {
-    /// The reader's memory for columns. Half of it may go to segments without a file; beyond that
+    /// All readers' memory for columns. Half of it may go to segments without a file; beyond that
     /// counts scan.
     package var memoryBytes: Int = 256 * 1_024 * 1_024
     /// Rows of a block in a file, and in the tail, whose last block is encoded again as it grows.

@@ -14,7 +14,7 @@ enum ServerCommandTable {
                 config, listen,
                 requestDeadline, clientRegistration, consoleURL, consoleApplication,
                 electionTimeout, compactEvery, compactPolicy,
-                segmentBytes, scrubPeriod, uncompressedSegments, columns, fetchRate,
+                segmentBytes, scrubPeriod, uncompressedSegments, columns, readers, fetchRate,
                 checkpointPeriod,
             ] + MemberFlags.all + AbuseFlags.all + TLSFlags.web + MailFlags.all + SinkFlags.all
                 + WitnessFlags.all
@@ -43,7 +43,7 @@ enum ServerCommandTable {
                         + "deleted"),
                 .value("genesis", "FILE", "the cluster's genesis file, for --founding"),
                 electionTimeout, compactEvery, compactPolicy, segmentBytes, scrubPeriod,
-                uncompressedSegments, columns,
+                uncompressedSegments, columns, readers,
                 .value("query-memory-mib", "N", "memory for columns", standard: "256"),
                 fetchRate, checkpointPeriod,
             ] + TLSFlags.peers + TLSFlags.monitor,
@@ -141,6 +141,8 @@ enum ServerCommandTable {
         standard: "2")
     private static let columns: Flag = .value(
         "columns", "on|off", "keep extra files that make searches faster", standard: "on")
+    private static let readers: Flag = .value(
+        "readers", "N", "threads that run searches and replays (default: by cores and memory)")
     private static let fetchRate = Flag.value(
         "fetch-mib-per-s", "N",
         "with several servers: how fast one that is behind copies data from the others",

@@ -1,6 +1,5 @@
 import Bytes
 import ClientCommands
-import Columns
 import Consensus
 import Delivery
 import Gateway
@@ -110,7 +109,7 @@ enum ServerCommands {
         settings.uncompressedSegments =
             arguments.value("uncompressed-segments") == "all"
             ? Int.max : Int(try arguments.number("uncompressed-segments", in: 0...1_000_000) ?? 2)
-        settings.columns = try columnSettings(arguments)
+        try settings.sizeReaders(arguments)
         settings.erasurePauseNanoseconds = 1_000_000_000
         if let bytes = try arguments.number("segment-bytes", in: 65_536...1 << 30) {
             settings.segmentBytes = Int(bytes)
@@ -131,23 +130,6 @@ enum ServerCommands {
             settings.fetchBytesPerSecond = rate * 1_024 * 1_024
         }
         return settings
-    }
-
-    /// nil with `--columns off`.
-    private static func columnSettings(_ arguments: Arguments) throws(UsageError) -> ColumnSettings?
-    {
-        var settings = ColumnSettings()
-        if let mebibytes = try arguments.number("query-memory-mib", in: 1...65_536) {
-            settings.memoryBytes = Int(mebibytes) << 20
-        }
-        if let limit = ControlGroupLimits().memoryBytes {
-            settings.memoryBytes = min(settings.memoryBytes, limit / 4)
-        }
-        switch arguments.value("columns") ?? "on" {
-        case "on": return settings
-        case "off": return nil
-        case let other: throw UsageError("--columns takes on or off, not \"\(other)\"")
-        }
     }
 
     /// When the leader compacts by itself.

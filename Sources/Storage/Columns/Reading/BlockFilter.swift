@@ -17,19 +17,19 @@ package struct BlockFilter {
     package func matches(
         among rows: RowSet, of block: ColumnBlock
     ) throws(ByteDefect) -> RowMatches {
-        block.cache.statistics.filteredBlocks += 1
+        block.loader.statistics.filteredBlocks += 1
         let events: RowSet = rows.intersection(try block.rows(with: .event))
-        return try evaluate(condition, events, block, until: block.cache.work + workLimit)
+        return try evaluate(condition, events, block, until: block.loader.work + workLimit)
     }
 
     private func evaluate(
         _ condition: ColumnCondition, _ rows: RowSet, _ block: ColumnBlock, until limit: Int
     ) throws(ByteDefect) -> RowMatches {
         guard !rows.isEmpty else { return RowMatches(exactly: rows) }
-        guard block.cache.work <= limit else {
+        guard block.loader.work <= limit else {
             return RowMatches(certain: rows.cleared, possible: rows)
         }
-        block.cache.work += 4 * rows.words.count
+        block.loader.work += 4 * rows.words.count
         switch condition {
         case .all(let operands):
             var result = RowMatches(exactly: rows)
@@ -78,7 +78,7 @@ extension ColumnBlock {
         let layout: IntegerLayout = header.layouts[column.rawValue]
         guard range.overlaps(layout.minimum...layout.maximum) else { return rows.cleared }
         if range.contains(layout.minimum), range.contains(layout.maximum) { return rows }
-        cache.work += header.rowCount
+        loader.work += header.rowCount
         return try numbers(column).select(rows, within: range)
     }
 
@@ -91,9 +91,9 @@ extension ColumnBlock {
         for code in 1..<dictionary.count {
             accepted[code] = test(bytes.span.extracting(dictionary.range(of: code)))
         }
-        cache.work += 2 * bytes.count
+        loader.work += 2 * bytes.count
         guard accepted.contains(true) else { return rows.cleared }
-        cache.work += header.rowCount
+        loader.work += header.rowCount
         return try numbers(column).select(rows, accepted: accepted)
     }
 
@@ -103,15 +103,15 @@ extension ColumnBlock {
         let filters: [UInt8] = hashes.isEmpty ? [] : try section(SectionNumber.filters)
         var found = RowMatches(exactly: rows.cleared)
         for (index, page) in header.pages.enumerated() {
-            cache.work += 64 + hashes.count
+            loader.work += 64 + hashes.count
             guard rows.first(in: page.rows, isFalling: false) != nil,
                 hashes.isEmpty
                     || GramFilter.mayContain(hashes, filters.span.extracting(page.filter))
             else { continue }
             let notes: [UInt8] = try section(SectionNumber.page(index))
             page.search(notes.span, for: text, into: &found)
-            cache.work += notes.count / 2 + 8 * page.rows.count
-            cache.statistics.searchedPages += 1
+            loader.work += notes.count / 2 + 8 * page.rows.count
+            loader.statistics.searchedPages += 1
         }
         return RowMatches(
             certain: found.certain.intersection(rows), possible: found.possible.intersection(rows))

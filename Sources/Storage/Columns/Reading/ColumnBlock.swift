@@ -1,34 +1,44 @@
 package import Bytes
 package import Records
 
-/// The columns of consecutive sequences. Sections are loaded when they are first needed; a defect
-/// means that one is damaged or unreadable.
-package struct ColumnBlock {
+/// A block as all readers share it. It never changes.
+struct StoredBlock: Sendable {
+    /// A block's key in the `SectionCache`. None is used twice.
+    typealias ID = UInt64
+
     enum Storage {
         case file(String)
         case memory([UInt8])
     }
 
+    let id: ID
     let header: BlockHeader
     let storage: Storage
-    let decoded: DecodedSections
-    let cache: SectionCache
 
-    init(_ header: BlockHeader, in storage: Storage, _ cache: SectionCache) {
-        self.header = header
-        self.storage = storage
-        self.cache = cache
-        decoded = DecodedSections(count: header.sections.count)
-    }
-
-    package var sequences: Range<Sequence> { header.sequences }
-    /// The sequence of row 0.
-    package var base: UInt64 { header.base }
+    var sequences: Range<Sequence> { header.sequences }
 
     var heldBytes: Int {
         guard case .memory(let bytes) = storage else { return header.heldBytes }
         return header.heldBytes + bytes.capacity
     }
+}
+
+/// The columns of consecutive sequences. Sections are loaded when they are first needed; a defect
+/// means that one is damaged or unreadable.
+package struct ColumnBlock {
+    private let id: StoredBlock.ID
+    let header: BlockHeader
+    let storage: StoredBlock.Storage
+    let loader: SectionLoader
+
+    init(_ block: StoredBlock, _ loader: SectionLoader) {
+        (id, header, storage) = (block.id, block.header, block.storage)
+        self.loader = loader
+    }
+
+    package var sequences: Range<Sequence> { header.sequences }
+    /// The sequence of row 0.
+    package var base: UInt64 { header.base }
 
     /// The rows of those of `range` that are in the block.
     package func rows(of range: Range<Sequence>) -> Range<Int> {
@@ -44,11 +54,11 @@ package struct ColumnBlock {
     func section(
         _ number: Int, decode: ([UInt8]) -> [UInt8]? = { $0 }
     ) throws(ByteDefect) -> [UInt8] {
-        if let known = decoded.bytes[number] { return known }
-        guard let bytes = decode(try cache.load(header.sections[number], from: storage)) else {
+        if let known = loader.cache.withLock({ $0.section(number, of: id) }) { return known }
+        guard let bytes = decode(try loader.load(header.sections[number], from: storage)) else {
             throw ByteDefect(offset: header.sections[number].stored.lowerBound)
         }
-        if !bytes.isEmpty { cache.offer(bytes, number: number, of: decoded) }
+        if !bytes.isEmpty { loader.cache.withLock { $0.offer(bytes, number: number, of: id) } }
         return bytes
     }
 
@@ -73,7 +83,7 @@ package struct ColumnBlock {
         unsafe flags[(8 * count * flag.rawValue)...].prefix(8 * count).withUnsafeBytes { source in
             unsafe words.withUnsafeMutableBytes { unsafe $0.copyMemory(from: source) }
         }
-        cache.work += 4 * count
+        loader.work += 4 * count
         return RowSet(words: words)
     }
 
@@ -86,7 +96,7 @@ package struct ColumnBlock {
         for row in later where distances[row] > 0 && distances[row] <= UInt64(row) {
             superseded.remove(row - Int(distances[row]))
         }
-        cache.work += 4 * later.count
+        loader.work += 4 * later.count
         return superseded
     }
 
@@ -101,6 +111,6 @@ package struct ColumnBlock {
             guard previous < start else { throw ByteDefect(offset: offset) }
             if base + UInt64(row) >= first.value { body(previous) }
         }
-        cache.work += 2 * bytes.count
+        loader.work += 2 * bytes.count
     }
 }

@@ -38,7 +38,7 @@ struct SequencePages {
 }
 
 /// Tells which events have a later revision before a sequence.
-package struct Supersession {
+package struct Supersession: Sendable {
     /// It knows nothing of earlier events.
     package let first: Sequence
     let end: Sequence
@@ -67,19 +67,19 @@ struct FarLinks {
     /// Loads the links up to `end`, and back to `first` as far as `source` gives them. nil if some
     /// before `end` are lacking. After damage this value must be discarded.
     mutating func supersession(
-        from first: Sequence, before end: Sequence, _ source: Source
+        from first: Sequence, before end: Sequence, _ loader: SectionLoader, _ source: Source
     ) throws(Damage) -> Supersession? {
         var range: Range<Sequence> = loaded ?? end..<end
         defer { loaded = range.isEmpty ? nil : range }
         while range.upperBound < end {
             guard let segment = source(range.upperBound, end) else { return nil }
-            try Self.set(&targets, to: true, segment.blocks, from: range.upperBound)
+            try Self.set(&targets, to: true, segment.blocks, loader, from: range.upperBound)
             range = range.lowerBound..<segment.sequences.upperBound
         }
         while first < range.lowerBound,
             let segment = source(range.lowerBound.advanced(by: -1), range.lowerBound)
         {
-            try Self.set(&targets, to: true, segment.blocks, from: .zero)
+            try Self.set(&targets, to: true, segment.blocks, loader, from: .zero)
             range =
                 segment.sequences.lowerBound..<max(range.upperBound, segment.sequences.upperBound)
         }
@@ -88,19 +88,22 @@ struct FarLinks {
         var next: Sequence = max(end, range.lowerBound)
         while next < range.upperBound {
             guard let segment = source(next, range.upperBound) else { return nil }
-            try Self.set(&visible, to: false, segment.blocks, from: next)
+            try Self.set(&visible, to: false, segment.blocks, loader, from: next)
             next = segment.sequences.upperBound
         }
         return Supersession(first: range.lowerBound, end: end, farTargets: visible)
     }
 
     private static func set(
-        _ targets: inout SequencePages, to isMember: Bool, _ blocks: [ColumnBlock],
+        _ targets: inout SequencePages, to isMember: Bool, _ blocks: [StoredBlock],
+        _ loader: SectionLoader,
         from first: Sequence
     ) throws(Damage) {
         for block in blocks where block.sequences.upperBound > first {
             do {
-                try block.forEachFarLink(from: first) { targets.set($0, to: isMember) }
+                try ColumnBlock(block, loader).forEachFarLink(from: first) {
+                    targets.set($0, to: isMember)
+                }
             } catch { throw Damage(block: block.sequences) }
         }
     }

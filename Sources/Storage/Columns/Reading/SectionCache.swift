@@ -1,15 +1,13 @@
 import Bytes
-import Compression
-import SegmentLog
 
-/// Loads the sections of blocks, and limits the memory of those that stay decoded. For one thread.
+/// The decoded sections of blocks, within a limit of memory. All readers share it.
 ///
 /// Queries pass over the blocks in the same order again and again, so evicting the least recently used
 /// section would keep none that is needed next. It evicts at random. Pages of notes are the largest
 /// and the cheapest to load, and never evict anything else.
-final class SectionCache {
+package struct SectionCache: Sendable {
     private struct Held {
-        let sections: DecodedSections
+        let block: StoredBlock.ID
         let number: Int
         let byteCount: Int
     }
@@ -17,58 +15,48 @@ final class SectionCache {
     /// The memory of an array beside its bytes, and of its row here.
     private static let overheadBytes: Int = 96
 
-    let disk: any Disk
-    let zstd: Zstandard = .init()
     private(set) var byteCount: Int = 0
-    /// Of the current slice, in the units of `ColumnSettings.sliceWork`.
-    var work: Int = 0
-    var statistics: ColumnStatistics = .init()
     var byteLimit: Int { didSet { _ = makeRoom(for: 0, isPage: false) } }
+    /// The sections of each block that is in use, by their numbers.
+    private var decoded: [StoredBlock.ID: [[UInt8]?]] = [:]
+    private var lastID: StoredBlock.ID = 0
     private var columns: [Held] = []
     private var pages: [Held] = []
     private var random: RandomSource = .init(seed: 1)
 
-    init(disk: any Disk, byteLimit: Int) {
-        self.disk = disk
-        self.byteLimit = byteLimit
+    package init(byteLimit: Int) { self.byteLimit = byteLimit }
+
+    mutating func addBlock(sectionCount: Int) -> StoredBlock.ID {
+        lastID += 1
+        decoded[lastID] = Array(repeating: nil, count: sectionCount)
+        return lastID
     }
 
-    /// The verified and decompressed bytes.
-    func load(_ section: Section, from storage: ColumnBlock.Storage) throws(ByteDefect) -> [UInt8] {
-        guard section.byteCount > 0 else { return [] }
-        let stored: [UInt8]? =
-            switch storage {
-            case .memory(let bytes): Array(bytes[section.stored])
-            case .file(let name):
-                try? disk.read(name, at: section.stored.lowerBound, count: section.stored.count)
-            }
-        work += 5_000 + section.stored.count + section.byteCount
-        statistics.loadedSections += 1
-        guard let stored, CRC32C.checksum(stored.span) == section.checksum,
-            let bytes = zstd.decompress(stored, byteCount: section.byteCount)
-        else { throw ByteDefect(offset: section.stored.lowerBound) }
-        return bytes
-    }
+    func section(_ number: Int, of block: StoredBlock.ID) -> [UInt8]? { decoded[block]?[number] }
 
-    /// Keeps the section if there is room.
-    func offer(_ bytes: [UInt8], number: Int, of sections: DecodedSections) {
+    /// Keeps the section if there is room, unless another reader has meanwhile offered it or released
+    /// its block.
+    mutating func offer(_ bytes: [UInt8], number: Int, of block: StoredBlock.ID) {
+        guard decoded[block] != nil, section(number, of: block) == nil else { return }
         let held = Held(
-            sections: sections, number: number, byteCount: bytes.capacity + Self.overheadBytes)
+            block: block, number: number, byteCount: bytes.capacity + Self.overheadBytes)
         let isPage: Bool = number >= SectionNumber.page(0)
         guard held.byteCount <= byteLimit, makeRoom(for: held.byteCount, isPage: isPage) else {
             return
         }
-        sections.bytes[number] = bytes
+        decoded[block]?[number] = bytes
         byteCount += held.byteCount
         if isPage { pages.append(held) } else { columns.append(held) }
     }
 
-    private func makeRoom(for needed: Int, isPage: Bool) -> Bool {
+    private mutating func makeRoom(for needed: Int, isPage: Bool) -> Bool {
         while byteCount + needed > byteLimit {
             if !pages.isEmpty {
-                evict(from: &pages)
+                pages.swapAt(random.below(pages.count), pages.count - 1)
+                evict(pages.removeLast())
             } else if !isPage, !columns.isEmpty {
-                evict(from: &columns)
+                columns.swapAt(random.below(columns.count), columns.count - 1)
+                evict(columns.removeLast())
             } else {
                 return false
             }
@@ -76,37 +64,21 @@ final class SectionCache {
         return true
     }
 
-    private func evict(from list: inout [Held]) {
-        list.swapAt(random.below(list.count), list.count - 1)
-        let held: Held = list.removeLast()
-        held.sections.bytes[held.number] = nil
+    private mutating func evict(_ held: Held) {
+        decoded[held.block]?[held.number] = nil
         byteCount -= held.byteCount
     }
 
     /// Frees the sections of blocks that are no longer used.
-    func release(_ blocks: [ColumnBlock]) {
-        guard !blocks.isEmpty else { return }
-        for block in blocks { block.decoded.isReleased = true }
-        columns.removeAll { $0.sections.isReleased }
-        pages.removeAll { $0.sections.isReleased }
+    mutating func release(_ blocks: [StoredBlock.ID]) {
+        guard let lowest = blocks.min() else { return }
+        for block in blocks { decoded[block] = nil }
+        // Most calls release only the tail's newest block, so few rows need a look-up.
+        let isReleased = { [decoded] (held: Held) in
+            held.block >= lowest && decoded[held.block] == nil
+        }
+        columns.removeAll(where: isReleased)
+        pages.removeAll(where: isReleased)
         byteCount = [columns, pages].joined().reduce(0) { $0 + $1.byteCount }
     }
-}
-
-/// The sections of one block that the cache holds, by their numbers.
-final class DecodedSections {
-    var bytes: [[UInt8]?]
-    var isReleased: Bool = false
-
-    init(count: Int) { bytes = [[UInt8]?](repeating: nil, count: count) }
-}
-
-/// What a reader has done with columns since its start.
-package struct ColumnStatistics: Equatable, Sendable {
-    /// Blocks in which a filter was evaluated.
-    package internal(set) var filteredBlocks: Int = 0
-    package internal(set) var loadedSections: Int = 0
-    package internal(set) var searchedPages: Int = 0
-    /// Entries that went into columns in memory.
-    package internal(set) var encodedEntries: Int = 0
 }

@@ -1,5 +1,4 @@
 import Bytes
-import Compression
 import Crypto
 import Records
 package import RevisionTables
@@ -70,8 +69,7 @@ package struct ColumnFile<D: Disk> {
     private func writeBlocks(_ tables: IndexTables, recipe: ColumnRecipe) throws(ColumnFileError)
         -> Int
     {
-        var encoder = SegmentEncoder(
-            first: segment.firstSequence, rowLimit: recipe.blockRows, zstd: Zstandard())
+        var encoder = SegmentEncoder(first: segment.firstSequence, rowLimit: recipe.blockRows)
         var directory = ColumnDirectory(digest: segment.digest)
         var linked: Set<Int> = []
         var offset: Int = 0

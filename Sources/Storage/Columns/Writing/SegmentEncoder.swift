@@ -15,7 +15,6 @@ struct SegmentEncoder {
     }
 
     private let rowLimit: Int
-    private let zstd: Zstandard
     /// Everything before it is encoded.
     private(set) var nextSequence: Sequence
     /// The current revision of each unique_id from `mappedFrom` on.
@@ -25,16 +24,15 @@ struct SegmentEncoder {
     /// The caller takes them out.
     var finished: [EncodedBlock] = []
 
-    init(first: Sequence, rowLimit: Int, zstd: Zstandard) {
+    init(first: Sequence, rowLimit: Int) {
         self.rowLimit = rowLimit
-        self.zstd = zstd
         (nextSequence, mappedFrom) = (first, first)
     }
 
     var heldBytes: Int { newest.capacity * 25 + (open?.heldBytes ?? 0) }
 
     /// The block that is not finished yet.
-    func snapshot() -> EncodedBlock? { open?.encode(zstd) }
+    func snapshot() -> EncodedBlock? { open?.encode(Zstandard()) }
 
     /// Takes the entry at `start` of `bytes`. After a failure it can be passed again.
     ///
