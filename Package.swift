@@ -372,8 +372,8 @@ let package = Package(
         tests(
             of: "Server",
             imports: [
-                "Bytes", "Compression", "Crypto", "Delivery", "Gateway", "HTTPWire", "Linux",
-                "Records", "Replica", "SegmentLog", "Times",
+                "Bytes", "Columns", "Compression", "Crypto", "Delivery", "Gateway", "HTTPWire",
+                "Linux", "Records", "Replica", "SegmentLog", "Times",
             ]),
         fuzzer,
     ],

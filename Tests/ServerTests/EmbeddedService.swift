@@ -15,7 +15,7 @@ final class EmbeddedService {
     private let ended: Mailbox<String?>
 
     /// Founds the store where there is none yet, and starts it.
-    init(directory: String, secret: [UInt8]) throws {
+    init(directory: String, secret: [UInt8], settings: ReplicaSettings = ReplicaSettings()) throws {
         let row = TokenRow(
             id: TokenID(7), kind: .administrator, application: "", name: "test",
             permissions: ["*"], secretDigest: SHA256().hash(secret), createdAt: .absent)
@@ -30,6 +30,7 @@ final class EmbeddedService {
                 node: NodeID(1), incarnation: Identifier(high: 3, low: 4))
         }
         var node = NodeConfiguration(directory: directory)
+        node.settings = settings
         node.settings.log.segmentBytes = 64 * 1_024
         let gateway = GatewayConfiguration(
             listen: "127.0.0.1:0", clusterID: genesis.clusterID, members: genesis.members,
@@ -99,10 +100,13 @@ final class EmbeddedService {
 
     /// A POST whose connection ends with the answer.
     func post(_ path: String, _ body: String, type: String = "application/json") throws -> String {
-        try exchange(
-            "POST \(path) HTTP/1.1\r\nHost: test\r\nConnection: close\r\n"
-                + "Authorization: Bearer \(token)\r\nContent-Type: \(type)\r\n"
-                + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+        try exchange(postRequest(path, body, type: type))
+    }
+
+    func postRequest(_ path: String, _ body: String, type: String = "application/json") -> String {
+        "POST \(path) HTTP/1.1\r\nHost: test\r\nConnection: close\r\n"
+            + "Authorization: Bearer \(token)\r\nContent-Type: \(type)\r\n"
+            + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
     }
 
     func get(_ path: String) throws -> String {

@@ -14,6 +14,7 @@ from support.harness import BINARY, processor_seconds
 from violations import Violation, brief
 
 PORTS = 4
+READERS = (1, 2, 8)
 NODES = {"node-1": 1, "node-2": 2, "node-3": 3}
 
 
@@ -29,12 +30,13 @@ class Settings(NamedTuple):
 
 
 class Cluster:
-    def __init__(self, directory, port, clock, settings, timeout):
+    def __init__(self, directory, port, clock, settings, timeout, seed):
         self.directory = directory
         self.port = port
         self.clock = clock
         self.settings = settings
         self.timeout = timeout
+        self.seed = seed
         self.running = {}
         self.node_was_stopped = False
         self.has_columns = True
@@ -131,8 +133,11 @@ class Cluster:
         nested = self.data(name) / "node"
         return nested if nested.exists() else self.data(name)
 
+    def readers(self, name):
+        return os.environ.get("DAYBOOK_TEST_READERS") or READERS[(self.seed + NODES.get(name, 0)) % len(READERS)]
+
     def arguments(self, name):
-        node = ["--data", self.data(name), "--checkpoint-every-s", 1]
+        node = ["--data", self.data(name), "--checkpoint-every-s", 1, "--readers", self.readers(name)]
         if not self.has_columns:
             node += ["--columns", "off"]
         if self.settings.segment_bytes:

@@ -90,7 +90,7 @@ class World:
     def launch(self, settings, source=None, options=()):
         directory = self.directory / f"cluster-{self.next_number('cluster')}"
         self.note(f"{directory.name}: {settings}")
-        self.cluster = Cluster(directory, self.port, self.clock, settings, self.timeout)
+        self.cluster = Cluster(directory, self.port, self.clock, settings, self.timeout, self.record.seed)
         self.disks += self.cluster.disks.values()
         self.open_search, self.checkpoint_size = None, 0
         self.cluster.create(source, options)

@@ -1,5 +1,7 @@
 """Column files on real nodes: the same answers as the scan, after damage too, and nothing erased in them."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 from support.cluster import TIMEOUT
 from support.expiry import APPLICATION, expire, expiring, record
@@ -75,16 +77,18 @@ def until_columns(cluster):
 @pytest.mark.cluster(**expiring(1))
 def test_columns_give_the_answers_of_the_scan_and_are_rebuilt_after_damage(cluster):
     """Missing, damaged and half-written files change no answer."""
-    cluster.start_all("--columns", "off")
+    cluster.start_all("--columns", "off", "--readers", "1")
     post_runs(cluster)
     expected = answers(cluster)
     assert [counts["count"] for counts, _, _ in expected[:2]] == [RUNS, RUNS // 10]
     assert 0 not in [counts["count"] for counts, _, _ in expected]
     assert column_files(cluster) == []
     assert "columns" not in cluster.view()[1]
-    cluster.start_all()
-    until_columns(cluster)
-    assert answers(cluster) == expected
+    for readers in (1, 2, 8):
+        cluster.start_all("--readers", readers)
+        until_columns(cluster)
+        with ThreadPoolExecutor() as clients:
+            assert list(clients.map(answers, [cluster] * 2)) == [expected] * 2, readers
     originals = {path: path.read_bytes() for path in column_files(cluster)}
     assert len(originals) >= 6
     assert cluster.view()[1]["columns"]["bytes"] == sum(map(len, originals.values()))
@@ -97,7 +101,7 @@ def test_columns_give_the_answers_of_the_scan_and_are_rebuilt_after_damage(clust
     # In the codes of script names. Only a query that reads them can notice.
     flip_stored(flipped, 12)
     flip_stored(footer, len(originals[footer]) - 10)
-    cluster.start_all("--query-memory-mib", "1")
+    cluster.start_all("--query-memory-mib", "1", "--readers", "8")
     assert answers(cluster) == expected
 
     def is_rebuilt():
