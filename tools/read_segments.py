@@ -38,6 +38,7 @@ KINDS = {1: "genesis", 2: "events", 3: "no-operation", 4: "SEAL", 5: "MEMBERSHIP
          12: "CHECKPOINT", 13: "UPGRADE", 14: "pruned"}
 EVENTS, SEAL, COMPACT_DONE, PRUNED = 2, 4, 8, 14
 NAME = re.compile(r"^([0-9]{20})(?:\.([1-9][0-9]*))?\.segment$")
+SHORT_STUB = 8
 NO_TIME = -1 << 63
 EPOCH = datetime(1970, 1, 1)
 
@@ -409,7 +410,7 @@ def stub_row(stored, resource, sequence, recorded):
     row = {"sequence": sequence, "recorded_at": time_text(recorded), "leaf_hash": leaf_hash(leaf)}
     if resource in (4, 5):
         return {"erased" if resource == 4 else "expired": True, **row}
-    cursor = Cursor(stored[105:])
+    cursor = Cursor(stored[89 if stored[5] & SHORT_STUB else 105:])
     revision = cursor.number("I")
     unique_id = cursor.short().decode()
     if cursor.offset < len(cursor.data):

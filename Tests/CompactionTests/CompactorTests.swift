@@ -30,8 +30,35 @@ import Testing
             #expect(
                 after[place].form
                     == .compacted(
-                        digest: Digest(record.span, at: view.digest.lowerBound),
+                        content: .digest(Digest(record.span, at: view.digest.lowerBound)),
                         salt: Array(record[view.salt])))
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `earlier stubs and records are shortened only in a segment that changes`(wasShort: Bool)
+        throws
+    {
+        var (earlier, rules) = (CompactionRules(), CompactionRules(generation: 2))
+        (earlier.shortensDigests, rules.shortensDigests) = (wasShort, true)
+        let input = try Self.segment.compacted(earlier, superseded: [0b001]).segment
+        #expect(try input.compacted(rules, superseded: [0b001]).segment == input)
+        let output = try input.compacted(rules, superseded: [0b101]).segment
+        #expect(
+            try output.bytes == Self.segment.compacted(rules, superseded: [0b101]).segment.bytes)
+        for (before, after) in zip(try Self.segment.stored(), try output.stored()) {
+            #expect(after.leafEntry == before.leafEntry)
+            let view = try RecordView(decoding: before.bytes.span, at: 0, end: before.bytes.count)
+            if after.form == .record {
+                #expect(Digest(Array(after.bytes[view.digest])) == .zero)
+            } else {
+                let content = StubContent(
+                    shortening: Digest(Array(before.bytes[view.digest])),
+                    leafEntry: before.leafEntry, SHA256())
+                #expect(
+                    after.form == .compacted(content: content, salt: Array(before.bytes[view.salt]))
+                )
+            }
         }
     }
 

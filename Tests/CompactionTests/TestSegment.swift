@@ -200,7 +200,7 @@ extension TestSegment {
 struct Stored: Equatable {
     enum Form: Equatable {
         case record
-        case compacted(digest: Digest, salt: [UInt8])
+        case compacted(content: StubContent, salt: [UInt8])
         case erased(Digest)
         case expired
     }
@@ -243,8 +243,8 @@ struct Stored: Equatable {
             leafEntry = stub.leafEntry
             self.bytes = []
             switch stub {
-            case .compacted(_, let digest, let salt, let revision, let uniqueID, _):
-                form = .compacted(digest: digest, salt: salt)
+            case .compacted(_, let content, let salt, let revision, let uniqueID, _):
+                form = .compacted(content: content, salt: salt)
                 (self.uniqueID, self.revision) = (uniqueID, revision)
             case .erased(_, let mark):
                 form = .erased(mark)

@@ -149,7 +149,7 @@ import Testing
         refused(.membership, role)
     }
 
-    @Test(arguments: ["record-stub", "record-erased"])
+    @Test(arguments: ["record-stub", "record-short-stub", "record-erased"])
     func `every truncation of a stub is detected, whatever length it claims`(name: String) throws {
         let whole = try Golden.bytes(name)
         for count in 0..<whole.count {
@@ -164,7 +164,7 @@ import Testing
         #expect(throws: EntryDefect.self) {
             try RecordStub(decoding: long.span, in: 0..<long.count)
         }
-        for (offset, value) in [(4, UInt8(1)), (4, 9), (8, 2)] {
+        for (offset, value) in [(4, UInt8(1)), (4, 9), (5, whole[5] ^ 8), (8, 2)] {
             var bytes = whole
             bytes[offset] = value
             #expect(throws: EntryDefect.self, "\(offset) = \(value)") {

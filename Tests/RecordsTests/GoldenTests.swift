@@ -169,10 +169,17 @@ import Testing
             of: second, in: bytes, sequence: Sequence(1),
             recordedAt: entry.header.timestamp.advanced(byMicroseconds: 1))
         let stub = RecordStub.compacted(
-            leafEntry: secondLeaf, contentDigest: Digest(bytes.copy(second.digest)),
+            leafEntry: secondLeaf, content: .digest(Digest(bytes.copy(second.digest))),
             salt: bytes.copy(second.salt), revision: Revision(2),
             uniqueID: Array("Übung-2".utf8))
         try check(stub, "record-stub", Sequence(1))
+        let content = StubContent(
+            shortening: Digest(bytes.copy(second.digest)), leafEntry: secondLeaf, SHA256())
+        let short = RecordStub.compacted(
+            leafEntry: secondLeaf, content: content, salt: bytes.copy(second.salt),
+            revision: Revision(2),
+            uniqueID: Array("Übung-2".utf8))
+        try check(short, "record-short-stub", Sequence(1))
         let firstLeaf = leaf.entry(
             of: first, in: bytes, sequence: .zero, recordedAt: entry.header.timestamp)
         try check(
@@ -213,6 +220,23 @@ import Testing
         #expect(
             read.recordedAt
                 == Golden.day.advanced(byMicroseconds: 1_000_000 + Int(sequence.value)))
+    }
+
+    @Test(arguments: UInt32(0)...5, UInt8(0)...3)
+    func `the flags of a compaction are its last byte`(policy: UInt32, flags: UInt8) throws {
+        let payload = ControlPayload.compact(
+            Compaction(
+                inputs: [.zero], cut: .zero, policy: policy, policyVersion: 1,
+                timeBound: Golden.day,
+                generation: 1, erasureBound: policy == 0 ? LogIndex(7) : nil,
+                isPartial: flags & 1 != 0,
+                sparesErasures: flags & 1 != 0, shortensDigests: flags & 2 != 0))
+        var body: [UInt8] = []
+        payload.append(to: &body)
+        var cursor = ByteCursor(0..<body.count)
+        let read = try ControlPayload(.compact, &cursor, body.span)
+        #expect(read == payload)
+        #expect(flags == 0 || body.last == flags)
     }
 
     @Test func `an entry has room for the most inputs of a compaction`() {

@@ -23,8 +23,8 @@ import Testing
         ),
     ]
 
-    @Test(arguments: authors.indices)
-    func `stubs are written as they are read`(_ author: Int) throws {
+    @Test(arguments: authors.indices, [false, true])
+    func `stubs are written as they are read`(_ author: Int, isShort: Bool) throws {
         let (writtenBy, owner, kept) = Self.authors[author]
         let event = TestEvent(uniqueID: "Übung-2", notes: "{\"a\":1}")
         let prefix: [UInt8] = [1, 2, 3]
@@ -42,17 +42,22 @@ import Testing
         var compacted: [UInt8] = []
         encoder.append(
             compacting: record, in: bytes.span, sequence: sequence, recordedAt: time,
-            keepingWriter: kept != nil, to: &compacted)
+            keepingWriter: kept != nil, isShort: isShort, to: &compacted)
+        let digest = Digest(try event.digest)
+        let content =
+            isShort
+            ? StubContent(shortening: digest, leafEntry: leafEntry, SHA256()) : .digest(digest)
         var expected: [UInt8] = []
         RecordStub.compacted(
-            leafEntry: leafEntry, contentDigest: Digest(try event.digest), salt: Array(16...31),
+            leafEntry: leafEntry, content: content, salt: Array(16...31),
             revision: Revision(7), uniqueID: Array("Übung-2".utf8), authorship: kept
         ).append(to: &expected)
         #expect(compacted == expected)
         #expect(
             compacted.count
                 == StubEncoder.byteCount(
-                    compacting: record, in: bytes.span, keepingWriter: kept != nil))
+                    compacting: record, in: bytes.span, keepingWriter: kept != nil, isShort: isShort
+                ))
         let stub = try RecordStub(decoding: compacted.span, in: 0..<compacted.count)
         #expect(stub.authorship == kept)
 
@@ -70,6 +75,41 @@ import Testing
         encoder.append(
             erasingStubAt: 0, in: compacted.span, closedMark: mark, to: &both)
         #expect(Array(both[compacted.count...]) == erased)
+    }
+
+    @Test func `every bit of a digest counts, also where the digest is not stored`() throws {
+        let event = TestEvent(notes: "{\"b\": 1.0, \"a\": \"\\u0041\"}")
+        let (whole, digest) = (try event.record(revision: Revision(1)), try event.digest)
+        let record = try RecordView(decoding: whole.span, at: 0, end: whole.count)
+        var (digests, encoder) = (RecordDigests(), StubEncoder(hash: SHA256()))
+        var (omitted, short) = ([UInt8](), [UInt8]())
+        digests.append(omittingDigestOf: record, in: whole.span, to: &omitted)
+        let restored = digests.restored(record, in: omitted.span)
+        #expect(Digest(Array(omitted[record.digest])) == .zero && restored == whole)
+        encoder.append(
+            compacting: record, in: omitted.span, sequence: sequence, recordedAt: time,
+            keepingWriter: true, isShort: true, to: &short)
+        let stub = try RecordStub(decoding: short.span, in: 0..<short.count)
+        let others = (0..<256).map { bit in
+            var other = digest
+            other[bit / 8] ^= UInt8(1) << (bit % 8)
+            return other
+        }
+        for stored in [StoredRecords.Stored.record(record), .stub(stub)] {
+            let accepted = ([digest] + others).filter {
+                stored.hasContent(Digest($0), in: omitted.span, SHA256())
+            }
+            #expect(accepted == [digest])
+        }
+    }
+
+    @Test func `a wrong digest is not omitted`() throws {
+        var bytes = try TestEvent().record()
+        bytes[RecordLayout.digestOffset] ^= 1
+        let record = try RecordView(decoding: bytes.span, at: 0, end: bytes.count)
+        var (digests, output) = (RecordDigests(), [UInt8]())
+        digests.append(omittingDigestOf: record, in: bytes.span, to: &output)
+        #expect(output == bytes)
     }
 
     @Test func `the head of anything stored says where it ends`() throws {

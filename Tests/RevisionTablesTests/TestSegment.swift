@@ -26,7 +26,7 @@ struct TestSegment {
         var stubs: [UInt8] = []
         let digest = Digest(Array(UInt8(32)..<64))
         RecordStub.compacted(
-            leafEntry: Self.leafEntry(43), contentDigest: digest,
+            leafEntry: Self.leafEntry(43), content: .digest(digest),
             salt: [UInt8](repeating: 3, count: 16), revision: Revision(7),
             uniqueID: Array("three".utf8)
         ).append(to: &stubs)

@@ -163,7 +163,7 @@ enum TestEvent {
                 leaf.append(littleEndian: entry.firstSequence.value + UInt64(ordinal))
                 leaf.append(contentsOf: [UInt8](repeating: 7, count: 40))
                 RecordStub.compacted(
-                    leafEntry: leaf, contentDigest: .zero, salt: Array(repeating: 1, count: 16),
+                    leafEntry: leaf, content: .digest(.zero), salt: Array(repeating: 1, count: 16),
                     revision: Revision(1), uniqueID: Array(id.utf8)
                 ).append(to: &body)
             } else {

@@ -32,7 +32,7 @@ struct StoreAudit {
     private var wrongFields: [Finding] = []
     private var wrongTimesHere: SequenceList = .init()
     private var wrongDigestsHere: SequenceList = .init()
-    private var digests: ContentDigestCheck = .init()
+    private var digests: RecordDigests = .init()
     private var hasBaseline: Bool
     /// The newest compaction whose end is in this copy of the log.
     private var lastCompaction: LogIndex = .zero
@@ -238,6 +238,12 @@ struct StoreAudit {
             switch stored {
             case .record(let record):
                 add(record, in: bytes, at: sequence, recordedAt: recordedAt)
+                let isOmitted =
+                    file.descriptor?.compaction != nil
+                    && RecordDigests.isOmitted(from: record, in: bytes)
+                if !isOmitted, !digests.matches(record, in: bytes) {
+                    wrongDigestsHere.append(sequence.value)
+                }
                 guard !builder.isDone else { break }
                 builder.append(
                     leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt))
@@ -271,7 +277,6 @@ struct StoreAudit {
         if record.resource == .administration {
             stubs.add(record, in: bytes, at: sequence, recordedAt: recordedAt)
         }
-        if !digests.matches(record, in: bytes) { wrongDigestsHere.append(sequence.value) }
         switch times.check(record, in: bytes) {
         case .exact: break
         case .possible: unzonedCount += 1

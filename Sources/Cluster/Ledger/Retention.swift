@@ -313,7 +313,8 @@ package struct Retention: Equatable, Sendable {
         _ compaction: Compaction, at header: EntryHeader, users: [UserID], rules: LogRules
     ) {
         guard objection(to: compaction) == nil, compaction.erasureBound == nil || rules >= .v4,
-            !compaction.isPartial && !compaction.sparesErasures || rules >= .v5
+            !compaction.isPartial && !compaction.sparesErasures || rules >= .v5,
+            !compaction.shortensDigests || rules >= .v6
         else { return }
         open = makeStep(
             compaction, at: header.index, time: header.timestamp, end: header.firstSequence,

@@ -29,7 +29,8 @@ extension Ledger {
         let compaction = Compaction(
             inputs: [], cut: run.cut, policy: run.policy.rawValue, policyVersion: state.version,
             timeBound: run.timeBound, generation: 1,
-            expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }))
+            expiry: ExpiryStep(applications: order.applications.map { $0.bound(at: time) }),
+            shortensDigests: rules.version >= .v6)
         let step: OpenCompaction = state.makeStep(
             compaction, at: last.next, time: time, end: nextSequence, users: directory.subjects,
             rules: rules.version)

@@ -174,6 +174,9 @@ package struct Compaction: Equatable, Sendable {
     /// Only in a step of a run, from `LogRules.v5` on: it leaves pending erasures to their round, and
     /// no erasure makes it void.
     package let sparesErasures: Bool
+    /// From `LogRules.v6` on: changed segments get short stubs, and their records omit the content
+    /// digest. The policy `erasures` needs an erasure bound for it.
+    package let shortensDigests: Bool
     /// How far the step takes its run or baseline, in segments as they were sealed. It differs from
     /// the number of inputs only once an expiry has merged or skipped segments.
     package let sealCount: UInt64
@@ -192,7 +195,7 @@ package struct Compaction: Equatable, Sendable {
         inputs: [Digest], cut: Sequence, policy: UInt32, policyVersion: UInt32,
         timeBound: Timestamp, generation: UInt32, erasureBound: LogIndex? = nil,
         isPartial: Bool = false, sparesErasures: Bool = false, sealCount: UInt64? = nil,
-        expiry: ExpiryStep? = nil
+        expiry: ExpiryStep? = nil, shortensDigests: Bool = false
     ) {
         self.inputs = inputs
         self.cut = cut
@@ -203,6 +206,8 @@ package struct Compaction: Equatable, Sendable {
         self.erasureBound = erasureBound
         self.isPartial = isPartial && erasureBound != nil
         self.sparesErasures = sparesErasures && policy != CompactionPolicy.erasures.rawValue
+        self.shortensDigests =
+            shortensDigests && (policy != CompactionPolicy.erasures.rawValue || erasureBound != nil)
         self.sealCount = sealCount ?? UInt64(inputs.count)
         self.expiry = policy == CompactionPolicy.expire.rawValue ? expiry ?? ExpiryStep() : nil
     }
@@ -217,13 +222,17 @@ package struct Compaction: Equatable, Sendable {
         inputs = try cursor.digests(bytes)
         let isBounded: Bool = policy == CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         erasureBound = isBounded ? LogIndex(try cursor.integer(bytes)) : nil
-        isPartial = isBounded && cursor.remaining > 0
-        if isPartial, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
         let isCounted: Bool = policy != CompactionPolicy.erasures.rawValue && cursor.remaining > 0
         sealCount = isCounted ? try cursor.counter(bytes) : UInt64(inputs.count)
         expiry = policy == CompactionPolicy.expire.rawValue ? try ExpiryStep(&cursor, bytes) : nil
-        sparesErasures = isCounted && cursor.remaining > 0
-        if sparesErasures, try !cursor.flag(bytes) { throw ByteDefect(offset: cursor.offset - 1) }
+        let hasFlags = cursor.remaining > 0
+        let flags = hasFlags ? try cursor.integer(bytes, as: UInt8.self) : 0
+        guard !hasFlags || (1...3).contains(flags) else {
+            throw ByteDefect(offset: cursor.offset - 1)
+        }
+        isPartial = isBounded && flags & 1 != 0
+        sparesErasures = isCounted && flags & 1 != 0
+        shortensDigests = flags & 2 != 0
     }
 
     func append(to body: inout [UInt8]) {
@@ -234,12 +243,12 @@ package struct Compaction: Equatable, Sendable {
         body.append(littleEndian: generation)
         body.append(digests: inputs)
         if let erasureBound { body.append(littleEndian: erasureBound.value) }
-        if isPartial { body.append(1) }
-        if expiry != nil || sparesErasures || sealCount != UInt64(inputs.count) {
+        let flags: UInt8 = (isPartial || sparesErasures ? 1 : 0) | (shortensDigests ? 2 : 0)
+        if expiry != nil || flags != 0 && erasureBound == nil || sealCount != UInt64(inputs.count) {
             body.append(littleEndian: sealCount)
         }
         expiry?.append(to: &body)
-        if sparesErasures { body.append(1) }
+        if flags != 0 { body.append(flags) }
     }
 }
 

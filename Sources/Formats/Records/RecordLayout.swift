@@ -41,6 +41,8 @@ enum RecordLayout {
     static let suppressesAlertsFlag: UInt8 = 2
     /// From rules 6 on: the record is a start that arrived after its stop.
     static let lateStartFlag: UInt8 = 4
+    /// From rules 6 on, only in a compacted stub: it has `StubContent.short`.
+    static let shortStubFlag: UInt8 = 8
 
     // Inside the canonical record.
     static let canonicalFormatOffset = 0
@@ -61,6 +63,10 @@ enum RecordLayout {
 
     static func isLateStart(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
         bytes[offset + flagsOffset] & lateStartFlag != 0
+    }
+
+    static func isShortStub(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
+        bytes[offset + flagsOffset] & shortStubFlag != 0
     }
 
     /// Overwrites the flags that only the leader may set.

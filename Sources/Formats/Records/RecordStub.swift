@@ -8,7 +8,7 @@ package enum RecordStub: Equatable, Sendable {
     /// Enough to give a late retry its first answer, and from the third rules on to know whose the event
     /// is.
     case compacted(
-        leafEntry: [UInt8], contentDigest: Digest, salt: [UInt8], revision: Revision,
+        leafEntry: [UInt8], content: StubContent, salt: [UInt8], revision: Revision,
         uniqueID: [UInt8], authorship: Authorship? = nil)
     /// Enough to prove the tree and to keep the unique_id closed.
     case erased(leafEntry: [UInt8], closedMark: Digest)
@@ -76,7 +76,11 @@ package enum RecordStub: Equatable, Sendable {
             case Resource.expired.rawValue: self = .expired(leafEntry: leafEntry)
             default: throw ByteDefect(offset: range.lowerBound + 4)
             }
-            guard authorship != nil || ownership.allSatisfy({ bytes[$0] == 0 }) else {
+            let allowedFlags = self.resource == .stub ? RecordLayout.shortStubFlag : 0
+            let isUnmarked =
+                bytes[ownership.lowerBound] & ~allowedFlags == 0
+                && ownership.dropFirst().allSatisfy { bytes[$0] == 0 }
+            guard authorship != nil || isUnmarked else {
                 throw ByteDefect(offset: ownership.lowerBound)
             }
             try cursor.finish()
@@ -88,7 +92,10 @@ package enum RecordStub: Equatable, Sendable {
     private static func compacted(
         _ leafEntry: [UInt8], _ cursor: inout ByteCursor, _ bytes: Span<UInt8>, of stub: Int
     ) throws(ByteDefect) -> RecordStub {
-        let digest = try Digest(&cursor, bytes)
+        let content: StubContent =
+            RecordLayout.isShortStub(bytes, at: stub)
+            ? .short(prefix: try cursor.integer(bytes), check: try cursor.integer(bytes))
+            : .digest(try Digest(&cursor, bytes))
         let salt = bytes.copy(try cursor.take(saltByteCount))
         let revision = Revision(try cursor.counter(bytes))
         let count = try cursor.integer(bytes, as: UInt16.self)
@@ -97,7 +104,7 @@ package enum RecordStub: Equatable, Sendable {
             UTF8Validation.firstDefect(bytes, in: uniqueID) == nil
         else { throw ByteDefect(offset: uniqueID.lowerBound) }
         return .compacted(
-            leafEntry: leafEntry, contentDigest: digest, salt: salt, revision: revision,
+            leafEntry: leafEntry, content: content, salt: salt, revision: revision,
             uniqueID: bytes.copy(uniqueID), authorship: try authorship(&cursor, bytes, of: stub))
     }
 
@@ -126,14 +133,17 @@ package enum RecordStub: Equatable, Sendable {
         output.append(littleEndian: UInt32(resource.rawValue))
         output.append(contentsOf: leafEntry)
         switch self {
-        case .compacted(_, let digest, let salt, let revision, let uniqueID, let authorship):
+        case .compacted(_, let content, let salt, let revision, let uniqueID, let authorship):
             precondition(salt.count == saltByteCount, "a salt of \(salt.count) bytes")
-            digest.append(to: &output)
+            RecordLayout.put(
+                foreignOwner: authorship?.foreignOwner, isLateStart: isLateStart, at: start,
+                in: &output)
+            content.append(toStubAt: start, in: &output)
             output.append(contentsOf: salt)
             output.append(littleEndian: revision.value)
             output.append(littleEndian: UInt16(uniqueID.count))
             output.append(contentsOf: uniqueID)
-            authorship?.append(toStubAt: start, in: &output)
+            authorship?.append(to: &output)
         case .erased(_, let closedMark): closedMark.append(to: &output)
         case .expired: break
         }
@@ -142,9 +152,7 @@ package enum RecordStub: Equatable, Sendable {
 }
 
 extension RecordStub.Authorship {
-    fileprivate func append(toStubAt start: Int, in output: inout [UInt8]) {
-        RecordLayout.put(
-            foreignOwner: foreignOwner, isLateStart: isLateStart, at: start, in: &output)
+    fileprivate func append(to output: inout [UInt8]) {
         let user = writer.user.map { Array($0.description.utf8) } ?? []
         for text in [writer.application, user] {
             output.append(littleEndian: UInt16(text.count))

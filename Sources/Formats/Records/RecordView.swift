@@ -16,7 +16,8 @@ package struct RecordView: Equatable, Sendable {
     package let isLateStart: Bool
     package internal(set) var startedAt: Timestamp
     package internal(set) var stoppedAt: Timestamp
-    /// SHA-256 of the content; in administrative records the `RecordOrigin`.
+    /// SHA-256 of the content; in administrative records the `RecordOrigin`. A compacted segment
+    /// may omit it, so readers of the archive ask `RecordDigests`.
     package let digest: Range<Int>
     package let salt: Range<Int>
     /// The canonical record, which the leaf entry commits to.

@@ -1,4 +1,5 @@
-import Bytes
+package import Bytes
+package import Crypto
 
 /// Walks the records of an entry, and the stubs that stand where records were.
 package struct StoredRecords {
@@ -12,6 +13,18 @@ package struct StoredRecords {
             case .record(let record): record.isLateStart
             case .stub(let stub): stub.isLateStart
             case .pruned: false
+            }
+        }
+
+        /// Whether this is an audit event with the content digest `digest`, or its compacted stub.
+        package func hasContent(_ digest: Digest, in bytes: Span<UInt8>, _ hash: SHA256) -> Bool {
+            switch self {
+            case .record(let record) where record.resource == .auditEvent:
+                var digests = RecordDigests(hash: hash)
+                return digests.digest(of: record, in: bytes) == digest
+            case .stub(.compacted(let leafEntry, let content, _, _, _, _)):
+                return content.matches(digest, leafEntry: leafEntry, hash)
+            case .record, .stub(.erased), .stub(.expired), .pruned: return false
             }
         }
     }

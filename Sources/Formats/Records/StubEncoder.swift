@@ -7,22 +7,26 @@ package struct StubEncoder {
     package static let erasedByteCount = 8 + Leaf.entryByteCount + Digest.byteCount
     package static let expiredByteCount: Int = 8 + Leaf.entryByteCount
 
+    private static let shortSaving: Int = Digest.byteCount - StubContent.shortByteCount
+
     private let hash: SHA256
+    private var digests: RecordDigests
     /// Length, resource and leaf entry, in which the digest is zero.
     private var head = [UInt8](repeating: 0, count: 8 + Leaf.entryByteCount)
 
     package init(hash: SHA256) {
         self.hash = hash
+        digests = RecordDigests(hash: hash)
         head[8] = Leaf.format
     }
 
     /// Bytes of what a compaction leaves of `record`, an audit event in `bytes`.
     package static func byteCount(
-        compacting record: RecordView, in bytes: Span<UInt8>, keepingWriter: Bool
+        compacting record: RecordView, in bytes: Span<UInt8>, keepingWriter: Bool, isShort: Bool
     ) -> Int {
         let withoutWriter =
             8 + Leaf.entryByteCount + Digest.byteCount + saltByteCount + 4 + 2
-            + record.uniqueID.count
+            + record.uniqueID.count - (isShort ? shortSaving : 0)
         guard keepingWriter else { return withoutWriter }
         let user = Writer.userRange(bytes, record.writtenBy)
         return withoutWriter + 2 + record.application.count + 2 + (user?.count ?? 0)
@@ -31,28 +35,64 @@ package struct StubEncoder {
     /// Appends what a compaction leaves of `record`, an audit event in `bytes`.
     package mutating func append(
         compacting record: RecordView, in bytes: Span<UInt8>, sequence: Sequence,
-        recordedAt: Timestamp, keepingWriter: Bool, to output: inout [UInt8]
+        recordedAt: Timestamp, keepingWriter: Bool, isShort: Bool, to output: inout [UInt8]
     ) {
         precondition(record.resource == .auditEvent, "a stub of \(record.resource)")
         let start = output.count
         appendHead(
             .stub,
-            byteCount: Self.byteCount(compacting: record, in: bytes, keepingWriter: keepingWriter),
+            byteCount: Self.byteCount(
+                compacting: record, in: bytes, keepingWriter: keepingWriter, isShort: isShort),
             record, bytes, sequence, recordedAt, to: &output)
-        // Digest and salt stand side by side in the record too, and so do texts and their lengths.
-        output.append(bytes.extracting(record.digest.lowerBound..<record.salt.upperBound))
+        if keepingWriter {
+            RecordLayout.put(
+                foreignOwner: record.foreignOwner, isLateStart: record.isLateStart, at: start,
+                in: &output)
+        }
+        digests.digest(of: record, in: bytes).append(to: &output)
+        if isShort { shortenDigest(ofStubAt: start, in: &output) }
+        output.append(bytes.extracting(record.salt))
         output.append(littleEndian: record.revision.value)
+        // Texts follow their lengths in the record too.
         output.append(
             bytes.extracting((record.uniqueID.lowerBound - 2)..<record.uniqueID.upperBound))
         guard keepingWriter else { return }
-        RecordLayout.put(
-            foreignOwner: record.foreignOwner, isLateStart: record.isLateStart, at: start,
-            in: &output)
         output.append(
             bytes.extracting((record.application.lowerBound - 2)..<record.application.upperBound))
         let user = Writer.userRange(bytes, record.writtenBy) ?? 0..<0
         output.append(littleEndian: UInt16(user.count))
         output.append(bytes.extracting(user))
+    }
+
+    /// The length of the short form of the compacted stub in `range`.
+    package static func byteCount(
+        shorteningStubIn range: Range<Int>, of bytes: Span<UInt8>
+    ) throws(EntryDefect) -> Int {
+        if RecordLayout.isShortStub(bytes, at: range.lowerBound) { return range.count }
+        _ = try RecordStub(decoding: bytes, in: range)
+        return range.count - shortSaving
+    }
+
+    /// Appends the short form of a compacted stub that `byteCount(shorteningStubIn:of:)` has accepted.
+    package func append(
+        shorteningStubIn range: Range<Int>, of bytes: Span<UInt8>, to output: inout [UInt8]
+    ) {
+        if RecordLayout.isShortStub(bytes, at: range.lowerBound) {
+            return output.append(bytes.extracting(range))
+        }
+        let start = output.count
+        let salt = range.lowerBound + 8 + Leaf.entryByteCount + Digest.byteCount
+        output.append(bytes.extracting(range.lowerBound..<salt))
+        shortenDigest(ofStubAt: start, in: &output)
+        output.append(bytes.extracting(salt..<range.upperBound))
+        output.put(littleEndian: UInt32(output.count - start), at: start)
+    }
+
+    /// Replaces the whole digest with which `output` ends.
+    private func shortenDigest(ofStubAt start: Int, in output: inout [UInt8]) {
+        let content = StubContent(shortening: output.span, at: start + 8, hash)
+        output.removeLast(Digest.byteCount)
+        content.append(toStubAt: start, in: &output)
     }
 
     /// Appends what an erasure leaves of `record`, which is in `bytes`.

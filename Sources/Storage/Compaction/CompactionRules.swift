@@ -29,6 +29,8 @@ package struct CompactionRules: Equatable, Sendable {
     /// Whether a stop stays as long as a start that followed it: the log has the sixth rules at the
     /// COMPACT entry.
     package var keepsStops: Bool = false
+    /// Whether an output has short stubs, and records without digests. This alone changes no segment.
+    package var shortensDigests: Bool = false
     /// What entries up to this one say of subscriptions goes.
     package var settled: LogIndex
     /// The newest erasure of records: commands before it lose the text that they quote.
@@ -66,6 +68,7 @@ package struct CompactionRules: Equatable, Sendable {
             cut: compaction.cut, timeBound: compaction.timeBound, held: held, erased: erased,
             knownUsers: knownUsers, keepsWriters: keepsWriters, settled: settled)
         expiry = compaction.expiry ?? ExpiryStep()
+        shortensDigests = compaction.shortensDigests
     }
 
     /// Whether the stored record at `offset` has the address of a deleted user.

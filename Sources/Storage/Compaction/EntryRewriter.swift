@@ -15,6 +15,7 @@ struct EntryRewriter {
     private let isWriting: Bool
     private var fates: RecordFates
     private var stubs: StubEncoder = .init(hash: SHA256())
+    private var digests: RecordDigests = .init()
     private var leaf: Leaf = .init(hash: SHA256())
     /// The stored records of the entry that was judged last, and what follows them.
     private var judged: [Judged] = []
@@ -116,6 +117,14 @@ struct EntryRewriter {
             if !one.fate.isPruned, !run.isEmpty { byteCount += append(run.takeRuns(), to: &output) }
             if case .stays = one.fate {
                 count(staying: one)
+                if rules.shortensDigests,
+                    one.stored.resource == .auditEvent || one.stored.resource == .stub
+                {
+                    byteCount += copy(bytes, kept, to: &output)
+                    byteCount += try shorten(one.stored, bytes, to: &output)
+                    kept = 0..<0
+                    continue
+                }
                 if rules.removesOrigin(at: one.stored.range.lowerBound, in: bytes) {
                     var record = bytes.copy(one.stored.range)
                     RecordOrigin.remove(from: &record)
@@ -166,6 +175,21 @@ struct EntryRewriter {
         }
     }
 
+    /// Appends an audit event without its digest, or a compacted stub in its short form. Returns the length.
+    private mutating func shorten(
+        _ stored: StoredHead, _ bytes: Span<UInt8>, to output: inout [UInt8]
+    ) throws(EntryDefect) -> Int {
+        if stored.resource == .stub {
+            let byteCount = try StubEncoder.byteCount(shorteningStubIn: stored.range, of: bytes)
+            if isWriting { stubs.append(shorteningStubIn: stored.range, of: bytes, to: &output) }
+            return byteCount
+        }
+        if isWriting {
+            digests.append(omittingDigestOf: try stored.view(bytes), in: bytes, to: &output)
+        }
+        return stored.range.count
+    }
+
     /// Appends what stands in the record's place, and returns its length.
     private mutating func replace(
         _ one: Judged, _ bytes: Span<UInt8>, to output: inout [UInt8]
@@ -183,10 +207,12 @@ struct EntryRewriter {
             if isWriting {
                 stubs.append(
                     compacting: record, in: bytes, sequence: one.sequence,
-                    recordedAt: one.recordedAt, keepingWriter: rules.keepsWriters, to: &output)
+                    recordedAt: one.recordedAt, keepingWriter: rules.keepsWriters,
+                    isShort: rules.shortensDigests, to: &output)
             }
             return StubEncoder.byteCount(
-                compacting: record, in: bytes, keepingWriter: rules.keepsWriters)
+                compacting: record, in: bytes, keepingWriter: rules.keepsWriters,
+                isShort: rules.shortensDigests)
         case .erased(let mark):
             let record: RecordView? = isStub ? nil : try one.stored.view(bytes)
             tally.erased += 1

@@ -8,6 +8,7 @@ package import SegmentLog
 package struct SegmentRows {
     private let seed: RevisionKey.Seed
     private let part: Range<Sequence>
+    private var digests: RecordDigests = .init()
     private(set) var rows: [RevisionRow] = []
 
     /// Takes only events in `part`, all unless it is given.
@@ -30,17 +31,21 @@ package struct SegmentRows {
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence
     ) {
         guard record.resource == .auditEvent else { return }
+        let digest = digests.digest(of: record, in: bytes)
         append(
             RevisionRow(
                 key: RevisionKey(bytes, record.uniqueID, seed: seed), sequence: sequence,
-                revision: record.revision, digest: Digest(bytes, at: record.digest.lowerBound),
+                revision: record.revision, digest: digest,
                 isForeign: record.foreignOwner != nil, isLateStart: record.isLateStart))
     }
 
     /// Takes what a compaction left of a record. What an erasure or an expiry left has no row.
     private mutating func append(_ stub: RecordStub, sequence: Sequence) {
-        guard case .compacted(_, let digest, _, let revision, let uniqueID, let authorship) = stub
+        guard case .compacted(_, let content, _, let revision, let uniqueID, let authorship) = stub
         else { return }
+        var padded = [UInt8](repeating: 0, count: Digest.byteCount)
+        padded.put(littleEndian: content.prefix, at: 0)
+        let digest = if case .digest(let whole) = content { whole } else { Digest(padded) }
         append(
             RevisionRow(
                 key: RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: seed),

@@ -10,7 +10,7 @@ package struct SegmentEvents {
     package struct Event {
         package let node: TreeNode
         package let resource: Resource
-        /// SHA-256 of its stored bytes; zeros unless it was asked for, and for a run.
+        /// SHA-256 of its stored bytes, with an omitted content digest restored; zeros unless it was asked for, and for a run.
         package let stored: Digest
 
         package var isStub: Bool { resource != .auditEvent && resource != .administration }
@@ -92,7 +92,10 @@ package struct SegmentEvents {
         switch stored {
         case .record(let record):
             resource = record.resource
-            if let hash { digest = Digest(hash.hash(Array(window[record.range]))) }
+            if let hash {
+                var digests = RecordDigests(hash: hash)
+                digest = Digest(hash.hash(digests.restored(record, in: window.span)))
+            }
         case .stub(let stub):
             resource = stub.resource
             if let hash {

@@ -178,9 +178,13 @@ class TestHonestStoresAndKnownForgeries:
         stores.verify(store.directory, "--checkpoint", stores.backup / "checkpoint").expect(1, "CHANGED")
 
     def test_a_forged_content_digest_fails_verify_and_restore(self, box, stores):
-        forged = forge(box, stores.backup, lambda store: held(store).overwrite(24, bytes(32)))
+        forged = forge(box, stores.backup, lambda store: held(store).overwrite(24, b"forged"))
         stores.verify(forged).expect(1, "the stored digests of these events")
         box.run("restore", forged, "--data", box.fresh("restored")).expect(1, "the stored digests")
+
+    def test_only_a_compacted_segment_may_omit_digests(self, box, stores):
+        forged = forge(box, stores.early, lambda store: held(store).overwrite(24, bytes(32)))
+        stores.verify(forged).expect(1, "the stored digests of these events")
 
     def test_a_held_event_that_became_a_stub_fails_verify_and_restore(self, box, stores):
         for source in (stores.node, stores.backup):

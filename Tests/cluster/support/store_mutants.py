@@ -23,6 +23,8 @@ from support.forged_store import (
 )
 from support.mutations import DESCRIPTOR, DESCRIPTORS, STATE_DIGEST
 
+# The offset of the unique_id in a short stub.
+SHORT_STUB_ID = 95
 HOUR = 3_600_000_000
 ZONED, UNZONED = b"2026-11-24T03:11:25", b"11/24/2026 03:11:25 PM"
 
@@ -148,7 +150,7 @@ def change_digest(store: ForgedStore, source: random.Random) -> Change:
 
 
 def rename_stub(store: ForgedStore, source: random.Random) -> Change:
-    source.choice(store.events(COMPACTED)).overwrite(111, b"Z")
+    source.choice(store.events(COMPACTED)).overwrite(SHORT_STUB_ID, b"Z")
     return Change("ids, revisions and writers")
 
 

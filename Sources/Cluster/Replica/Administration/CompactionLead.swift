@@ -295,8 +295,8 @@ struct CompactionLead {
                     inputs: inputs.map(\.digest), cut: cut, policy: policy,
                     policyVersion: log.ledger.retention.version, timeBound: timeBound,
                     generation: generation, erasureBound: erasureBound, isPartial: isPartial,
-                    sparesErasures: sparesErasures, sealCount: sealCount, expiry: expiry)), &log,
-            &turn)
+                    sparesErasures: sparesErasures, sealCount: sealCount, expiry: expiry,
+                    shortensDigests: log.ledger.rules.version >= .v6)), &log, &turn)
     }
 
     /// Seals the open segment behind the entry, with an entry of no meaning in one that is empty.

@@ -47,6 +47,8 @@ package struct LogAudit {
         /// In a pruned run: it has no leaf, time or entry of its own.
         package var isPruned: Bool = false
         package var remains = Remains.whole
+        /// A compacted event has this in place of `digest`.
+        package var stub: RecordStub?
         /// The entry that holds it.
         package var entry = LogIndex.zero
     }
@@ -150,13 +152,15 @@ package struct LogAudit {
     ) throws -> Row {
         let offset = stored.range.lowerBound
         let view = try RecordView(decoding: bytes, at: offset, end: stored.range.upperBound)
-        var draft = bytes.copy(view.range)
+        var digests = RecordDigests()
+        var draft = digests.restored(view, in: bytes)
         for place in view.salt { draft[place - offset] = 0 }
         for place in 5..<8 { draft[place] = 0 }
         draft.put(littleEndian: UInt32(0), at: view.canonical.lowerBound - offset + 4)
         return Row(
             uniqueID: bytes.copy(view.uniqueID), revision: view.revision,
-            digest: bytes.copy(view.digest), salt: Identifier(bytes, at: view.salt.lowerBound),
+            digest: view.digest.map { draft[$0 - offset] },
+            salt: Identifier(bytes, at: view.salt.lowerBound),
             leafHash: leaf.hash(
                 of: view, in: bytes, sequence: Sequence(UInt64(rows.count)),
                 recordedAt: recordedAt),
@@ -177,11 +181,11 @@ package struct LogAudit {
             leafHash: leaf.hash(entry: stub.leafEntry), recordedAt: stub.recordedAt, draft: [],
             isAdministration: false)
         switch stub {
-        case .compacted(_, let digest, let salt, let revision, let uniqueID, let authorship):
+        case .compacted(_, _, let salt, let revision, let uniqueID, let authorship):
             row.uniqueID = uniqueID
             row.foreignOwner = authorship?.foreignOwner
             row.revision = revision
-            digest.append(to: &row.digest)
+            row.stub = stub
             row.salt = Identifier(salt.span, at: 0)
             row.remains = .compacted
         case .erased(_, let mark): row.remains = .erased(mark: mark)

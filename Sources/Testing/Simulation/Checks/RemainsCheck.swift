@@ -1,4 +1,5 @@
 import Bytes
+import Crypto
 import Records
 import Transparency
 
@@ -49,8 +50,14 @@ struct RemainsCheck {
         else { throw Violation("sequence \(sequence) has another leaf on node \(node)") }
         if case .erased = expected { return }
         if expected == .expired { return }
+        let hasContent =
+            if case .compacted(let leafEntry, let content, _, _, _, _) = row.stub {
+                content.matches(Digest(original.digest), leafEntry: leafEntry, SHA256())
+            } else {
+                row.digest == original.digest
+            }
         guard row.uniqueID == original.uniqueID, row.revision == original.revision,
-            row.digest == original.digest, row.salt == original.salt,
+            hasContent, row.salt == original.salt,
             row.remains == .compacted || row.draft == original.draft
         else { throw Violation("sequence \(sequence) is another event on node \(node)") }
     }
