@@ -140,6 +140,7 @@ package final class Simulation {
         settings.scrubPeriodNanoseconds = options.scrubPeriod
         settings.uncompressedSegments = options.uncompressedSegments
         settings.columns = options.columns
+        settings.readerCount = options.readerCount
         settings.treeNanoseconds = 200_000_000
         settings.checkpointNanoseconds = 1_000_000_000
         settings.signer = LogSigner(

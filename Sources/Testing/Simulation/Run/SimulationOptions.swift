@@ -294,6 +294,10 @@ package struct SimulationOptions: Equatable, Sendable {
     /// Half of the seeds have columns. Runs with a planted bug have none, so that their stored seeds hold.
     var columns: ColumnSettings? { bug == nil && seed.isMultiple(of: 2) ? .small : nil }
 
+    /// With several readers, clients keep several slices under way. Runs with a planted bug and the first
+    /// seeds have one, so that the seeds that tests name hold.
+    var readerCount: Int { bug == nil && seed > 5 ? [1, 2, 2, 8, 8][Int(seed % 5)] : 1 }
+
     /// In half of the seeds, damage includes sectors that fail with EIO. Runs with a planted bug and the
     /// first seeds have none, so that the seeds that tests name hold.
     var hasBadSectors: Bool { bug == nil && seed > 5 && seed % 4 < 2 }
