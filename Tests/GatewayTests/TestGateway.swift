@@ -201,7 +201,11 @@ struct TestGateway {
         guard let record = try? RecordView(decoding: bytes, at: 0, end: bytes.count) else {
             preconditionFailure("a draft that is no record")
         }
-        guard let verdict = try? ledger.judge(record, in: bytes, expected: event.expected) else {
+        let newest = try? ledger.newest(of: record, in: bytes)
+        let equal = try? ledger.candidate(
+            for: Digest(bytes, at: record.digest.lowerBound), upTo: newest)
+        guard let verdict = try? ledger.judge(expected: event.expected, after: newest, equal: equal)
+        else {
             preconditionFailure("an index without files is damaged")
         }
         switch verdict {

@@ -105,7 +105,10 @@ extension Ledger {
     ) throws -> TestVerdict {
         let record = TestLog.record(id, content)
         let view = try RecordView(decoding: record.span, at: 0, end: record.count)
-        switch try judge(view, in: record.span, expected: expected.map { Revision($0) }) {
+        let newest = try newest(of: view, in: record.span)
+        let equal = try candidate(
+            for: Digest(record.span, at: view.digest.lowerBound), upTo: newest)
+        switch try judge(expected: expected.map { Revision($0) }, after: newest, equal: equal) {
         case .append(let revision): return .append(revision.value)
         case .duplicate(let first): return .duplicate(first.sequence.value)
         case .conflict(let current): return .conflict(current: current.value)

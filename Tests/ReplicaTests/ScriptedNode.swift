@@ -80,7 +80,8 @@ struct ScriptedNode {
         let recovered = try LogDirectory.recover(
             disk: disk, clusterID: cluster, settings: settings.log)
         let index = try IndexTables.start(
-            recovered.catalogue.archive, disk: disk, seed: RevisionKey.Seed(3))
+            recovered.catalogue.archive, disk: disk, seed: RevisionKey.Seed(3),
+            format: StateTable.indexFormat(recovered.state))
         replica = try Replica(
             recovered: recovered, source: ArchiveSource(disk: disk),
             index: DiskArchiveIndex(index.tables, disk: disk), settings: settings,

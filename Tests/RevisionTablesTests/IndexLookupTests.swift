@@ -40,7 +40,7 @@ struct IndexLookupTests {
         for place in [0, 1, 15, 16, 17, 9_999, 19_999] {
             var blocks = BlockReader(disk)
             let found = try tables.newest(
-                of: testKey("one"), with: rows[place].digest, before: end, &blocks)
+                of: testKey("one"), with: try #require(rows[place].digest), before: end, &blocks)
             #expect(found == rows[place])
             #expect(blocks.count <= 4, "revision \(place + 1)")
         }

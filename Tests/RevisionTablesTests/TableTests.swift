@@ -179,7 +179,7 @@ struct FilterTests {
         let rows = 10_000_000
         let header = TableHeader(
             sequences: .zero..<Sequence(UInt64(rows)), level: 3, rewrite: 0, seed: testSeed,
-            contentsFrom: .zero, rowCapacity: rows)
+            contentsFrom: .zero, capacity: RowCounts(rows: rows), format: .wide)
         let blocks = (rows + BlockLayout.rows - 1) / BlockLayout.rows
         #expect(header.filterByteCount + blocks * 8 <= 24 * 1_024 * 1_024)
         let fileByteCount = header.blocksOffset + blocks * BlockLayout.byteCount

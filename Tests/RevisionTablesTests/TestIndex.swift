@@ -23,12 +23,13 @@ func testDigest(_ random: inout RandomSource) -> Digest {
 @discardableResult
 func writeTable(
     _ rows: [RevisionRow], _ sequences: Range<UInt64>, on disk: SimulatedDisk,
-    seed: RevisionKey.Seed = testSeed
+    seed: RevisionKey.Seed = testSeed, format: TableFormat = .wide
 ) throws -> IndexTable {
     var gathered = SegmentRows(seed: seed)
     for row in rows { gathered.append(row) }
     return try gathered.write(
-        sequences: Sequence(sequences.lowerBound)..<Sequence(sequences.upperBound), disk: disk)
+        sequences: Sequence(sequences.lowerBound)..<Sequence(sequences.upperBound), format: format,
+        disk: disk)
 }
 
 /// Events with revisions of few ids, and what any index of them must answer.
@@ -54,7 +55,7 @@ struct Model {
             // Some go back to an earlier content.
             let digest =
                 known.isEmpty || random.below(3) > 0
-                ? testDigest(&random) : known[random.below(known.count)].digest
+                ? testDigest(&random) : known[random.below(known.count)].digest ?? .zero
             let row = RevisionRow(
                 key: key, sequence: Sequence(sequence),
                 revision: (known.last?.revision ?? .zero).next, digest: digest,
@@ -91,7 +92,7 @@ struct Model {
             for _ in 0..<(known.count > 64 ? 40 : 3) {
                 let digest =
                     known.isEmpty || random.below(8) == 0
-                    ? testDigest(&random) : known[random.below(known.count)].digest
+                    ? testDigest(&random) : known[random.below(known.count)].digest ?? .zero
                 let end =
                     random.below(2) == 0
                     ? tables.nextSequence
@@ -124,15 +125,13 @@ func writeEarlierTable(
     let range = Sequence(sequences.lowerBound)..<Sequence(sequences.upperBound)
     let header = TableHeader(
         sequences: range, level: 0, rewrite: 0, seed: testSeed, contentsFrom: range.upperBound,
-        rowCapacity: rows.count)
-    var writer = try TableWriter(header, rowCapacity: rows.count, disk: disk)
+        capacity: RowCounts(rows: rows.count), format: .wide)
+    var writer = try TableWriter(header, capacity: RowCounts(rows: rows.count), disk: disk)
     let sorted = rows.sorted {
         RowLayout.precedes($0.key, $0.sequence, $1.key, $1.sequence)
     }
     for row in sorted {
-        var bytes: [UInt8] = []
-        RowLayout.append(row, to: &bytes)
-        #expect(try writer.append(bytes.span, at: 0, disk: disk))
+        #expect(try writer.append(row, disk: disk))
     }
     return try writer.finish(disk: disk)
 }

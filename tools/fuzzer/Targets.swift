@@ -12,7 +12,7 @@ import Times
 
 /// What is fuzzed: each target takes any bytes, and traps when one of its invariants does not hold.
 enum Target: String, CaseIterable {
-    case http, json, base64, time, cron, frames, gateway, queries, language, columns
+    case http, json, base64, time, cron, frames, gateway, queries, language, columns, index
     case export, tar, proof, line, removal
     case table, logs, state
     case discovery, token, status, invitation
@@ -38,6 +38,7 @@ enum Target: String, CaseIterable {
         case .state: LogTrial.state(input)
         case .discovery: ProviderTrial.discovery(input)
         case .token: ProviderTrial.token(input)
+        case .index: IndexTarget.run(input)
         case .columns:
             MainActor.assumeIsolated {
                 precondition(Self.block?.readForged(input) != nil, "no block to forge")

@@ -18,7 +18,7 @@ package protocol ArchivedRevisions: AnyObject {
         _ visit: (RevisionRow) -> Bool
     ) throws(IndexDamage)
 
-    /// The newest row of `key` with this content, of the events before `end`. However many rows the
+    /// The newest row of `key` that may have this content, of the events before `end`. However many rows the
     /// key has, few are looked at.
     func newest(
         of key: RevisionKey, with digest: Digest, before end: Sequence

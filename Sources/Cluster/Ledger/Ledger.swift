@@ -107,31 +107,26 @@ package struct Ledger {
             withOverlay: !PlantedBug.revisionIgnoresProposed.isPlanted)
     }
 
-    /// Judges the event `record` (in `bytes`) against applied state and the overlay.
-    package func judge(
-        _ record: RecordView, in bytes: Span<UInt8>, expected: Revision?
-    ) throws(IndexDamage) -> Verdict {
-        try judge(record, in: bytes, expected: expected, after: newest(of: record, in: bytes))
+    /// The newest revision that may have this content, the overlay included. Unless its row has the
+    /// whole digest, the caller has to confirm it in the record.
+    package func candidate(
+        for digest: Digest, upTo newest: IndexedRevision?
+    ) throws(IndexDamage) -> IndexedRevision? {
+        guard let newest, !newest.row.mayHave(digest) else { return newest }
+        guard newest.revision > Revision(1) else { return nil }
+        return try index.newest(
+            of: newest.row.key, with: digest,
+            withOverlay: !PlantedBug.revisionIgnoresProposed.isPlanted)
     }
 
-    /// The same, where the newest revision is known.
+    /// Judges a post. `equal` is the event's newest revision that is known to have the same content.
     package func judge(
-        _ record: RecordView, in bytes: Span<UInt8>, expected: Revision?,
-        after newest: IndexedRevision?
+        expected: Revision?, after newest: IndexedRevision?, equal: IndexedRevision?
     ) throws(IndexDamage) -> Verdict {
         guard let newest else {
             return (expected ?? .zero) == .zero ? .append(Revision(1)) : .conflict(current: .zero)
         }
-        let digest = Digest(bytes, at: record.digest.lowerBound)
         let current = newest.revision
-        var equal: IndexedRevision?
-        if newest.row.digest == digest {
-            equal = newest
-        } else if current > Revision(1) {
-            equal = try index.newest(
-                of: newest.row.key, with: digest,
-                withOverlay: !PlantedBug.revisionIgnoresProposed.isPlanted)
-        }
         // A look-up returns the current revision, so its number is valid although late starts follow it.
         let shown = try expected == nil ? nil : index.current(upTo: newest)
         let isUpToDate = expected.map { $0 == current || $0 == shown?.revision } ?? false

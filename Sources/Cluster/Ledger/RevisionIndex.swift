@@ -115,7 +115,7 @@ package struct RevisionIndex {
         return current
     }
 
-    /// The newest revision of `key` with this content; nil when there is none. However many
+    /// The newest revision of `key` that may have this content; nil when there is none. However many
     /// revisions the key has, few are looked at.
     package func newest(
         of key: RevisionKey, with digest: Digest, withOverlay: Bool
@@ -139,7 +139,7 @@ package struct RevisionIndex {
         return nil
     }
 
-    /// The newest revision of `key` with this content in the archive, of the events before `end`.
+    /// The newest archived revision of `key` that may have this content, of the events before `end`.
     package func archived(
         _ key: RevisionKey, with digest: Digest, before end: Sequence
     ) throws(IndexDamage) -> IndexedRevision? {

@@ -114,14 +114,16 @@ struct RevisionPiece {
     /// Takes in a revision that has a place.
     mutating func append(_ revision: IndexedRevision) {
         let row = revision.row
-        guard let place = revision.place else { preconditionFailure("a row of the archive") }
+        guard let place = revision.place, let digest = row.digest else {
+            preconditionFailure("a row of the archive")
+        }
         precondition(
             row.sequence >= first && (rows.last.map { $0.sequence < row.sequence } ?? true),
             "sequence \(row.sequence) again")
         precondition(rows.count < Int(RowSlots.noRow), "the index is full")
         rows.append(
             Row(
-                key: row.key, sequence: row.sequence, digest: row.digest, entry: place.entry,
+                key: row.key, sequence: row.sequence, digest: digest, entry: place.entry,
                 writerUser: revision.writer.user,
                 kind: row.isLateStart ? .lateStart : revision.mayBeStop ? .stop : .open,
                 writerApplication: revision.writer.application, offset: UInt32(place.offset),

@@ -291,6 +291,7 @@ package struct Replica {
             archive.compression.advance(&log, &turn)
         }
         archive.compact(log, &turn)
+        if isWhole { archive.shortenIndex(log, &turn) }
         if !archive.isSwapping {
             let isShort = archive.shortage(log) != nil
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)

@@ -90,6 +90,7 @@ final class RecordedRevisions: ArchiveIndex {
 
     var tables: IndexTables { IndexTables(seed: seed) }
     var isMergeDue: Bool { false }
+    var hasWideTables: Bool { false }
     var blockCount: Int { 0 }
     func adopt(_ table: IndexTable) -> [IndexTable] { [] }
     func adopt(_ expired: ExpiredRows) {}

@@ -60,7 +60,16 @@ package struct RevisionKey: Hashable, Comparable, Sendable {
 
     /// The key of one content of this unique_id. Nobody can choose that one either.
     package func content(_ digest: Digest) -> RevisionKey {
-        let (first, second) = digest.start
+        content(digest.start.0, digest.start.1)
+    }
+
+    /// The same for a content of which only `Digest.prefix` is known.
+    package func content(prefix: UInt64) -> RevisionKey { content(prefix, 0) }
+
+    /// 24 bits of a content, which depend on the seed.
+    package func fingerprint(prefix: UInt64) -> UInt32 { UInt32(content(prefix, 0).high >> 40) }
+
+    private func content(_ first: UInt64, _ second: UInt64) -> RevisionKey {
         let multipliers = (high | 1, low | 1)
         return RevisionKey(
             high: Self.fold(Self.fold(first ^ low, multipliers.0) ^ second, multipliers.1),
@@ -89,13 +98,21 @@ package enum RevisionOrder: Sendable {
     case oldestFirst
 }
 
+/// As much as a row knows of its content's SHA-256.
+package enum RowContent: Equatable, Sendable {
+    case digest(Digest)
+    /// `Digest.prefix`, from a short stub.
+    case prefix(UInt64)
+    /// `RevisionKey.fingerprint` under the row's key, from a short table.
+    case fingerprint(UInt32)
+}
+
 /// One revision of one unique_id, as far as the index tells without its record.
 package struct RevisionRow: Equatable, Sendable {
     package let key: RevisionKey
     package let sequence: Sequence
     package let revision: Revision
-    /// SHA-256 of the content.
-    package let digest: Digest
+    package let content: RowContent
     /// Whether somebody else than the event's owner wrote it (`RecordView.foreignOwner`).
     package let isForeign: Bool
     /// A late start is never current, and supersedes nothing (`RecordView.isLateStart`).
@@ -105,11 +122,42 @@ package struct RevisionRow: Equatable, Sendable {
         key: RevisionKey, sequence: Sequence, revision: Revision, digest: Digest,
         isForeign: Bool = false, isLateStart: Bool = false
     ) {
+        self.init(
+            key: key, sequence: sequence, revision: revision, content: .digest(digest),
+            isForeign: isForeign, isLateStart: isLateStart)
+    }
+
+    package init(
+        key: RevisionKey, sequence: Sequence, revision: Revision, content: RowContent,
+        isForeign: Bool, isLateStart: Bool
+    ) {
         self.key = key
         self.sequence = sequence
         self.revision = revision
-        self.digest = digest
+        self.content = content
         self.isForeign = isForeign
         self.isLateStart = isLateStart
+    }
+
+    /// nil unless the row has the whole digest.
+    package var digest: Digest? {
+        if case .digest(let digest) = content { digest } else { nil }
+    }
+
+    package var fingerprint: UInt32 {
+        switch content {
+        case .digest(let digest): key.fingerprint(prefix: digest.prefix)
+        case .prefix(let prefix): key.fingerprint(prefix: prefix)
+        case .fingerprint(let fingerprint): fingerprint
+        }
+    }
+
+    /// False if the revision surely has another content. True is certain only with a whole digest.
+    package func mayHave(_ other: Digest) -> Bool {
+        if let digest {
+            digest == other
+        } else {
+            fingerprint == key.fingerprint(prefix: other.prefix)
+        }
     }
 }

@@ -97,8 +97,9 @@ package enum NodeDirectory {
 
     /// Opens the tables of the index, and makes those that are missing or damaged again.
     static func openIndex(
-        _ path: String, of archive: Manifest, _ log: ServerLog
+        _ path: String, of recovered: Recovered, _ log: ServerLog
     ) throws -> IndexTables {
+        let archive = recovered.catalogue.archive
         let count = Counted.text(archive.segments.count, "archived segment")
         Supervisor.present.works(on: "opens the index of \(count)")
         defer { Supervisor.present.works(on: "reads the state of the log") }
@@ -106,7 +107,8 @@ package enum NodeDirectory {
         let seed = RevisionKey.Seed(
             high: bytes.span.littleEndian(at: 0), low: bytes.span.littleEndian(at: 8))
         let start = try IndexTables.start(
-            archive, disk: try DirectoryDisk(path: path), seed: seed)
+            archive, disk: try DirectoryDisk(path: path), seed: seed,
+            format: StateTable.indexFormat(recovered.state))
         for damage in start.damaged {
             log.write(.warning, "removed a damaged index table", [("found", "\(damage)")])
         }

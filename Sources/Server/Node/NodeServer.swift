@@ -138,7 +138,7 @@ package final class NodeServer {
         }
         room = RoomWait(log: log)
         let index = try NodeDirectory.openIndex(
-            configuration.directory, of: recovered.catalogue.archive, log)
+            configuration.directory, of: recovered, log)
         sources = [
             try DirectoryDisk(path: configuration.directory),
             try DirectoryDisk(path: configuration.directory),

@@ -15,11 +15,11 @@ package import SegmentLog
 extension Maintainer {
     /// Writes the table of a segment with `sequences`; nil when those are none.
     mutating func write(
-        _ rows: SegmentRows?, _ sequences: Range<Sequence>
+        _ rows: SegmentRows?, _ sequences: Range<Sequence>, _ format: TableFormat
     ) throws(ReadFailure) -> IndexTable? {
         guard let rows, !sequences.isEmpty else { return nil }
         do throws(IndexFailure) {
-            let table = try rows.write(sequences: sequences, disk: disk)
+            let table = try rows.write(sequences: sequences, format: format, disk: disk)
             _ = tables.adopt(table)
             return table
         } catch {
@@ -28,20 +28,14 @@ extension Maintainer {
     }
 
     /// Goes one step on with the merge that is under way, or begins the next. When there is no room,
-    /// the tables stay as they are. `purges`: the next one drops hidden rows.
-    mutating func mergeStep(purges: Bool) throws(ReadFailure) -> MaintenanceReport {
+    /// the tables stay as they are. `task` chooses the next one.
+    mutating func mergeStep(_ task: MaintenanceTask) throws(ReadFailure) -> MaintenanceReport {
         guard !hasVoidTables else { return .merged(nil) }
+        let purges = task == .purgeIndex
         var next = merge.take()
         do throws(IndexFailure) {
-            if next == nil {
-                guard let inputs = purges ? tables.nextPurge() : tables.nextMerge() else {
-                    return .merged(nil)
-                }
-                next =
-                    purges
-                    ? try TableMerge(purging: inputs, of: tables.expired, disk: disk)
-                    : try TableMerge(joining: inputs, expired: tables.expired, disk: disk)
-            }
+            if next == nil { next = try beginMerge(for: task) }
+            guard next != nil else { return .merged(nil) }
             guard next?.byteCounts.unwritten ?? 0 <= spareBytes else {
                 throw .disk(DiskError(operation: "merge", file: "index", code: DiskError.noSpace))
             }
@@ -58,6 +52,20 @@ extension Maintainer {
             return purges ? .notPurged(byteCount: next?.byteCounts.all ?? 0) : .merged(nil)
         } catch {
             throw try discarding(error)
+        }
+    }
+
+    private func beginMerge(for task: MaintenanceTask) throws(IndexFailure) -> TableMerge? {
+        switch task {
+        case .purgeIndex:
+            guard let inputs = tables.nextPurge() else { return nil }
+            return try TableMerge(purging: inputs, of: tables.expired, disk: disk)
+        case .shortenIndex:
+            guard let table = tables.nextToShorten else { return nil }
+            return try TableMerge(shortening: table, expired: tables.expired, disk: disk)
+        default:
+            guard let inputs = tables.nextMerge() else { return nil }
+            return try TableMerge(joining: inputs, expired: tables.expired, disk: disk)
         }
     }
 
@@ -113,9 +121,9 @@ extension IndexTables {
     }
 
     /// Opens the tables of `archive`, and makes those that are missing or damaged again. `seed` is
-    /// for a directory without tables.
+    /// for a directory without tables, and `format` for the new ones.
     package static func start(
-        _ archive: Manifest, disk: some Disk, seed: RevisionKey.Seed
+        _ archive: Manifest, disk: some Disk, seed: RevisionKey.Seed, format: TableFormat = .wide
     ) throws(ReadFailure) -> Start {
         let opened: Opened
         let erased: [Sequence]?
@@ -137,7 +145,8 @@ extension IndexTables {
                 do throws(IndexFailure) {
                     let stamp: UInt64 = tables.expired.stamp(of: part)
                     _ = tables.adopt(
-                        try rows.write(sequences: part, expiryStamp: stamp, disk: disk))
+                        try rows.write(
+                            sequences: part, expiryStamp: stamp, format: format, disk: disk))
                 } catch {
                     throw ReadFailure(error)
                 }

@@ -91,8 +91,7 @@ package struct Maintainer<D: Disk> {
                 guard error.isDamage(of: segment.file) || error.isNoSpace else { throw error }
             }
             return .done
-        case .mergeIndex: return try mergeStep(purges: false)
-        case .purgeIndex: return try mergeStep(purges: true)
+        case .mergeIndex, .purgeIndex, .shortenIndex: return try mergeStep(task)
         case .removeTables(let files):
             tablesToRemove += files
             try removeTables()
@@ -152,7 +151,8 @@ package struct Maintainer<D: Disk> {
             stateTable: StateTableFile.digest(of: segment.state.bytes, hash))
         var next = manifest
         next.append(descriptor, runs: segment.runs)
-        let table = try write(rows, descriptor.firstSequence..<descriptor.nextSequence)
+        let table = try write(
+            rows, descriptor.firstSequence..<descriptor.nextSequence, segment.indexFormat)
         try growTree(through: segment)
         try onDisk { disk throws(DiskError) in
             try disk.replace(descriptor.places, with: places.encoded)

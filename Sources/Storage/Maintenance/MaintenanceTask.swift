@@ -32,6 +32,8 @@ package enum MaintenanceTask: Equatable, Sendable {
     case mergeIndex
     /// The same, where the next one drops the rows of expired and erased events.
     case purgeIndex
+    /// The same, where the next one makes a wide table short.
+    case shortenIndex
     /// Files of index tables that were merged, and that nobody uses any more, are removed.
     case removeTables([String])
     /// Chunks of an archived segment are held against their digests. An audit follows the last
@@ -52,6 +54,11 @@ package enum MaintenanceTask: Equatable, Sendable {
     case compaction(CompactionTask)
     case compression(CompressionTask)
     case columns(ColumnTask)
+
+    /// Whether it is a step of writing an index table from others.
+    package var isIndexStep: Bool {
+        self == .mergeIndex || self == .purgeIndex || self == .shortenIndex
+    }
 }
 
 /// A segment whose SEAL is applied.
@@ -63,14 +70,17 @@ package struct SealedSegment: Equatable, Sendable {
     package let runs: [Manifest.TermRun]
     /// The state after its SEAL.
     package let state: StateTableFile
+    package let indexFormat: TableFormat
 
     package init(
-        header: SegmentHeader, byteCount: Int, runs: [Manifest.TermRun], state: StateTableFile
+        header: SegmentHeader, byteCount: Int, runs: [Manifest.TermRun], state: StateTableFile,
+        indexFormat: TableFormat
     ) {
         self.header = header
         self.byteCount = byteCount
         self.runs = runs
         self.state = state
+        self.indexFormat = indexFormat
     }
 }
 

@@ -57,7 +57,7 @@ extension MaintenanceTask {
         case .compaction(.make), .purgeIndex, .compression: .shrinking
         case .store(let file, _, _):
             FetchedFiles.segment(named: file).map { archive.fetchJob(from: $0.firstIndex) }
-        case .mergeIndex: .merging
+        case .mergeIndex, .shortenIndex: .merging
         default: nil
         }
     }
@@ -91,7 +91,7 @@ extension Maintainer {
             do { room = try files.room() } catch { throw .disk(error) }
             files.reservedBytes = budget.reserve(for: job, on: room)
             // A table keeps the reserve that it began with, which would otherwise shrink with each task.
-            if task == .mergeIndex || task == .purgeIndex {
+            if task.isIndexStep {
                 if merge == nil { tableReserve = files.reservedBytes }
                 files.reservedBytes = tableReserve
                 spareBytes = Int(clamping: room.free) - Int(clamping: tableReserve)

@@ -11,9 +11,19 @@ enum ContentRows {
     /// The second row of `row`; nil when it has none.
     static func row(for row: RevisionRow) -> RevisionRow? {
         guard row.revision >= firstRevision else { return nil }
-        return RevisionRow(
-            key: row.key.content(row.digest), sequence: row.sequence, revision: row.revision,
-            digest: row.digest, isForeign: row.isForeign, isLateStart: row.isLateStart)
+        switch row.content {
+        case .digest(let digest): return row.moved(to: row.key.content(digest), row.content)
+        case .prefix(let prefix): return row.moved(to: row.key.content(prefix: prefix), row.content)
+        case .fingerprint: preconditionFailure("the row of \(row.sequence) is not from a segment")
+        }
+    }
+}
+
+extension RevisionRow {
+    fileprivate func moved(to key: RevisionKey, _ content: RowContent) -> RevisionRow {
+        RevisionRow(
+            key: key, sequence: sequence, revision: revision, content: content,
+            isForeign: isForeign, isLateStart: isLateStart)
     }
 }
 
@@ -61,7 +71,7 @@ extension IndexTables {
         return newest
     }
 
-    /// The newest row of `key` with this content, of the events before `end`.
+    /// The newest row of `key` that may have this content, of the events before `end`.
     package func newest(
         of key: RevisionKey, with digest: Digest, before end: Sequence,
         _ blocks: inout BlockReader<some Disk>
@@ -74,33 +84,36 @@ extension IndexTables {
         guard found == nil else { return found }
         try visit(key, in: .zero..<end, .oldestFirst, &blocks) { row in
             guard row.revision < ContentRows.firstRevision else { return false }
-            if row.digest == digest { found = row }
+            if row.mayHave(digest) { found = row }
             return true
         }
         return found
     }
 
-    /// The newest of the later revisions in `table` with this content.
+    /// The newest of the later revisions in `table` that may have this content.
     private func later(
         of key: RevisionKey, with digest: Digest, before end: Sequence, in table: IndexTable,
         _ blocks: inout BlockReader<some Disk>
     ) throws(IndexFailure) -> RevisionRow? {
         var found: RevisionRow?
         let withContents = table.withContents
-        let contents = withContents.clamped(to: .zero..<end)
-        try table.visit(key.content(digest), in: contents, .newestFirst, &blocks) { row in
-            guard row.digest == digest, !expired.contains(row.sequence) else { return true }
-            found = RevisionRow(
-                key: key, sequence: row.sequence, revision: row.revision, digest: digest,
-                isForeign: row.isForeign, isLateStart: row.isLateStart)
-            return false
+        // Records and short stubs give one content different keys.
+        for isOfStub in [false, true] {
+            let contentKey = isOfStub ? key.content(prefix: digest.prefix) : key.content(digest)
+            let newer = withContents.clamped(to: (found?.sequence ?? .zero)..<end)
+            try table.visit(contentKey, in: newer, .newestFirst, &blocks) { row in
+                guard row.mayHave(digest), !expired.contains(row.sequence) else { return true }
+                let short = RowContent.fingerprint(key.fingerprint(prefix: digest.prefix))
+                found = row.moved(to: key, table.format == .wide ? row.content : short)
+                return false
+            }
         }
         guard found == nil else { return found }
         // An earlier release wrote these.
         let others = .zero..<min(end, withContents.lowerBound)
         try table.visit(key, in: others, .newestFirst, &blocks) { row in
             guard !expired.contains(row.sequence) else { return true }
-            if row.digest == digest, row.revision >= ContentRows.firstRevision { found = row }
+            if row.mayHave(digest), row.revision >= ContentRows.firstRevision { found = row }
             return found == nil && row.revision >= ContentRows.firstRevision
         }
         return found

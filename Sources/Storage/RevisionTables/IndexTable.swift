@@ -6,8 +6,8 @@ package import SegmentLog
 // - filter and fences are verified before the value exists; every block is, each time it is read
 // - fences never fall; fence n is the upper word of the first key of block n
 
-/// One table of revisions on disk, with what of it is in memory: the filter (2 bytes a row) and
-/// the fences (8 bytes for 68 rows). It never changes, so that threads may share it.
+/// One table of revisions on disk, with what of it is in memory: the filter (2 bytes a key) and
+/// the fences (8 bytes a block). It never changes, so that threads may share it.
 package final class IndexTable: Sendable, Equatable {
     package let file: String
     let header: TableHeader
@@ -27,6 +27,7 @@ package final class IndexTable: Sendable, Equatable {
     package var sequences: Range<Sequence> { header.sequences }
     /// The events whose later revisions have a row for their content too (`ContentRows`).
     package var withContents: Range<Sequence> { header.contentsFrom..<header.sequences.upperBound }
+    package var format: TableFormat { header.format }
     package var level: Int { Int(header.level) }
     package var rowCount: Int { header.rowCount }
     package var byteCount: Int { header.fileByteCount }
@@ -99,11 +100,11 @@ package final class IndexTable: Sendable, Equatable {
         var number = try block(of: key, before: bound, upTo: last, &blocks)
         while true {
             let bytes = try blocks.read(number, of: self)
-            let count = Int(bytes.span.littleEndian(UInt32.self, at: BlockLayout.countOffset))
-            var row = Self.rowCount(before: key, bound, in: bytes.span)
-            while isFalling ? row > 0 : row < count {
+            let block = TableBlock(bytes.span, at: 0, of: header)
+            var row = block.rowCount(before: key, bound, bytes.span)
+            while isFalling ? row > 0 : row < block.rowCount {
                 if isFalling { row -= 1 }
-                let found = RowLayout.row(bytes.span, at: row * RowLayout.byteCount)
+                let found = block.row(row, bytes.span)
                 guard found.key == key, wanted.contains(found.sequence), visit(found) else {
                     return
                 }
@@ -129,7 +130,7 @@ package final class IndexTable: Sendable, Equatable {
         while lower < upper {
             let middle = (lower + upper + 1) / 2
             let bytes = try blocks.read(middle, of: self)
-            let first = RowLayout.order(bytes.span, at: 0)
+            let first = TableBlock(bytes.span, at: 0, of: header).order(of: 0, bytes.span)
             if RowLayout.precedes(first.0, first.1, key, sequence) {
                 lower = middle
             } else {
@@ -155,24 +156,6 @@ package final class IndexTable: Sendable, Equatable {
         return lower == 0 ? nil : lower - 1
     }
 
-    /// How many rows of the block stand before that of `key` and `sequence`.
-    private static func rowCount(
-        before key: RevisionKey, _ sequence: Sequence, in block: Span<UInt8>
-    ) -> Int {
-        var lower = 0
-        var upper = Int(block.littleEndian(UInt32.self, at: BlockLayout.countOffset))
-        while lower < upper {
-            let middle = (lower + upper) / 2
-            let row = RowLayout.order(block, at: middle * RowLayout.byteCount)
-            if RowLayout.precedes(row.0, row.1, key, sequence) {
-                lower = middle + 1
-            } else {
-                upper = middle
-            }
-        }
-        return lower
-    }
-
     // MARK: Blocks
 
     /// The bytes of the blocks, verified.
@@ -189,20 +172,10 @@ package final class IndexTable: Sendable, Equatable {
         }
         for number in numbers {
             let offset = (number - numbers.lowerBound) * BlockLayout.byteCount
-            guard let rows = BlockLayout.verify(bytes.span, at: offset, number: number, tag: tag),
-                covers(rows, in: bytes.span, at: offset)
+            guard BlockLayout.verify(bytes.span, at: offset, number: number, tag: tag),
+                TableBlock(bytes.span, at: offset, of: header).isValid(bytes.span, for: sequences)
             else { throw .damaged(file: file, .block(number)) }
         }
         return bytes
-    }
-
-    /// Whether all rows of a block are within the table's sequences, by which readers index bitmaps.
-    private func covers(_ rows: Int, in bytes: Span<UInt8>, at offset: Int) -> Bool {
-        let (first, end) = (sequences.lowerBound.value, sequences.upperBound.value)
-        for row in 0..<rows {
-            let sequence = RowLayout.sequence(bytes, at: offset + row * RowLayout.byteCount).value
-            guard sequence >= first, sequence < end else { return false }
-        }
-        return true
     }
 }

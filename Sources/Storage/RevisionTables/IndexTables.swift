@@ -12,7 +12,7 @@ package struct IndexTables: Sendable {
     /// Neighbours of one level that a merge joins. A node has at most 7 tables of each level, and
     /// of 10⁹ events no more than six levels.
     package static let fanIn = 8
-    /// Rows that a purge takes over from tables in front of its own, at most: 1 MiB.
+    /// Rows that a purge takes over from tables in front of its own, at most.
     private static let absorbedRows: Int = 16_384
 
     package let seed: RevisionKey.Seed
@@ -20,6 +20,8 @@ package struct IndexTables: Sendable {
     /// Where the tables without a gap from 0 end.
     package private(set) var nextSequence: Sequence = .zero
     private(set) var hasGap = false
+    /// The wide table to be made short next. The smallest goes first and makes room for the others.
+    package private(set) var nextToShorten: IndexTable?
     package private(set) var expired: ExpiredRows = .init()
 
     /// The set of a node that has none.
@@ -36,7 +38,7 @@ package struct IndexTables: Sendable {
 
     package var rowCount: Int { tables.reduce(0) { $0 + $1.rowCount } }
     package var byteCount: Int { tables.reduce(0) { $0 + $1.byteCount } }
-    /// Bytes that filters and fences need in memory: 2.12 a row.
+    /// Bytes that filters and fences need in memory: about 2.1 a key.
     package var memoryByteCount: Int { tables.reduce(0) { $0 + $1.memoryByteCount } }
 
     /// The parts of 0..<`end` without a table.
@@ -145,6 +147,7 @@ package struct IndexTables: Sendable {
     private mutating func measure() {
         nextSequence = .zero
         hasGap = false
+        nextToShorten = tables.filter { $0.format == .wide }.min { $0.rowCount < $1.rowCount }
         for table in tables {
             guard table.sequences.lowerBound == nextSequence else {
                 hasGap = true

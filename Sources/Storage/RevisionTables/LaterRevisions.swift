@@ -31,15 +31,13 @@ package final class LaterRevisions<D: Disk> {
             let end = min(nextBlock + LaterRevisions.blocksPerQuestion, table.blockCount)
             let blocks = try table.blocks(nextBlock..<end, disk: disk)
             let bytes = blocks.span
-            for block in 0..<(end - nextBlock) {
-                let start = block * BlockLayout.byteCount
-                let count = bytes.littleEndian(UInt32.self, at: start + BlockLayout.countOffset)
-                for row in 0..<Int(count) {
-                    let offset = start + row * RowLayout.byteCount
-                    guard !RowLayout.isLateStart(bytes, at: offset) else { continue }
-                    let next = RowLayout.order(bytes, at: offset)
-                    if next.0 == last.0, last.1 != .greatest { bits.insert(last.1) }
-                    last = next
+            for start in stride(from: 0, to: bytes.count, by: BlockLayout.byteCount) {
+                let block = TableBlock(bytes, at: start, of: table.header)
+                for number in 0..<block.rowCount {
+                    let row = block.row(number, bytes)
+                    guard !row.isLateStart else { continue }
+                    if row.key == last.0, last.1 != .greatest { bits.insert(last.1) }
+                    last = (row.key, row.sequence)
                 }
             }
             nextBlock = end

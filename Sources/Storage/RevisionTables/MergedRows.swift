@@ -9,44 +9,43 @@ struct RowStream {
 
     let table: IndexTable
     /// Blocks that were read and verified.
-    private(set) var buffer: [UInt8] = []
-    /// Where the present row is in `buffer`.
-    private(set) var offset = 0
+    private var buffer: [UInt8] = []
+    /// The present row's block, and its number there.
+    private var block: TableBlock?
+    private var rowNumber: Int = 0
     private(set) var key = RevisionKey(high: 0, low: 0)
     private(set) var sequence = Sequence.zero
     private var blockStart = 0
-    private var rowsLeft = 0
     private var nextBlock = 0
 
     init(_ table: IndexTable) { self.table = table }
 
+    var row: RevisionRow {
+        guard let block else { preconditionFailure("no row of \(table.file) was read") }
+        return block.row(rowNumber, buffer.span)
+    }
+
     /// Goes to the next row, the first at the beginning; false behind the last.
     mutating func advance(disk: some Disk) throws(IndexFailure) -> Bool {
-        if rowsLeft > 1 {
-            rowsLeft -= 1
-            offset += RowLayout.byteCount
-        } else {
-            guard try enterBlock(disk) else { return false }
-        }
-        let (key, sequence) = RowLayout.order(buffer.span, at: offset)
+        rowNumber += 1
+        if rowNumber >= block?.rowCount ?? 0 { (block, rowNumber) = (try readBlock(disk), 0) }
+        guard let block else { return false }
+        let (key, sequence) = block.order(of: rowNumber, buffer.span)
         self.key = key
         self.sequence = sequence
         return true
     }
 
-    private mutating func enterBlock(_ disk: some Disk) throws(IndexFailure) -> Bool {
+    private mutating func readBlock(_ disk: some Disk) throws(IndexFailure) -> TableBlock? {
         blockStart += BlockLayout.byteCount
         if blockStart >= buffer.count {
             let end = min(nextBlock + Self.blocksPerRead, table.header.blockCount)
-            guard nextBlock < end else { return false }
+            guard nextBlock < end else { return nil }
             buffer = try table.blocks(nextBlock..<end, disk: disk)
             nextBlock = end
             blockStart = 0
         }
-        offset = blockStart
-        rowsLeft = Int(
-            buffer.span.littleEndian(UInt32.self, at: blockStart + BlockLayout.countOffset))
-        return true
+        return TableBlock(buffer.span, at: blockStart, of: table.header)
     }
 }
 
@@ -78,20 +77,14 @@ struct MergedRows {
     var isEmpty: Bool { heads.isEmpty }
     var key: RevisionKey { heads[0].key }
     var sequence: Sequence { heads[0].sequence }
-    var row: RevisionRow {
-        let stream = streams[heads[0].stream]
-        let buffer = stream.buffer
-        return RowLayout.row(buffer.span, at: stream.offset)
-    }
+    var row: RevisionRow { streams[heads[0].stream].row }
 
     /// Appends the present row to `writer`.
     func append(to writer: inout TableWriter, disk: some Disk) throws(IndexFailure) {
-        let stream = streams[heads[0].stream]
-        let buffer = stream.buffer
         let rises = try writing { () throws(DiskError) in
-            try writer.append(buffer.span, at: stream.offset, disk: disk)
+            try writer.append(row, disk: disk)
         }
-        guard rises else { throw .damaged(file: stream.table.file, .order) }
+        guard rises else { throw .damaged(file: streams[heads[0].stream].table.file, .order) }
     }
 
     /// Goes to the next row.

@@ -4,7 +4,7 @@ package import SegmentLog
 
 /// Gathers the rows of one segment, in log order, and writes them as a table of level 0.
 ///
-/// Memory: 64 bytes a row until `write` returns.
+/// Memory: 72 bytes a row until `write` returns.
 package struct SegmentRows {
     private let seed: RevisionKey.Seed
     private let part: Range<Sequence>
@@ -43,13 +43,12 @@ package struct SegmentRows {
     private mutating func append(_ stub: RecordStub, sequence: Sequence) {
         guard case .compacted(_, let content, _, let revision, let uniqueID, let authorship) = stub
         else { return }
-        var padded = [UInt8](repeating: 0, count: Digest.byteCount)
-        padded.put(littleEndian: content.prefix, at: 0)
-        let digest = if case .digest(let whole) = content { whole } else { Digest(padded) }
+        let known: RowContent =
+            if case .digest(let whole) = content { .digest(whole) } else { .prefix(content.prefix) }
         append(
             RevisionRow(
                 key: RevisionKey(uniqueID.span, 0..<uniqueID.count, seed: seed),
-                sequence: sequence, revision: revision, digest: digest,
+                sequence: sequence, revision: revision, content: known,
                 isForeign: authorship?.foreignOwner != nil, isLateStart: stub.isLateStart))
     }
 
@@ -83,9 +82,10 @@ package struct SegmentRows {
     }
 
     /// Writes the table of the segment that holds `sequences`, which are not none. Durable on
-    /// return.
+    /// return. A short stub has no digest for a wide row, and makes the table short.
     package consuming func write(
-        sequences: Range<Sequence>, expiryStamp: UInt64 = 0, disk: some Disk
+        sequences: Range<Sequence>, expiryStamp: UInt64 = 0, format: TableFormat = .wide,
+        disk: some Disk
     ) throws(IndexFailure) -> IndexTable {
         precondition(
             rows.allSatisfy { sequences.contains($0.sequence) },
@@ -93,19 +93,18 @@ package struct SegmentRows {
         var rows = rows
         rows += rows.compactMap(ContentRows.row)
         rows.sort { RowLayout.precedes($0.key, $0.sequence, $1.key, $1.sequence) }
+        let counts = rows.reduce(into: RowCounts()) { $0.add($1.key) }
         var header = TableHeader(
             sequences: sequences, level: 0, rewrite: 0, seed: seed,
-            contentsFrom: sequences.lowerBound, rowCapacity: rows.count)
+            contentsFrom: sequences.lowerBound, capacity: counts,
+            format: rows.contains { $0.digest == nil } ? .short : format)
         header.expiryStamp = expiryStamp
         var writer = try writing { () throws(DiskError) in
-            try TableWriter(header, rowCapacity: rows.count, disk: disk)
+            try TableWriter(header, capacity: counts, disk: disk)
         }
-        var bytes: [UInt8] = []
         for row in rows {
-            bytes.removeAll(keepingCapacity: true)
-            RowLayout.append(row, to: &bytes)
             let rises = try writing { () throws(DiskError) in
-                try writer.append(bytes.span, at: 0, disk: disk)
+                try writer.append(row, disk: disk)
             }
             precondition(rises, "two rows of sequence \(row.sequence)")
         }

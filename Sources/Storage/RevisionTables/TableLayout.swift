@@ -3,7 +3,7 @@ package import Records
 
 // The bytes of an index table; docs/reference/segment-format.md has the tables.
 
-/// One row of a table: key (16), sequence (8), revision (4), content digest (32). The revision's top
+/// One row of a wide table: key (16), sequence (8), revision (4), content digest (32). The revision's top
 /// bit is set where somebody else than the event's owner wrote it, and the next one for a late start.
 enum RowLayout {
     static let byteCount = 60
@@ -12,11 +12,6 @@ enum RowLayout {
     static let digestOffset = 28
     private static let foreign: UInt32 = 1 << 31
     private static let lateStart: UInt32 = 1 << 30
-
-    /// What rows are ordered by.
-    static func order(_ bytes: Span<UInt8>, at offset: Int) -> (RevisionKey, Sequence) {
-        (key(bytes, at: offset), sequence(bytes, at: offset))
-    }
 
     static func precedes(
         _ key: RevisionKey, _ sequence: Sequence, _ otherKey: RevisionKey,
@@ -28,12 +23,13 @@ enum RowLayout {
     }
 
     static func append(_ row: RevisionRow, to output: inout [UInt8]) {
+        guard let digest = row.digest else { preconditionFailure("no digest of \(row.sequence)") }
         output.append(littleEndian: row.key.high)
         output.append(littleEndian: row.key.low)
         output.append(littleEndian: row.sequence.value)
         let marks = (row.isForeign ? foreign : 0) | (row.isLateStart ? lateStart : 0)
         output.append(littleEndian: row.revision.value | marks)
-        row.digest.append(to: &output)
+        digest.append(to: &output)
     }
 
     static func row(_ bytes: Span<UInt8>, at offset: Int) -> RevisionRow {
@@ -62,27 +58,38 @@ enum RowLayout {
     }
 }
 
-/// 68 rows, then row count, block number, the table's tag and the checksum of all of it.
+/// Rows (`TableBlock`), then their count, block number, the table's tag and the checksum of all of it.
 enum BlockLayout {
     static let byteCount = 4_096
+    /// Rows in a full block of a wide table.
     static let rows = 68
     static let countOffset = 4_080
     static let numberOffset = 4_084
     static let tagOffset = 4_088
     static let checksumOffset = 4_092
 
-    /// Rows in the block at `offset`; nil when it is not block `number` of the table with `tag`.
-    static func verify(
-        _ bytes: Span<UInt8>, at offset: Int, number: Int, tag: UInt32
-    ) -> Int? {
-        let rows = Int(bytes.littleEndian(UInt32.self, at: offset + countOffset))
-        guard (1...Self.rows).contains(rows),
-            bytes.littleEndian(UInt32.self, at: offset + numberOffset) == UInt32(number),
-            bytes.littleEndian(UInt32.self, at: offset + tagOffset) == tag,
-            bytes.littleEndian(UInt32.self, at: offset + checksumOffset)
+    /// Whether the block at `offset` is intact, and is block `number` of the table with `tag`.
+    static func verify(_ bytes: Span<UInt8>, at offset: Int, number: Int, tag: UInt32) -> Bool {
+        bytes.littleEndian(UInt32.self, at: offset + numberOffset) == UInt32(number)
+            && bytes.littleEndian(UInt32.self, at: offset + tagOffset) == tag
+            && bytes.littleEndian(UInt32.self, at: offset + checksumOffset)
                 == CRC32C.checksum(bytes.extracting(offset..<(offset + checksumOffset)))
-        else { return nil }
-        return rows
+    }
+}
+
+/// The number of rows in a table, and of different keys among them.
+struct RowCounts {
+    var rows: Int = 0
+    var keys: Int = 0
+    private var lastKey: RevisionKey?
+
+    init(rows: Int = 0, keys: Int = 0) { (self.rows, self.keys) = (rows, keys) }
+
+    /// Counts a row. Rows come sorted by key.
+    mutating func add(_ key: RevisionKey) {
+        rows += 1
+        if key != lastKey { keys += 1 }
+        lastKey = key
     }
 }
 
@@ -97,7 +104,7 @@ enum FilterLayout {
     static let keysPerLine = 32
     static let probes = 7
 
-    static func lineCount(rows: Int) -> Int { max(1, (rows + keysPerLine - 1) / keysPerLine) }
+    static func lineCount(keys: Int) -> Int { max(1, (keys + keysPerLine - 1) / keysPerLine) }
 
     static func line(of key: RevisionKey, count: Int) -> Int {
         Int(key.high.multipliedFullWidth(by: UInt64(count)).high)
@@ -129,15 +136,15 @@ struct TableHeader: Equatable, Sendable {
     static let byteCount = 4_096
     /// "DAYBKIDX"
     private static let magic: UInt64 = 0x5844_494b_4259_4144
-    private static let format: UInt32 = 1
     private static let checksumOffset = 4_092
     /// Beyond these no table is written, and arithmetic is safe.
     private static let countBound: UInt64 = 1 << 40
 
+    let format: TableFormat
     let sequences: Range<Sequence>
     /// How many merges lie between this table and those of single segments.
     let level: UInt32
-    /// How often rows were taken out of the table of this range.
+    /// How often the table of this range was written again.
     let rewrite: UInt32
     let seed: RevisionKey.Seed
     /// Later revisions from this event on have a row for their content too (`ContentRows`); the end
@@ -146,16 +153,18 @@ struct TableHeader: Equatable, Sendable {
     let lineCount: Int
     let blocksOffset: Int
     var rowCount = 0
+    /// The number of different keys; 0 in a wide table.
+    var keyCount: Int = 0
     var blockCount = 0
     var filterChecksum: UInt32 = 0
     var fencesChecksum: UInt32 = 0
     /// `ExpiredRows.stamp` of its range when it was written.
     var expiryStamp: UInt64 = 0
 
-    /// The header of a table that will have at most `rowCapacity` rows.
+    /// The header of a table that will have at most the rows and keys of `capacity`.
     init(
         sequences: Range<Sequence>, level: UInt32, rewrite: UInt32, seed: RevisionKey.Seed,
-        contentsFrom: Sequence, rowCapacity: Int
+        contentsFrom: Sequence, capacity: RowCounts, format: TableFormat
     ) {
         precondition(!sequences.isEmpty, "a table of no sequences at \(sequences.lowerBound)")
         self.sequences = sequences
@@ -163,8 +172,10 @@ struct TableHeader: Equatable, Sendable {
         self.rewrite = rewrite
         self.seed = seed
         self.contentsFrom = contentsFrom
-        lineCount = FilterLayout.lineCount(rows: rowCapacity)
-        let blocks = (rowCapacity + BlockLayout.rows - 1) / BlockLayout.rows
+        self.format = format
+        lineCount = FilterLayout.lineCount(keys: format == .wide ? capacity.rows : capacity.keys)
+        let fewest = format == .wide ? BlockLayout.rows : ShortRowLayout.rowsPerBlock.lowerBound
+        let blocks = (capacity.rows + fewest - 1) / fewest
         let end = Self.byteCount + lineCount * FilterLayout.lineByteCount + blocks * 8
         blocksOffset =
             (end + BlockLayout.byteCount - 1) / BlockLayout.byteCount
@@ -175,13 +186,13 @@ struct TableHeader: Equatable, Sendable {
     init?(_ bytes: Span<UInt8>) {
         guard bytes.count == Self.byteCount,
             bytes.littleEndian(UInt64.self, at: 0) == Self.magic,
-            bytes.littleEndian(UInt32.self, at: 8) == Self.format,
+            let format = TableFormat(rawValue: bytes.littleEndian(at: 8)),
             bytes.littleEndian(UInt32.self, at: Self.checksumOffset)
                 == CRC32C.checksum(bytes.extracting(0..<Self.checksumOffset))
         else { return nil }
         let first = Sequence(bytes.littleEndian(at: 32))
         let next = Sequence(bytes.littleEndian(at: 40))
-        let counts = [64, 72, 80, 88].map { bytes.littleEndian(UInt64.self, at: $0) }
+        let counts = [64, 72, 80, 88, 112].map { bytes.littleEndian(UInt64.self, at: $0) }
         let withContents = bytes.littleEndian(UInt64.self, at: 56)
         guard first < next, counts.allSatisfy({ $0 < Self.countBound }),
             withContents <= next.value - first.value
@@ -197,9 +208,12 @@ struct TableHeader: Equatable, Sendable {
         filterChecksum = bytes.littleEndian(at: 96)
         fencesChecksum = bytes.littleEndian(at: 100)
         expiryStamp = bytes.littleEndian(at: 104)
+        self.format = format
+        keyCount = Int(counts[4])
+        let most = format == .wide ? BlockLayout.rows : ShortRowLayout.rowsPerBlock.upperBound
         guard lineCount > 0, blocksOffset % BlockLayout.byteCount == 0,
             fencesOffset + blockCount * 8 <= blocksOffset,
-            rowCount <= blockCount * BlockLayout.rows, max(level, rewrite) < .max
+            rowCount <= blockCount * most, keyCount <= rowCount, max(level, rewrite) < .max
         else { return nil }
     }
 
@@ -213,7 +227,7 @@ struct TableHeader: Equatable, Sendable {
     private var identity: [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(littleEndian: Self.magic)
-        bytes.append(littleEndian: Self.format)
+        bytes.append(littleEndian: format.rawValue)
         bytes.append(littleEndian: level)
         bytes.append(littleEndian: seed.high)
         bytes.append(littleEndian: seed.low)
@@ -234,6 +248,7 @@ struct TableHeader: Equatable, Sendable {
         bytes.put(littleEndian: filterChecksum, at: 96)
         bytes.put(littleEndian: fencesChecksum, at: 100)
         bytes.put(littleEndian: expiryStamp, at: 104)
+        bytes.put(littleEndian: UInt64(keyCount), at: 112)
         bytes.put(
             littleEndian: CRC32C.checksum(bytes.span.extracting(0..<Self.checksumOffset)),
             at: Self.checksumOffset)

@@ -2,7 +2,8 @@ import BugZoo
 import Records
 package import SegmentLog
 
-/// Several adjacent tables made into one, or one written again without some rows, in steps.
+/// Several adjacent tables made into one, or one written again without some rows, in steps. The
+/// result is short if an input is.
 ///
 /// Nothing changes for a reader until the last step; then the caller adopts the new table and,
 /// when nobody uses them any more, removes the inputs. Memory: 256 KiB an input, 3 MiB for the
@@ -13,10 +14,11 @@ package struct TableMerge {
     package private(set) var isPurge: Bool = false
     private let level: UInt32
     private let rewrite: UInt32
+    private let format: TableFormat
     private var rows: MergedRows
     /// nil while the rows that stay are counted, so that the filter shrinks with them.
     private var writer: TableWriter?
-    private var keptCount: Int = 0
+    private var kept: RowCounts = .init()
     private let expired: ExpiredRows
 
     /// Joins `tables`, which follow each other without gaps, into one of a higher level.
@@ -38,9 +40,18 @@ package struct TableMerge {
         isPurge = true
     }
 
+    /// Writes a wide table again as a short one.
+    package init(
+        shortening table: IndexTable, expired: ExpiredRows, disk: some Disk
+    ) throws(IndexFailure) {
+        try self.init(
+            [table], level: table.header.level, rewrite: table.header.rewrite + 1, expired: expired,
+            shortens: true, disk: disk)
+    }
+
     private init(
         _ tables: [IndexTable], level: UInt32, rewrite: UInt32, expired: ExpiredRows,
-        disk: some Disk
+        shortens: Bool = false, disk: some Disk
     ) throws(IndexFailure) {
         precondition(!tables.isEmpty, "a merge of nothing")
         for (left, right) in zip(tables, tables.dropFirst()) {
@@ -52,9 +63,16 @@ package struct TableMerge {
         self.level = level
         self.rewrite = rewrite
         self.expired = expired
+        format = shortens || tables.contains { $0.format == .short } ? .short : .wide
         rows = try MergedRows(tables, disk: disk)
-        guard !expired.overlaps(self.sequences) else { return }
-        writer = try makeWriter(rowCapacity: tables.reduce(0) { $0 + $1.rowCount }, disk: disk)
+        // A wide table does not tell the number of its keys, which sizes a short one's filter.
+        guard !expired.overlaps(sequences), tables.allSatisfy({ $0.format == format }) else {
+            return
+        }
+        let all = RowCounts(
+            rows: tables.reduce(0) { $0 + $1.rowCount },
+            keys: tables.reduce(0) { $0 + $1.header.keyCount })
+        writer = try makeWriter(capacity: all, disk: disk)
     }
 
     /// Bytes of the whole new table, and of the part that is not written yet; 0 while rows are counted.
@@ -64,19 +82,21 @@ package struct TableMerge {
         inputs[0].sequences.lowerBound..<inputs[inputs.count - 1].sequences.upperBound
     }
 
-    private func makeWriter(rowCapacity: Int, disk: some Disk) throws(IndexFailure) -> TableWriter {
+    private func makeWriter(capacity: RowCounts, disk: some Disk) throws(IndexFailure)
+        -> TableWriter
+    {
         var header = TableHeader(
             sequences: sequences, level: level, rewrite: rewrite, seed: inputs[0].header.seed,
             contentsFrom: inputs.last { !$0.withContents.contains($0.sequences.lowerBound) }?
                 .withContents.lowerBound ?? sequences.lowerBound,
-            rowCapacity: rowCapacity)
+            capacity: capacity, format: format)
         header.expiryStamp = expired.stamp(of: sequences)
         return try writing { () throws(DiskError) in
-            try TableWriter(header, rowCapacity: rowCapacity, disk: disk)
+            try TableWriter(header, capacity: capacity, disk: disk)
         }
     }
 
-    /// Handles about `byteBudget` bytes of rows; the new table when it is whole and durable.
+    /// Handles about `byteBudget` bytes of rows, counted as wide ones; the new table when it is whole and durable.
     package mutating func step(
         byteBudget: Int, disk: some Disk
     ) throws(IndexFailure) -> IndexTable? {
@@ -103,11 +123,11 @@ package struct TableMerge {
         while !rows.isEmpty {
             guard rowsLeft > 0 else { return }
             rowsLeft -= 1
-            if !expired.contains(rows.sequence) { keptCount += 1 }
+            if !expired.contains(rows.sequence) { kept.add(rows.key) }
             try rows.advance(disk: disk)
         }
-        if keptCount > 0 { rows = try MergedRows(inputs, disk: disk) }
-        writer = try makeWriter(rowCapacity: keptCount, disk: disk)
+        if kept.rows > 0 { rows = try MergedRows(inputs, disk: disk) }
+        writer = try makeWriter(capacity: kept, disk: disk)
     }
 
     /// Removes what was written so far, when the merge is not to be finished.

@@ -12,20 +12,21 @@ import SegmentLog
 struct TableWriter {
     private var header: TableHeader
     private let name: TableName
-    private let rowCapacity: Int
+    private let capacity: RowCounts
     private var filter: RegionWriter
     private var fences: RegionWriter
     private var blocks: RegionWriter
     /// The line that the last 64 bytes of the filter's buffer are.
     private var line = 0
-    private var rowsInBlock = 0
+    private var block: BlockEncoder
     private let tag: UInt32
     private var last: (key: RevisionKey, sequence: Sequence)?
 
     /// Begins the file.
-    init(_ header: TableHeader, rowCapacity: Int, disk: some Disk) throws(DiskError) {
+    init(_ header: TableHeader, capacity: RowCounts, disk: some Disk) throws(DiskError) {
         self.header = header
-        self.rowCapacity = rowCapacity
+        self.capacity = capacity
+        block = BlockEncoder(header)
         name = TableName(header.sequences, rewrite: header.rewrite)
         tag = header.tag
         filter = RegionWriter(offset: TableHeader.byteCount)
@@ -37,30 +38,32 @@ struct TableWriter {
     }
 
     /// Bytes of the file with all rows that were announced, and of the part that is not written yet.
+    /// Those of a short table are a generous estimate.
     var byteCounts: (all: Int, unwritten: Int) {
-        let blockCount = (rowCapacity + BlockLayout.rows - 1) / BlockLayout.rows
+        var short = ShortRowLayout(header.sequences)
+        short.revisionBytes = 2
+        let rowBytes =
+            header.format == .wide
+            ? capacity.rows * RowLayout.byteCount
+            : short.byteCount(keys: capacity.keys, rows: capacity.rows)
+        let blockCount = (rowBytes + BlockLayout.countOffset - 1) / BlockLayout.countOffset
         let all = header.blocksOffset + blockCount * BlockLayout.byteCount
-        return (all, all - blocks.offset + header.blocksOffset)
+        return (all, max(0, all - blocks.offset + header.blocksOffset))
     }
 
     private var newName: String { name.text + ".new" }
 
-    /// Appends the row at `offset` of `bytes`. False, and nothing is done, when it does not rise
+    /// Appends a row. False, and nothing is done, when it does not rise
     /// or its table has more rows than its header says.
-    mutating func append(
-        _ bytes: Span<UInt8>, at offset: Int, disk: some Disk
-    ) throws(DiskError) -> Bool {
-        let key = RowLayout.key(bytes, at: offset)
-        let sequence = RowLayout.sequence(bytes, at: offset)
+    mutating func append(_ row: RevisionRow, disk: some Disk) throws(DiskError) -> Bool {
+        let (key, sequence) = (row.key, row.sequence)
         if let last, !RowLayout.precedes(last.key, last.sequence, key, sequence) { return false }
-        guard header.rowCount < rowCapacity else { return false }
+        guard header.rowCount < capacity.rows else { return false }
+        if header.format == .short, last?.key != key { header.keyCount += 1 }
         last = (key, sequence)
         if !PlantedBug.filterLies.isPlanted || key.high % 4 != 0 { mark(key) }
-        if rowsInBlock == 0 { fences.buffer.append(littleEndian: key.high) }
-        blocks.buffer.append(bytes.extracting(offset..<(offset + RowLayout.byteCount)))
-        rowsInBlock += 1
         header.rowCount += 1
-        if rowsInBlock == BlockLayout.rows {
+        while !block.append(row) {
             closeBlock()
             try flush(from: RegionWriter.flushByteCount, disk: disk)
         }
@@ -78,7 +81,7 @@ struct TableWriter {
     }
 
     private mutating func complete(_ disk: some Disk) throws(DiskError) {
-        if rowsInBlock > 0 { closeBlock() }
+        closeBlock()
         advance(to: header.lineCount - 1)
         let fencesEnd = header.blocksOffset
         while fences.end < fencesEnd { fences.buffer.append(0) }
@@ -108,18 +111,10 @@ struct TableWriter {
     }
 
     private mutating func closeBlock() {
-        let start = blocks.buffer.count - rowsInBlock * RowLayout.byteCount
-        blocks.buffer.append(
-            contentsOf: repeatElement(
-                0, count: (BlockLayout.rows - rowsInBlock) * RowLayout.byteCount))
-        blocks.buffer.append(littleEndian: UInt32(rowsInBlock))
-        blocks.buffer.append(littleEndian: UInt32(header.blockCount))
-        blocks.buffer.append(littleEndian: tag)
-        let end = blocks.buffer.count
-        blocks.buffer.append(
-            littleEndian: CRC32C.checksum(blocks.buffer.span.extracting(start..<end)))
+        guard let first = block.firstKey else { return }
+        fences.buffer.append(littleEndian: first.high)
+        block.finish(number: header.blockCount, tag: tag, to: &blocks.buffer)
         header.blockCount += 1
-        rowsInBlock = 0
     }
 
     /// Writes the buffers that have `byteCount` bytes or more; of the filter all but its last line.

@@ -25,6 +25,7 @@ STAGES = WRITTEN, FINISHED, RESTARTED = "as_written", "finished", "restarted"
 SHOWN_DIFFERENCES = 5
 # Hexadecimal digits of a hash in a tile.
 HASH_DIGITS = 64
+INDEX_FORMAT_OFFSET = 8
 
 
 class ReleasedStore(RecordedStore):
@@ -57,12 +58,22 @@ class ReleasedStore(RecordedStore):
 
         until(is_done, TIMEOUT, "no segment lacks its columns", 0.1)
 
+    def index_formats(self):
+        while True:
+            # A rewrite may remove a table that was just listed.
+            with contextlib.suppress(FileNotFoundError):
+                return {path.read_bytes()[INDEX_FORMAT_OFFSET] for path in self.files().glob("*.index")}
+
+    def until_short_index(self):
+        until(lambda: self.index_formats() == {2}, TIMEOUT, "all index tables are short", 0.1)
+
     def advance_to(self, stage):
         if stage != WRITTEN:
             self.finish_upgrade()
         if stage == RESTARTED:
             self.until_compressed()
             self.until_columns()
+            self.until_short_index()
             self.flags = []
             self.restart()
 
@@ -320,6 +331,11 @@ def test_nothing_is_compressed_before_finish(store):
 @each_store(WRITTEN, before="0.3.0")
 def test_no_column_file_is_written_before_finish(store):
     assert list(store.data().rglob("*.columns")) == []
+
+
+@each_store(WRITTEN)
+def test_no_short_index_table_is_written_before_finish(store):
+    assert store.index_formats() == {1}
 
 
 @each_store(WRITTEN, before="0.4.0")

@@ -12,6 +12,9 @@ import SegmentLog
 ///
 /// The work on files is the maintainer's. The log is handed in, and is told of each new manifest.
 struct Archive {
+    /// The pause after a table could not be made short. Each attempt reads the whole table.
+    private static let shorteningPauseNanoseconds: UInt64 = 600_000_000_000
+
     var fetcher: Fetcher
     /// Segments that peers are asked for.
     var fetches: [SegmentFetch] = []
@@ -45,6 +48,7 @@ struct Archive {
     var needs: RoomNeeds = .init()
     /// A purge can find no room although its table seemed to fit.
     private var purgeRetryAt: Instant = .zero
+    private var shorteningRetryAt: Instant = .zero
     /// Since when the transfer has no room for its next file.
     var blockedSince: Instant?
     /// `giveUp` tasks that are not done.
@@ -154,6 +158,14 @@ struct Archive {
         if log.index.isMergeDue { begin(.mergeIndex, &turn) }
     }
 
+    /// Has the wide tables of earlier releases made short, while no merge or purge is under way.
+    mutating func shortenIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
+        guard log.index.hasWideTables, log.ledger.rules.version >= .v6,
+            turn.now >= shorteningRetryAt
+        else { return }
+        begin(.shortenIndex, &turn)
+    }
+
     /// Has hidden rows taken out of the tables, one step at a time. Expired ones wait for the end of a
     /// run or round, whose next step would make the same tables stale again.
     mutating func purgeIndex(_ log: ReplicatedLog, _ turn: inout Turn) {
@@ -181,6 +193,9 @@ struct Archive {
 
     /// A merge or purge is finished; without a table, it cannot be done now.
     private mutating func merged(_ table: IndexTable?, _ log: ReplicatedLog, _ turn: inout Turn) {
+        if indexTask == .shortenIndex, table == nil {
+            shorteningRetryAt = turn.now.advanced(byNanoseconds: Self.shorteningPauseNanoseconds)
+        }
         if indexTask.take() == .purgeIndex, table == nil { compacting.purgeIsDue = false }
         guard let table else { return }
         // The node is settled only after a sweep, which follows the removal of the old tables.

@@ -33,9 +33,10 @@ extension ReplicatedLog {
                 case nil: return turn.failure == nil ? .unread : nil
                 }
             }
-            switch try ledger.judge(
-                item.record, in: bytes, expected: item.expected, after: newest)
+            switch try verdict(
+                on: item.record, bytes, expected: item.expected, after: newest, &turn)
             {
+            case nil: return turn.failure == nil ? .unread : nil
             // Whatever the token: what is recorded is recorded, and a gateway may be asking again for
             // an event whose token was revoked since.
             case .duplicate(let first):
@@ -81,7 +82,7 @@ extension ReplicatedLog {
             if let place = current.place, place.entry > catalogue.lastIndex {
                 return try Self.isStop(at: place.offset, in: batch.bytes, ofRunAt: start)
             }
-            guard let entry = entry(ofStop: current.sequence, &turn) else { return nil }
+            guard let entry = entry(toCompare: current.sequence, &turn) else { return nil }
             // A compaction moves the records of archived entries.
             if let place = current.place, catalogue.place(of: place.entry) != nil {
                 return try Self.isStop(at: place.offset, in: entry.bytes, ofRunAt: start)
@@ -95,14 +96,14 @@ extension ReplicatedLog {
         }
     }
 
-    private mutating func entry(ofStop sequence: Sequence, _ turn: inout Turn) -> Entry? {
+    mutating func entry(toCompare sequence: Sequence, _ turn: inout Turn) -> Entry? {
         if let lastRead,
             (lastRead.header.firstSequence..<lastRead.header.nextSequence).contains(sequence)
         {
             return lastRead
         }
-        (lastRead, lastReadForStop) = (lastReadForStop, lastRead)
-        defer { (lastRead, lastReadForStop) = (lastReadForStop, lastRead) }
+        (lastRead, lastCompared) = (lastCompared, lastRead)
+        defer { (lastRead, lastCompared) = (lastCompared, lastRead) }
         return entry(holding: sequence, &turn)
     }
 

@@ -216,12 +216,15 @@ extension ReplicatedLog {
         var end = ledger.index.firstSequence
         for _ in 0..<Self.equalRevisions {
             lookupCount += 1
-            guard let equal = try ledger.index.archived(key, with: digest, before: end) else {
-                break
+            let candidate = try ledger.index.archived(key, with: digest, before: end)
+            switch try confirm(candidate, has: digest, &turn) {
+            case .absent: return .nothing
+            case .unread: return nil
+            case .found(let equal):
+                guard let author = self.writer(of: equal, &turn) else { return nil }
+                if author == writer { return .repeats(equal) }
+                end = equal.sequence
             }
-            guard let author = self.writer(of: equal, &turn) else { return nil }
-            if author == writer { return .repeats(equal) }
-            end = equal.sequence
         }
         return .nothing
     }

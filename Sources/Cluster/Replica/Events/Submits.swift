@@ -42,7 +42,7 @@ struct PendingSubmit {
         case erased
         /// The event is somebody else's.
         case foreign
-        /// What tells whose the event is cannot be read now, or an earlier one waits for that.
+        /// A record that decides about the event cannot be read now, or an earlier event waits for one.
         case unread
     }
 

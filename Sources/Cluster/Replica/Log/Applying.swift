@@ -63,6 +63,7 @@ extension ReplicatedLog {
         }
         sealed.append(
             SealedSegment(
-                header: segment.header, byteCount: segment.end, runs: runs, state: state))
+                header: segment.header, byteCount: segment.end, runs: runs, state: state,
+                indexFormat: StateTable.indexFormat(state)))
     }
 }

@@ -12,6 +12,7 @@ package protocol ArchiveIndex: ArchivedRevisions {
     var tables: IndexTables { get }
     /// Whether neighbours are to be merged.
     var isMergeDue: Bool { get }
+    var hasWideTables: Bool { get }
     /// Takes in a table that is durable; returns those that it replaces, which nobody here uses
     /// any more.
     func adopt(_ table: IndexTable) -> [IndexTable]
@@ -35,6 +36,7 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
 
     package var seed: RevisionKey.Seed { tables.seed }
     package var isMergeDue: Bool { tables.nextMerge() != nil }
+    package var hasWideTables: Bool { tables.nextToShorten != nil }
 
     package var blockCount: Int { blocks.count }
 

@@ -42,13 +42,15 @@ struct ReplicatedLog {
     var placement: Placement = .init()
 
     var cache = EntryCache()
-    /// Takes the place of `lastRead` while a start is compared with a stop. Otherwise the entries of a
+    /// Takes the place of `lastRead` while a post is compared with a record. Otherwise the entries of a
     /// bulk's owners and stops would displace each other for every event.
-    var lastReadForStop: Entry?
+    var lastCompared: Entry?
     /// The entry that was read back last: answers about one often come in a row.
     var lastRead: Entry?
     /// The record of it, or of another entry, that was looked for last.
     var lastRecord: (entry: LogIndex, sequence: Sequence, offset: Int)?
+    /// Takes the place of `lastRecord` while contents are compared.
+    var lastComparedRecord: (entry: LogIndex, sequence: Sequence, offset: Int)?
     /// Bytes read back since the turn began.
     var bytesReadInTurn = 0
     /// Look-ups in the index of revisions, and how many look-ups and blocks there were when this part
@@ -188,8 +190,8 @@ struct ReplicatedLog {
     mutating func adopt(_ manifest: Manifest) {
         catalogue.adopt(manifest, holding: settings.log.heldSegments)
         consensus.releaseLog(through: catalogue.replicationBase)
-        (lastRead, lastReadForStop) = (nil, nil)
-        lastRecord = nil
+        (lastRead, lastCompared) = (nil, nil)
+        (lastRecord, lastComparedRecord) = (nil, nil)
     }
 
     /// A segment of the archive is not what the manifest says of it.

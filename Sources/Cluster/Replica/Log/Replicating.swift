@@ -104,7 +104,7 @@ extension ReplicatedLog {
         owed.append(.nothing)
         cache.truncate(from: index)
         changes.forget(from: index)
-        (lastRead, lastReadForStop) = (nil, nil)
+        (lastRead, lastCompared) = (nil, nil)
         turn.notices.append(.truncated(from: index))
     }
 

@@ -3,6 +3,7 @@ import Crypto
 package import Ledger
 package import Reading
 package import Records
+package import RevisionTables
 package import SegmentLog
 
 /// The bytes of a state table: whose it is, then the ledger's state.
@@ -21,8 +22,17 @@ package enum StateTable {
 
     /// Whether the table is of a log with rules 4 or later, whose segments may be compressed.
     package static func allowsCompression(_ file: StateTableFile) -> Bool {
+        isAtLeast(.fourthRules, file)
+    }
+
+    /// The format of the index tables that a log with this state may have.
+    package static func indexFormat(_ file: StateTableFile?) -> TableFormat {
+        if let file, isAtLeast(.sixthRules, file) { .short } else { .wide }
+    }
+
+    private static func isAtLeast(_ format: StateFormat, _ file: StateTableFile) -> Bool {
         file.bytes.count >= 12
-            && file.bytes.span.littleEndian(UInt32.self, at: 8) >= StateFormat.fourthRules.rawValue
+            && file.bytes.span.littleEndian(UInt32.self, at: 8) >= format.rawValue
     }
 
     /// The ledger as it was at the table's SEAL; without an index it judges nothing.

@@ -48,6 +48,24 @@ extension ReplicatedLog {
         return receipt
     }
 
+    /// Whether an event of `entry` has this content; false if it is erased or has expired.
+    mutating func storedContent(
+        of sequence: Sequence, in entry: Entry, is digest: Digest
+    ) throws(EntryDefect) -> Bool {
+        let bytes = entry.bytes.span
+        let start = try offset(of: sequence, in: entry)
+        let head = try StoredHead(
+            decoding: bytes, at: start, end: entry.header.bodyRange.upperBound)
+        let stored: StoredRecords.Stored
+        switch head.resource {
+        case .auditEvent:
+            stored = .record(try RecordView(decoding: bytes, at: start, end: head.range.upperBound))
+        case .stub: stored = .stub(try RecordStub(decoding: bytes, in: head.range))
+        case .administration, .erased, .expired, .pruned: return false
+        }
+        return stored.hasContent(digest, in: bytes, hash)
+    }
+
     /// Who wrote an event of `entry`; nil where a compaction of an earlier release took that away.
     mutating func storedWriter(
         of sequence: Sequence, in entry: Entry

@@ -222,7 +222,7 @@ extension Simulation {
         on node: SimulatedNode
     ) throws(Violation) {
         // A purge keeps the reserve that it began with, and a merge may continue it.
-        guard let job = task.job(in: archive), task != .mergeIndex, task != .purgeIndex,
+        guard let job = task.job(in: archive), !task.isIndexStep,
             case let free = node.disk.files.room().free,
             free < min(before.free, replicaSettings.budget.reserve(for: job, on: before))
         else { return }

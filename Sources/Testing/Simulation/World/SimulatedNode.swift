@@ -168,7 +168,8 @@ final class SimulatedNode {
         var key: [UInt8] = []
         for _ in 0..<4 { key.append(littleEndian: random.next()) }
         let index = try IndexTables.start(
-            recovered.catalogue.archive, disk: disk, seed: RevisionKey.Seed(random.next()))
+            recovered.catalogue.archive, disk: disk, seed: RevisionKey.Seed(random.next()),
+            format: StateTable.indexFormat(recovered.state))
         let replica = try Replica(
             recovered: recovered, source: ArchiveSource(disk: disk),
             index: DiskArchiveIndex(index.tables, disk: disk), settings: settings, key: key,
