@@ -137,6 +137,24 @@ import Times
     }
 
     @Test(arguments: UInt64(0)..<12)
+    func `without percentiles the other figures stay, also if a node sends bins`(_ seed: UInt64)
+        throws
+    {
+        var random = RandomSource(seed: seed)
+        let events = Self.events(1_000, &random)
+        let full = Self.grouping(seed)
+        var reduced = full
+        reduced.hasPercentiles = false
+        #expect(Self.encoded(events[...], reduced).count < Self.encoded(events[...], full).count)
+        var aggregate = try Self.merged([events[..<300]], reduced)
+        let older = Self.encoded(events[300...], full)
+        try aggregate.merge(older.span)
+        var expected = Self.figures(try Self.merged([events[...]], full))
+        for name in expected.keys { expected[name]?.percentiles = [nil, nil] }
+        #expect(Self.figures(aggregate) == expected)
+    }
+
+    @Test(arguments: UInt64(0)..<12)
     func `the figures are those of a list, wherever the log is cut`(_ seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let grouping: Grouping = Self.grouping(seed)

@@ -25,6 +25,7 @@ package enum ReportCommand {
                     "time-zone", "ZONE",
                     "time zone of the times you give and see (default: the application's)"),
                 .toggle("empty-buckets", "also list minutes to months without events"),
+                .toggle("no-percentiles", "leave MEDIAN and P95 empty, which is faster"),
                 .skipDamaged, .json,
                 .filter, .text,
             ] + Flag.connection,
@@ -162,6 +163,7 @@ package enum ReportCommand {
         }
         if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
         if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
+        if arguments.isSet("no-percentiles") { object.member("percentiles", false, to: &body) }
         let asOf = try arguments.asOf()
         if let asOf { object.member("as_of", asOf, to: &body) }
         let writtenBy = try arguments.writtenBy()

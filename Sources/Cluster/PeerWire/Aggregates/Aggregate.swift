@@ -20,9 +20,12 @@ package struct Aggregate: Sendable {
 
     /// The group of the runs that the total would lack otherwise.
     private static let ungrouped: Int = 0
+    /// Precedes the number of runs in an encoding without histograms. Older nodes send histograms
+    /// unasked, so the grouping does not tell.
+    private static let unbinnedMark: UInt32 = .max
 
     package let grouping: Grouping
-    package private(set) var table: SumTable = .init()
+    package private(set) var table: SumTable
     package private(set) var runCount: UInt32 = 0
     /// One for each of the grouping's attributes.
     package private(set) var values: [ValueGroups]
@@ -42,6 +45,7 @@ package struct Aggregate: Sendable {
     package init(_ grouping: Grouping) {
         self.grouping = grouping
         values = grouping.attributes.map { _ in ValueGroups() }
+        table = SumTable(hasHistograms: grouping.hasPercentiles)
         _ = table.addGroup()
     }
 
@@ -142,7 +146,7 @@ package struct Aggregate: Sendable {
         let parts: [Int] =
             values.first.map { first in (0..<first.count).map(first.group(at:)) }
             ?? Array(buckets.values)
-        var total = SumTable()
+        var total = SumTable(hasHistograms: grouping.hasPercentiles)
         let all: Int = total.addGroup()
         var budget: UInt32 = runCount
         var bytes: [UInt8] = []
@@ -151,7 +155,9 @@ package struct Aggregate: Sendable {
             table.append(group, to: &bytes)
             var cursor = ByteCursor(0..<bytes.count)
             do throws(ByteDefect) {
-                try total.merge(into: all, budget: &budget, &cursor, bytes.span)
+                try total.merge(
+                    into: all, isBinned: grouping.hasPercentiles, budget: &budget, &cursor,
+                    bytes.span)
             } catch {
                 preconditionFailure("group \(group) of \(runCount) runs: \(error)")
             }
@@ -163,6 +169,7 @@ package struct Aggregate: Sendable {
 
     package func append(to bytes: inout [UInt8]) {
         bytes.reserveCapacity(bytes.count + heldBytes)
+        if !grouping.hasPercentiles { bytes.append(littleEndian: Self.unbinnedMark) }
         bytes.append(littleEndian: runCount)
         table.append(Self.ungrouped, to: &bytes)
         // Cells name their value and their bucket by the order in which those are written.
@@ -198,11 +205,13 @@ package struct Aggregate: Sendable {
     package mutating func merge(_ bytes: Span<UInt8>) throws(ByteDefect) {
         precondition(!isBasic, "an aggregate on top of \(runCount) runs of older sums")
         var cursor = ByteCursor(0..<bytes.count)
-        let added: UInt32 = try cursor.integer(bytes)
+        let first = try cursor.integer(bytes, as: UInt32.self)
+        let isBinned = grouping.hasPercentiles || first != Self.unbinnedMark
+        let added = isBinned ? first : try cursor.integer(bytes, as: UInt32.self)
         guard added <= .max - runCount else { throw ByteDefect(offset: 0) }
         runCount += added
         var grouped: UInt32 = added
-        try table.merge(into: Self.ungrouped, budget: &grouped, &cursor, bytes)
+        try table.merge(into: Self.ungrouped, isBinned: isBinned, budget: &grouped, &cursor, bytes)
         var valueGroups: [(attribute: Int, group: Int?)] = []
         for attribute in values.indices {
             var budget: UInt32 = grouped
@@ -211,7 +220,8 @@ package struct Aggregate: Sendable {
                 let group: Int? = values[attribute].group(
                     of: bytes.extracting(range), in: &table, isLimited: true)
                 let fallback: Int? = attribute == 0 ? Self.ungrouped : nil
-                try table.merge(into: group ?? fallback, budget: &budget, &cursor, bytes)
+                try table.merge(
+                    into: group ?? fallback, isBinned: isBinned, budget: &budget, &cursor, bytes)
                 valueGroups.append((attribute, group))
             }
         }
@@ -223,7 +233,7 @@ package struct Aggregate: Sendable {
                 throw ByteDefect(offset: cursor.offset - 8)
             }
             let group: Int = group(ofBucket: key)
-            try table.merge(into: group, budget: &budget, &cursor, bytes)
+            try table.merge(into: group, isBinned: isBinned, budget: &budget, &cursor, bytes)
             bucketGroups.append(group)
         }
         var budgets: [UInt32] = values.map { _ in grouped }
@@ -235,7 +245,8 @@ package struct Aggregate: Sendable {
             }
             let (attribute, owner): (Int, Int?) = valueGroups[value]
             let group: Int? = owner.map { cell(of: $0, in: bucketGroups[bucket]) }
-            try table.merge(into: group, budget: &budgets[attribute], &cursor, bytes)
+            try table.merge(
+                into: group, isBinned: isBinned, budget: &budgets[attribute], &cursor, bytes)
         }
         try cursor.finish()
     }

@@ -10,6 +10,11 @@ package struct Grouping: Equatable, Sendable {
     package var buckets: TimeBuckets?
     /// Each value has buckets of its own, called cells.
     package var hasCells: Bool = false
+    /// Whether durations are put into histograms. Nodes before `PeerVersion.v8` always do that.
+    package var hasPercentiles: Bool = true
+
+    /// In the byte of the depth.
+    private static let noPercentilesBit: UInt8 = 0x80
 
     package init() {}
 
@@ -20,7 +25,9 @@ package struct Grouping: Equatable, Sendable {
             else { throw ByteDefect(offset: cursor.offset - 1) }
             attributes.append(attribute)
         }
-        let depth: UInt8 = try cursor.integer(bytes)
+        let code = try cursor.integer(bytes, as: UInt8.self)
+        hasPercentiles = code & Self.noPercentilesBit == 0
+        let depth = code & ~Self.noPercentilesBit
         guard depth <= 2 else { throw ByteDefect(offset: cursor.offset - 1) }
         if depth > 0 { buckets = try TimeBuckets(&cursor, bytes) }
         hasCells = depth == 2
@@ -29,7 +36,8 @@ package struct Grouping: Equatable, Sendable {
     func append(to bytes: inout [UInt8]) {
         bytes.append(UInt8(attributes.count))
         bytes += attributes.map(\.rawValue)
-        bytes.append(buckets == nil ? 0 : hasCells ? 2 : 1)
+        let depth: UInt8 = buckets == nil ? 0 : hasCells ? 2 : 1
+        bytes.append(depth | (hasPercentiles ? 0 : Self.noPercentilesBit))
         buckets?.append(to: &bytes)
     }
 }

@@ -1,10 +1,13 @@
 import Bytes
 import Records
 
-/// Sums with their histograms, by a dense index.
+/// Sums, with or without histograms, by a dense index.
 package struct SumTable: Sendable {
     private var sums: [RunSum] = []
     private var histograms: DurationHistograms = .init()
+    private let hasHistograms: Bool
+
+    init(hasHistograms: Bool) { self.hasHistograms = hasHistograms }
 
     var count: Int { sums.count }
     var heldBytes: Int { sums.capacity * MemoryLayout<RunSum>.stride + histograms.heldBytes }
@@ -31,6 +34,11 @@ package struct SumTable: Sendable {
 
     /// Adds each run to the group at the same index.
     mutating func add(_ runs: Span<CountedRun>, to groups: Span<Int>) {
+        guard hasHistograms else {
+            var table = sums.mutableSpan
+            for index in 0..<runs.count { table[groups[index]].add(runs[index]) }
+            return
+        }
         var next: Int = 0
         while true {
             next = histograms.addWhileRoom(runs, from: next, groups: groups, to: &sums)
@@ -42,6 +50,7 @@ package struct SumTable: Sendable {
 
     @inline(__always)
     mutating func add(_ run: CountedRun, to group: Int) {
+        guard hasHistograms else { return sums[group].add(run) }
         var sum: RunSum = sums[group]
         if run.duration != CountedRun.running {
             let bin: Int = DurationHistograms.bin(of: run.duration)
@@ -59,18 +68,22 @@ package struct SumTable: Sendable {
     func append(_ group: Int, to bytes: inout [UInt8]) {
         let sum: RunSum = sums[group]
         sum.append(to: &bytes)
+        guard hasHistograms else { return }
         histograms.append(sum.histogram, count: Int(sum.finished), to: &bytes)
     }
 
     /// Adds an encoded sum to a group, or with nil passes over it. Its runs are taken from `budget`;
-    /// more than that is a defect.
+    /// more than that is a defect. `isBinned`: a histogram follows the sum.
     mutating func merge(
-        into group: Int?, budget: inout UInt32, _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
+        into group: Int?, isBinned: Bool, budget: inout UInt32, _ cursor: inout ByteCursor,
+        _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         let added = try RunSum(&cursor, bytes)
         guard added.count <= budget else { throw ByteDefect(offset: cursor.offset) }
         budget -= added.count
-        guard let group else {
+        guard let group, hasHistograms else {
+            if let group { sums[group].add(added) }
+            guard isBinned else { return }
             return try DurationHistograms.skip(count: Int(added.finished), &cursor, bytes)
         }
         var sum: RunSum = sums[group]

@@ -40,7 +40,7 @@ let cache = null;
  * @param {string} [q] @param {string[]} [filters] @returns {Promise<Record<string, Row[]>[]>}
  */
 export async function countValues(q, filters = []) {
-  const count = (/** @type {string[]} */ more) => call("audit_events_fmp/counts", { by: Object.keys(FACETS), q, filters: [...filters, ...more], "page.size": VALUES, "page.seconds": 2 });
+  const count = (/** @type {string[]} */ more) => call("audit_events_fmp/counts", { by: Object.keys(FACETS), q, filters: [...filters, ...more], percentiles: false, "page.size": VALUES, "page.seconds": 2 });
   const all = await count([]);
   return all.searched ? [(await count([`recorded_since:${new Date(Date.now() - 86400000).toISOString()}`])).values, all.values] : [all.values];
 }

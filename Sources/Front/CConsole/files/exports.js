@@ -65,7 +65,7 @@ function fileName(query, choice) {
  * @param {Query} query @param {Choice} choice @param {AbortSignal} signal
  */
 async function promise(query, choice, signal) {
-  const { count, complete } = await explainIfSlow(call("audit_events_fmp/counts", { ...bodyParameters(query), "page.seconds": 20 }, signal), signal);
+  const { count, complete } = await explainIfSlow(call("audit_events_fmp/counts", { ...bodyParameters(query), percentiles: false, "page.seconds": 20 }, signal), signal);
   // An export shows events as they were at the period's end. A search lacks those that were revised since.
   const isPast = Date.parse(replayParameters(query).get("recorded_until") ?? "") < Date.now();
   // A tar takes each revision that matches, and a search only the newest.

@@ -173,7 +173,7 @@ export function holdEvent(id) {
 async function planCase(scope, signal) {
   const { before, ...others } = scope;
   const filters = Object.entries({ ...others, until: before }).flatMap(([name, value]) => (value ? [`${name}:${value}`] : []));
-  const { count, complete } = await call("audit_events_fmp/counts", { filters, "page.seconds": 20 }, signal);
+  const { count, complete } = await call("audit_events_fmp/counts", { filters, percentiles: false, "page.seconds": 20 }, signal);
   return { scope, count: `${complete ? "" : "at least "}${plural(count, "event")}`, isEmpty: complete && !count };
 }
 

@@ -112,7 +112,7 @@ export async function count(query, { rows, isAll }, seconds, signal, since) {
   let buckets = sums.buckets ?? [];
   const endsEarly = isWhole && Date.parse(buckets.at(-1)?.end) < until;
   if (!sums.searched && (every !== guessed || endsEarly)) {
-    const again = await request(bucketing(every), until > LATEST ? [] : [`until:${new Date(until).toISOString()}`]).catch(withoutBuckets);
+    const again = await request({ ...bucketing(every), percentiles: false }, until > LATEST ? [] : [`until:${new Date(until).toISOString()}`]).catch(withoutBuckets);
     if (again && !again.searched) buckets = again.buckets ?? [];
   }
   return { ...sums, bars: toBars(query, buckets, isWhole), since };

@@ -70,6 +70,11 @@ struct CountRequest {
         request.grouping.hasCells =
             parameters.flag(.valueBuckets) == true && every != nil && !request.names.isEmpty
         request.hasEmptyBuckets = parameters.flag(.emptyBuckets) == true && every != nil
+        request.grouping.hasPercentiles = parameters.flag(.percentiles) ?? true
+        if !request.grouping.hasPercentiles, request.order == .median || request.order == .p95 {
+            parameters.fault(
+                .percentiles, .notAllowed, "sort.by=\(request.order.rawValue) needs them")
+        }
         return request
     }
 

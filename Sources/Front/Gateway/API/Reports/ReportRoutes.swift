@@ -18,6 +18,7 @@ enum ReportRoutes {
             .optional(.filtersInTimeZone, .flag), .optional(.sortBy, .slug),
             .optional(.pageSize, .integer), .optional(.pageSeconds, .integer),
             AsOfParameter.compatible, .optional(.skipDamaged, .flag),
+            .optional(.percentiles, .flag),
         ], data: CountsResponse.schema
     ) { request, bytes, state, _ throws(Refusal) in
         try countSearch(&request, bytes, state)

@@ -15,7 +15,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     case sortBy, sortOrder, rules, newPassword, reach, clusterAdministrator, timeZone, dateOrder,
         pageSeconds
     case lease, sequence, recordReads, batch, withoutNotes, administration, by, every
-    case valueBuckets, emptyBuckets, filtersInTimeZone, skipDamaged
+    case valueBuckets, emptyBuckets, filtersInTimeZone, skipDamaged, percentiles
     case everySeconds, periods, confirm, notify, stopAtLockout
     case uniqueIDs, recordedSince, recordedUntil, since, before
     case expiresAt, problem, pastOnly, until, durationSeconds
@@ -45,7 +45,7 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
         "reach", "cluster_administrator", "time_zone", "date_order", "page.seconds",
         "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
         "every",
-        "value_buckets", "empty_buckets", "filters_in_time_zone", "skip_damaged",
+        "value_buckets", "empty_buckets", "filters_in_time_zone", "skip_damaged", "percentiles",
         "every_seconds", "periods", "confirm", "notify", "stop_at_lockout",
         "unique_ids", "recorded_since", "recorded_until", "since", "before",
         "expires_at", "problem", "past_only", "until", "duration_seconds",
