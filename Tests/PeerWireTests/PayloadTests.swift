@@ -130,6 +130,7 @@ import Testing
         (request.export.includesRemoved, request.export.listsRevisions) = (true, false)
         (request.export.rowsFrom, request.export.revisionsFrom) = (Sequence(3), Sequence(4))
         request.check = MissingCheck(asOf: Sequence(9), seeksCompacted: false)
+        request.fields = try RowFields(list: "posted,leaf_hash")
         let query = Query(id: 1, consistency: .stale, subject: .slice(request))
         let payload: [UInt8] = Sample.written { query.append(to: &$0) }
         #expect(try Query(0..<payload.count, payload.span) == query)

@@ -33,6 +33,7 @@ class Buckets:
         self.every: str = given["every"]
         self.zone: zoneinfo.ZoneInfo = zoneinfo.ZoneInfo(given.get("time_zone", "UTC"))
         self.has_empty_ones: bool = given.get("empty_buckets", False)
+        self.has_percentiles: bool = given.get("percentiles", True)
         # The first and last moment that empty buckets have to cover.
         self.span: tuple[int, int] | None = None
         since, until = query.start_bounds()
@@ -71,7 +72,7 @@ class Buckets:
         empty: list[dict[str, Any]] = [bucket for bucket in ordinary if not bucket["count"]]
         for bucket in (*filled, *empty[-EMPTY_ONES_COMPARED:]):
             self.check_edges(bucket)
-            compare_sums(bucket, groups[bucket["time"]])
+            compare_sums(bucket, groups[bucket["time"]], self.has_percentiles)
         if self.span:
             self.check_span(found, *self.span)
         else:

@@ -24,7 +24,7 @@ def groups_by(name: str, entries: list) -> dict[str, list]:
 def compare_values(data, name, entries, given, buckets):
     groups, listed = groups_by(name, entries), data["values"][name]
     for sums in listed:
-        compare_sums(sums, groups.get(sums["value"], []))
+        compare_sums(sums, groups.get(sums["value"], []), given.get("percentiles", True))
         expect("buckets" in sums, bool(buckets and given.get("value_buckets")), "wrong lists of buckets")
         if "buckets" in sums:
             buckets.compare(sums["buckets"], groups[sums["value"]])
@@ -77,7 +77,7 @@ def check_counts(world, read):
         has_excuse = "page.seconds" in given or RANKS["seconds"](entries) >= 2**63
         expect(has_excuse and data["count"] <= len(entries), True, "counts are incomplete")
         return
-    compare_sums(data, entries)
+    compare_sums(data, entries, given.get("percentiles", True))
     count_use(world, "counts", query, len(entries))
     buckets: Buckets | None = Buckets(given, query, entries) if "every" in given else None
     for name in as_list(given.get("by", [])):

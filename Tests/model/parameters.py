@@ -1,5 +1,6 @@
 """The parameters of reads: /openapi.json says which a route has, and this file how to draw each."""
 
+import random
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -10,7 +11,8 @@ import moments
 import times
 import values
 from model import APPLICATIONS
-from sums import RANKS
+from rows import FIELDS
+from sums import PERCENTILES, RANKS
 from violations import Violation
 from world import EVENTS
 
@@ -40,6 +42,8 @@ LIKELIER: dict[str, float] = {
     "as_of": 0.2,
     "revisions": 0.1,
 }
+# These only reduce a response. Their `draw` takes a generator of its own, and so changes no other draw of a seed.
+REDUCING = ("fields", "percentiles")
 # These are read by POST.
 POSTED_READS = tuple(f"{EVENTS}/{action}" for action in ("read", "history", "index", "counts"))
 # Reading a subscription takes its lease, so that is an operation of its own.
@@ -79,6 +83,11 @@ def at_least(lowest, usual):
 
 def condition(name):
     return Parameter(lambda world: values.condition(world, name))
+
+
+def field_list(source: random.Random) -> str:
+    names = source.sample(FIELDS, source.choice((1, 1, 2, 5, 12)))
+    return ",".join(names + ["posted"] * (source.random() < 0.25))
 
 
 FLAG = any_of(True, True, False)
@@ -128,6 +137,7 @@ PARAMETERS = {
     | {
         "newest": at_least(0, (1, 2, 5, 50)),
         "follow": FLAG,
+        "fields": Parameter(field_list),
         "keep_alive": FLAG,
         "removals": FLAG,
         "purpose": one_of("erasure"),
@@ -158,6 +168,7 @@ PARAMETERS = {
             lambda world: values.some(world, GROUPS), lambda by: set(conditions.as_list(by)) <= set(GROUPS)
         ),
         "every": one_of(*buckets.LENGTHS),
+        "percentiles": Parameter(lambda source: source.random() < 0.2),
         "value_buckets": FLAG,
         "empty_buckets": FLAG,
         "filters_in_time_zone": FLAG,
@@ -269,9 +280,10 @@ def read_routes(document):
 
 def draw(world, route):
     """Any subset of the route's parameters. Small ones are likelier: large ones seldom match anything."""
-    count = len(route.optional)
+    optional = [name for name in route.optional if name not in REDUCING]
+    count = len(optional)
     size = min(count, world.random.choice((1, 2, 2, 3, 3, 4, 4, 5, 6, 8, world.random.randint(0, count))))
-    names = route.required + world.random.sample(route.optional, size)
+    names = route.required + world.random.sample(optional, size)
     has_query: bool = "q" in route.optional and world.random.random() < 0.45
     if has_query:
         names = [*names[: world.random.randint(0, 3)], "q"]
@@ -284,6 +296,13 @@ def draw(world, route):
     drawn: dict = {name: PARAMETERS[route.path][name].draw(world) for name in dict.fromkeys(names)}
     if drawn.get("empty_buckets") and drawn.get("every") in buckets.LENGTHS and not values.is_edge(world):
         drawn["filters"] = [*drawn.get("filters", [])[:1], *short_period(world, drawn["every"])]
+    # A reduced read with these would be refused, and check nothing else.
+    if "purpose" in drawn or drawn.get("resource") == "administration" or drawn.get("sort.by") in PERCENTILES:
+        return drawn
+    source = random.Random(hash(world.random.getstate()[1]))
+    for name in REDUCING:
+        if name in route.optional and source.random() < 0.35:
+            drawn[name] = PARAMETERS[route.path][name].draw(source)
     return drawn
 
 

@@ -134,7 +134,7 @@ def check_replay(world, read):
         required = [sequence for sequence in required if sequence >= start]
     gaps.check_replay(model, read, query, response, start)
     rows = horizon.check_ranges(events, {sequence for sequence in ranges[0] if sequence >= start}, ranges[1])
-    compare_rows(model, rows, required, optional, members(read))
+    compare_rows(model, rows, required, optional, members(read), read.given.get("fields"))
     drawn_queries.count_use(world, "replay", query, len(required))
     told = horizon.from_headers(response)
     horizon.check(model, told, query, given.get("from", 0) if told else start, given.get("until"))
@@ -159,7 +159,7 @@ def check_followed(world, read, query):
             return False
         passed = {sequence for sequence in ranges[0] if required and sequence < required[-1]}
         rows = horizon.check_ranges(without_removals(world.model, read, rows), passed, ranges[1])
-        compare_rows(world.model, rows, required, optional, members(read))
+        compare_rows(world.model, rows, required, optional, members(read), read.given.get("fields"))
         return True
 
     world.wait(attempt, Violation("alive", "a request keeps failing"))

@@ -13,6 +13,16 @@ CHECKED = (
     "alerts_suppressed",
     "current",
 )
+POSTED = (
+    *("unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes"),
+    *("updated_in", "application"),
+)
+# The names that `fields` takes, beside `posted`.
+FIELDS = (
+    *(*POSTED, "start_time_utc", "stop_time_utc", "duration_seconds", *outcome_rules.MEMBERS),
+    *("alerts_suppressed", "current", "sequence", "revision", "recorded_at", "leaf_hash"),
+    *("written_by", "written_by_name"),
+)
 
 
 def compare_row(row, entry, members=None, ignored=()):
@@ -22,6 +32,16 @@ def compare_row(row, entry, members=None, ignored=()):
         if row.get(name) != expected.get(name):
             detail = f"sequence {entry.sequence}: {brief(row.get(name))}, not {brief(expected.get(name))}"
             raise Violation("equal", f"a row has a wrong `{name}`", f"{detail}\n{brief(row)}")
+
+
+def compare_fields(row: dict, entry, fields: str) -> None:
+    """Compares the row of an audit event in a replay with `fields`."""
+    names = {"sequence", "current", *fields.replace("posted", ",".join(POSTED)).split(",")}
+    if "written_by_name" in names:
+        names |= {"application", "written_by"}
+    if extra := row.keys() - names:
+        raise Violation("equal", "a row has members that were not asked for", brief(sorted(extra)))
+    compare_row(row, entry, ignored=set(FIELDS) - names)
 
 
 def compare_sequences(found, required, optional=()):
@@ -38,10 +58,14 @@ def compare_sequences(found, required, optional=()):
     raise Violation("equal", problem, detail)
 
 
-def compare_rows(model, rows, required, optional=(), members=None):
+def compare_rows(model, rows, required, optional=(), members=None, fields=None):
     compare_sequences([row["sequence"] for row in rows], required, optional)
     for row in rows:
-        compare_row(row, model.log[row["sequence"]], members)
+        entry = model.log[row["sequence"]]
+        if fields and entry.content and entry.state == "live":
+            compare_fields(row, entry, fields)
+        else:
+            compare_row(row, entry, members)
 
 
 def select(entries, reader, query, resource="audit_events_fmp"):

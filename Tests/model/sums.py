@@ -42,7 +42,7 @@ def expect_seconds(sums: dict[str, Any], name: str, microseconds: int, error: fl
         raise Violation("equal", f"a wrong `{name}`", f"expected {expected}: {brief(sums)}")
 
 
-def compare_sums(sums: dict[str, Any], entries: list[Entry]) -> None:
+def compare_sums(sums: dict[str, Any], entries: list[Entry], has_percentiles: bool) -> None:
     for name in ("count", "running", "failed"):
         expect(sums[name], RANKS[name](entries), f"a wrong `{name}`")
     expect_seconds(sums, "seconds", RANKS["seconds"](entries))
@@ -55,6 +55,9 @@ def compare_sums(sums: dict[str, Any], entries: list[Entry]) -> None:
         return
     is_exact: bool = all(each % times.SECOND == 0 and each <= 2 * times.MINUTE for each in durations(entries))
     for name in PERCENTILES:
+        if not has_percentiles:
+            expect(sums.get(f"{name}_seconds"), None, "a percentile that was not asked for")
+            continue
         expect_seconds(
             sums, f"{name}_seconds", percentile(entries, name), 0 if is_exact else PERCENTILE_ERROR
         )

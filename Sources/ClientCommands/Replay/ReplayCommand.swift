@@ -29,6 +29,9 @@ package enum ReplayCommand {
                 ),
                 .filter, .writtenBy,
                 .text, .textAttribute,
+                .value(
+                    "fields", "NAMES", "only these members, with commas; `posted`: those of a post"
+                ).withoutVariable,
                 .toggle("include-removed", "also list deleted versions, without their content")
                     .withoutVariable,
                 .toggle("removals", "add rows that say which events to delete from a copy"),
@@ -41,6 +44,7 @@ package enum ReplayCommand {
             examples: [
                 "daybook replay --from 1000 --until 2000 > part.ndjson",
                 "daybook replay --unique-id nightly-import-17",
+                "daybook replay --fields posted,outcome",
                 "daybook replay --follow --newest 20",
                 "daybook replay --follow --resource all",
                 "daybook replay --follow --removals",
@@ -109,6 +113,7 @@ struct ReplayQuery: Sendable {
     var revisions: String?
     var asOf: String?
     var writtenBy: String?
+    var fields: RowFields?
     var isComplete: Bool = false
     var omitsNames: Bool = false
     var includesRemoved: Bool = false
@@ -144,6 +149,7 @@ struct ReplayQuery: Sendable {
         revisions = arguments.value("revisions")
         asOf = try arguments.asOf()
         writtenBy = try arguments.writtenBy()
+        fields = try arguments.value("fields").map(Self.fields(in:))
         includesRemoved = arguments.isSet("include-removed")
         let resources = ["audit_events_fmp", "administration", "all"]
         if let resource, !resources.contains(resource) {
@@ -173,12 +179,20 @@ struct ReplayQuery: Sendable {
         isStale = arguments.isSet("stale")
     }
 
+    private static func fields(in list: String) throws(UsageError) -> RowFields {
+        do { return try RowFields(list: list) } catch {
+            let fault = error.name.isEmpty ? "an empty name" : "the unknown name \"\(error.name)\""
+            let known = RowFields.names.joined(separator: ", ")
+            throw UsageError("--fields has \(fault): choose from \(known)")
+        }
+    }
+
     var request: HTTPRequest {
         let hasOutcome: Bool = conditions.contains { $0.name == "outcome" }
         return HTTPRequest(
             target: target, hasQuery: !text.isEmpty || hasOutcome,
             confirmedFlags: (asOf == nil ? [] : ["as-of"])
-                + (writtenBy == nil ? [] : ["written-by"]))
+                + (writtenBy == nil ? [] : ["written-by"]) + (fields == nil ? [] : ["fields"]))
     }
 
     private var target: String {
@@ -187,6 +201,7 @@ struct ReplayQuery: Sendable {
         if omitsNames { parts.append("omit_names=true") }
         if let asOf { parts.append("as_of=\(PercentEncoding.encode(asOf))") }
         if let writtenBy { parts.append("written_by=\(writtenBy)") }
+        if let fields { parts.append("fields=\(fields.list)") }
         if let revisions { parts.append("revisions=\(revisions)") }
         if includesRemoved { parts.append("include_removed=true") }
         if let countFrom { parts.append("count_from=\(countFrom)") }

@@ -77,9 +77,16 @@ package struct SliceRequest: Equatable, Sendable {
     package var waits = false
     package var filter: EventFilter
     package var check: MissingCheck?
+    /// The members of audit events in the forms `rows` and `export`.
+    package var fields: RowFields = .all
 
     /// In the byte of the form: `check` follows.
     private static let checkBit: UInt8 = 0x80
+    /// In the same byte: `fields` follows.
+    private static let fieldsBit: UInt8 = 0x40
+
+    /// The first protocol whose nodes can answer it.
+    package var spoken: PeerVersion { max(form.spoken, filter.spoken, fields == .all ? .v5 : .v8) }
 
     package init(
         from: Sequence, until: Sequence?, form: Form, byteLimit: UInt32, filter: EventFilter
@@ -97,11 +104,17 @@ package struct SliceRequest: Equatable, Sendable {
         until = end == .max ? nil : Sequence(end)
         isFalling = try cursor.integer(bytes, as: UInt8.self) != 0
         let code = try cursor.integer(bytes, as: UInt8.self)
-        guard let form = Form(rawValue: code & ~Self.checkBit) else {
+        guard let form = Form(rawValue: code & ~(Self.checkBit | Self.fieldsBit)) else {
             throw ByteDefect(offset: cursor.offset - 1)
         }
         self.form = form
         if code & Self.checkBit != 0 { check = try MissingCheck(&cursor, bytes) }
+        if code & Self.fieldsBit != 0 {
+            fields = RowFields(rawValue: try cursor.integer(bytes))
+            guard fields.isStrictSubset(of: .all) else {
+                throw ByteDefect(offset: cursor.offset - 4)
+            }
+        }
         if form == .export { export = try ExportOptions(&cursor, bytes) }
         if form == .aggregate { grouping = try Grouping(&cursor, bytes) }
         if form == .runs { runs = try RunSelection(&cursor, bytes) }
@@ -124,8 +137,10 @@ package struct SliceRequest: Equatable, Sendable {
         payload.append(littleEndian: from.value)
         payload.append(littleEndian: until?.value ?? .max)
         payload.append(isFalling ? 1 : 0)
-        payload.append(form.rawValue | (check == nil ? 0 : Self.checkBit))
+        let bits = (check == nil ? 0 : Self.checkBit) | (fields == .all ? 0 : Self.fieldsBit)
+        payload.append(form.rawValue | bits)
         check?.append(to: &payload)
+        if fields != .all { payload.append(littleEndian: fields.rawValue) }
         if form == .export { export.append(to: &payload) }
         if form == .aggregate { grouping.append(to: &payload) }
         if form == .runs { runs.append(to: &payload) }

@@ -434,7 +434,7 @@ struct SliceReading {
         case .rows, .export:
             EventRow.append(
                 record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                includesOutcome: job.includesOutcome, to: &found.rows)
+                includesOutcome: job.includesOutcome, fields: job.request.fields, to: &found.rows)
         case .summaries:
             EventRow.appendSummary(
                 record, in: bytes, sequence: sequence, includesOutcome: job.includesOutcome,

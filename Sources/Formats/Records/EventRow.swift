@@ -10,17 +10,18 @@ package enum EventRow {
 
     /// Appends the row of `record` (in `bytes`) and a line feed to `output`. `noteBytes`: of notes there is their
     /// beginning alone, as text. `includesOutcome` is false for rows whose bytes are frozen: those in
-    /// proofs, and those for gateways before `PeerVersion.v6`.
+    /// proofs, and those for gateways before `PeerVersion.v6`. `fields` applies only to audit events.
     package static func append(
         _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, recordedAt: Timestamp,
         leaf: inout Leaf, noteBytes: Int? = nil, includesOutcome: Bool = false,
-        to output: inout [UInt8]
+        fields: RowFields = .all, to output: inout [UInt8]
     ) {
         let isAdministrative: Bool = record.resource == .administration
+        let fields = isAdministrative ? .all : fields
         let limit: Int = byteLimit(of: record, noteBytes: isAdministrative ? nil : noteBytes)
         RowWriter.append(atMost: limit, to: &output) { row in
             if isAdministrative {
-                member("{\"action\":", bytes, record.uniqueID, to: &row)
+                member(",\"action\":", bytes, record.uniqueID, to: &row)
                 member(",\"subject\":", bytes, record.scriptName, to: &row)
                 row.append(",\"details\":")
                 if let details = record.notes { row.append(json: bytes.extracting(details)) }
@@ -31,24 +32,24 @@ package enum EventRow {
                     member(",\"client_address\":", text.span, 0..<text.count, to: &row)
                 }
             } else {
-                appendParameters(record, bytes, noteBytes: noteBytes, to: &row)
-                if includesOutcome {
-                    OutcomeDecision(of: record, in: bytes).append(to: &row)
-                    if record.suppressesAlerts { row.append(",\"alerts_suppressed\":true") }
-                    if record.isLateStart { row.append(",\"current\":false") }
-                }
+                appendParameters(record, bytes, noteBytes: noteBytes, fields, to: &row)
+                if includesOutcome { appendOutcome(record, bytes, fields, to: &row) }
             }
-            appendPlace(record, sequence, to: &row)
-            row.append(",\"recorded_at\":\"")
-            row.append(time: recordedAt)
-            row.append("\",\"leaf_hash\":\"")
+            appendPlace(record, sequence, fields, to: &row)
+            row.openObject()
+            if fields.contains(.recordedAt) { member(",\"recorded_at\":\"", recordedAt, to: &row) }
+            if fields.contains(.leafHash) {
+                row.append(",\"leaf_hash\":\"")
+            } else {
+                appendWriter(record, bytes, fields, to: &row)
+            }
         }
+        guard fields.contains(.leafHash) else { return }
         leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
             .appendHex(to: &output)
         RowWriter.append(atMost: byteLimit(of: record, noteBytes: 0), to: &output) { row in
-            member("\",\"application\":", bytes, record.application, to: &row)
-            member(",\"written_by\":", bytes, record.writtenBy, to: &row)
-            row.append("}\n")
+            row.append("\"")
+            appendWriter(record, bytes, fields, to: &row)
         }
     }
 
@@ -57,7 +58,8 @@ package enum EventRow {
         _ record: RecordView, in bytes: Span<UInt8>, to output: inout [UInt8]
     ) {
         RowWriter.append(atMost: byteLimit(of: record, noteBytes: nil), to: &output) { row in
-            appendParameters(record, bytes, noteBytes: nil, to: &row)
+            appendParameters(record, bytes, noteBytes: nil, .all, to: &row)
+            row.openObject()
             member(",\"application\":", bytes, record.application, to: &row)
             row.append("}")
         }
@@ -75,12 +77,12 @@ package enum EventRow {
             if let stopTime = record.stopTime {
                 member(",\"stop_time\":", bytes, stopTime, to: &row)
             }
-            appendTimes(record, to: &row)
+            appendTimes(record, .all, to: &row)
             if includesOutcome, record.resource == .auditEvent {
-                OutcomeDecision(of: record, in: bytes).append(to: &row)
+                OutcomeDecision(of: record, in: bytes).append(.all, to: &row)
                 if record.isLateStart { row.append(",\"current\":false") }
             }
-            appendPlace(record, sequence, to: &row)
+            appendPlace(record, sequence, .all, to: &row)
             row.append("}\n")
         }
     }
@@ -142,44 +144,87 @@ package enum EventRow {
         return fixedBytes + 6 * (record.canonical.count - notes) + written
     }
 
-    /// Begins the object.
+    /// Appends the posted members, and the times that follow from them.
     private static func appendParameters(
-        _ record: RecordView, _ bytes: Span<UInt8>, noteBytes: Int?, to row: inout RowWriter
+        _ record: RecordView, _ bytes: Span<UInt8>, noteBytes: Int?, _ fields: RowFields,
+        to row: inout RowWriter
     ) {
-        member("{\"unique_id\":", bytes, record.uniqueID, to: &row)
-        member(",\"script_name\":", bytes, record.scriptName, to: &row)
-        member(",\"host_name\":", bytes, record.hostName, to: &row)
-        member(",\"file_name\":", bytes, record.fileName, to: &row)
-        member(",\"start_time\":", bytes, record.startTime, to: &row)
-        if let stopTime = record.stopTime { member(",\"stop_time\":", bytes, stopTime, to: &row) }
-        if let notes = record.notes, let noteBytes {
+        if fields.contains(.uniqueID) {
+            member(",\"unique_id\":", bytes, record.uniqueID, to: &row)
+        }
+        if fields.contains(.scriptName) {
+            member(",\"script_name\":", bytes, record.scriptName, to: &row)
+        }
+        if fields.contains(.hostName) {
+            member(",\"host_name\":", bytes, record.hostName, to: &row)
+        }
+        if fields.contains(.fileName) {
+            member(",\"file_name\":", bytes, record.fileName, to: &row)
+        }
+        if fields.contains(.startTime) {
+            member(",\"start_time\":", bytes, record.startTime, to: &row)
+        }
+        if fields.contains(.stopTime), let stopTime = record.stopTime {
+            member(",\"stop_time\":", bytes, stopTime, to: &row)
+        }
+        let notes = fields.contains(.notes) ? record.notes : nil
+        if let notes, let noteBytes {
             var end = min(notes.upperBound, notes.lowerBound + noteBytes)
             // Not within a letter.
             while end > notes.lowerBound, end < notes.upperBound, bytes[end] & 0xC0 == 0x80 {
                 end -= 1
             }
             member(",\"notes_short\":", bytes, notes.lowerBound..<end, to: &row)
-        } else if let notes = record.notes {
+        } else if let notes {
             row.append(",\"notes\":")
             row.append(json: bytes.extracting(notes))
         }
-        if let updatedIn = record.updatedIn {
+        if fields.contains(.updatedIn), let updatedIn = record.updatedIn {
             member(",\"updated_in\":", bytes, updatedIn, to: &row)
         }
-        appendTimes(record, to: &row)
+        appendTimes(record, fields, to: &row)
     }
 
     /// Appends start and stop as they were read when the event was recorded.
-    private static func appendTimes(_ record: RecordView, to row: inout RowWriter) {
+    private static func appendTimes(
+        _ record: RecordView, _ fields: RowFields, to row: inout RowWriter
+    ) {
         guard CivilTime.writable.contains(record.startedAt) else { return }
-        row.append(",\"start_time_utc\":\"")
-        row.append(time: record.startedAt)
-        row.append("\"")
+        if fields.contains(.startTimeUTC) {
+            member(",\"start_time_utc\":\"", record.startedAt, to: &row)
+        }
         guard CivilTime.writable.contains(record.stoppedAt) else { return }
-        row.append(",\"stop_time_utc\":\"")
-        row.append(time: record.stoppedAt)
-        row.append("\",\"duration_seconds\":")
+        if fields.contains(.stopTimeUTC) {
+            member(",\"stop_time_utc\":\"", record.stoppedAt, to: &row)
+        }
+        guard fields.contains(.duration) else { return }
+        row.append(",\"duration_seconds\":")
         appendSeconds(record.stoppedAt.microseconds &- record.startedAt.microseconds, to: &row)
+    }
+
+    private static func appendOutcome(
+        _ record: RecordView, _ bytes: Span<UInt8>, _ fields: RowFields, to row: inout RowWriter
+    ) {
+        if !fields.isDisjoint(with: .decision) {
+            OutcomeDecision(of: record, in: bytes).append(fields, to: &row)
+        }
+        if record.suppressesAlerts, fields.contains(.alertsSuppressed) {
+            row.append(",\"alerts_suppressed\":true")
+        }
+        if record.isLateStart { row.append(",\"current\":false") }
+    }
+
+    /// Appends the last members, and ends the row.
+    private static func appendWriter(
+        _ record: RecordView, _ bytes: Span<UInt8>, _ fields: RowFields, to row: inout RowWriter
+    ) {
+        if fields.contains(.application) {
+            member(",\"application\":", bytes, record.application, to: &row)
+        }
+        if fields.contains(.writtenBy) {
+            member(",\"written_by\":", bytes, record.writtenBy, to: &row)
+        }
+        row.append("}\n")
     }
 
     /// Appends seconds as a number without needless digits.
@@ -195,10 +240,11 @@ package enum EventRow {
     }
 
     private static func appendPlace(
-        _ record: RecordView, _ sequence: Sequence, to row: inout RowWriter
+        _ record: RecordView, _ sequence: Sequence, _ fields: RowFields, to row: inout RowWriter
     ) {
         row.append(",\"sequence\":")
         row.append(number: sequence.value)
+        guard fields.contains(.revision) else { return }
         row.append(",\"revision\":")
         row.append(number: UInt64(record.revision.value))
     }
@@ -210,5 +256,14 @@ package enum EventRow {
     ) {
         row.append(name)
         row.append(string: bytes.extracting(value))
+    }
+
+    /// `opening` ends with the value's first quote.
+    @inline(__always)
+    private static func member(_ opening: StaticString, _ time: Timestamp, to row: inout RowWriter)
+    {
+        row.append(opening)
+        row.append(time: time)
+        row.append("\"")
     }
 }

@@ -93,6 +93,12 @@ import JSON
         }
     }
 
+    /// Turns the comma before the first member into a brace, so that any member can be the first.
+    func openObject() {
+        precondition(count > 0, "an object without members")
+        unsafe start.storeBytes(of: UInt8(ascii: "{"), as: UInt8.self)
+    }
+
     /// Room for the next `length` bytes, all of which the caller writes.
     @inline(__always)
     private mutating func take(_ length: Int) -> UnsafeMutableRawPointer {

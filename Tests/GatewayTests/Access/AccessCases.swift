@@ -248,6 +248,7 @@ enum AccessCases {
         AccessCase(route: "GET /v1/events", meaning: "both", path: "?resource=all"),
         AccessCase(route: "GET /v1/events", meaning: "follow", path: "?follow=true"),
         AccessCase(route: "GET /v1/events", meaning: "removals", path: "?removals=true"),
+        AccessCase(route: "GET /v1/events", meaning: "some fields", path: "?fields=posted"),
         AccessCase(route: "GET /v1/events", meaning: "a stale read", path: "?stale=true"),
         AccessCase(route: "GET /v1/export", meaning: "audit events"),
         AccessCase(

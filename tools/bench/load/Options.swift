@@ -12,7 +12,8 @@ struct UsageError: Error, CustomStringConvertible {
 }
 
 /// The command line: `bench --to HOST:PORT --token-file FILE --mode single|bulk|replay
-/// [--clients N] [--seconds S] [--warm-up S] [--batch EVENTS] [--wire http|redis|nats|postgresql]`.
+/// [--clients N] [--seconds S] [--warm-up S] [--batch EVENTS] [--wire http|redis|nats|postgresql]
+/// [--fields NAMES]`.
 struct Options {
     let address: SocketAddress
     let mode: Mode
@@ -23,12 +24,14 @@ struct Options {
     let host: String
     let token: String
     let batch: Int
+    /// The parameter `fields` of a replay; empty for whole rows.
+    let fields: String
 
     init(_ arguments: [String]) throws {
         var values = [
             "--clients": "1", "--seconds": "5", "--warm-up": "1", "--batch": "1000",
             "--mode": "single", "--to": "", "--token-file": "",
-            "--wire": "http",
+            "--wire": "http", "--fields": "",
         ]
         guard arguments.count.isMultiple(of: 2) else {
             throw UsageError(description: "an option without a value")
@@ -55,6 +58,7 @@ struct Options {
         windowNanoseconds = UInt64(try number("--seconds", 1...3_600)) * 1_000_000_000
         warmUpNanoseconds = UInt64(try number("--warm-up", 0...600)) * 1_000_000_000
         host = values["--to"] ?? ""
+        fields = values["--fields"] ?? ""
         address = try SocketAddress(host)
         let file = values["--token-file"] ?? ""
         let secret = wire == .http ? try SmallFile.read(file, limit: 4_096) : []
@@ -68,7 +72,7 @@ struct Options {
         return switch mode {
         case .single: .single(host: host, token: token)
         case .bulk: .bulk(host: host, token: token, eventCount: batch)
-        case .replay: .replay(host: host, token: token)
+        case .replay: .replay(host: host, token: token, fields: fields)
         }
     }
 

@@ -28,9 +28,11 @@ struct RequestTemplate {
     }
 
     /// All events from the first one on.
-    static func replay(host: String, token: String) -> RequestTemplate {
+    static func replay(host: String, token: String, fields: String) -> RequestTemplate {
+        let query = fields.isEmpty ? "" : "&fields=\(fields)&strict=true"
         let lines = [
-            "GET /v1/events?from=0 HTTP/1.1", "Host: \(host)", "Authorization: Bearer \(token)",
+            "GET /v1/events?from=0\(query) HTTP/1.1", "Host: \(host)",
+            "Authorization: Bearer \(token)",
             "", "",
         ]
         return RequestTemplate(

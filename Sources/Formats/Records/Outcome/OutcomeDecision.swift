@@ -55,15 +55,20 @@ package struct OutcomeDecision: Equatable, Sendable {
     }
 
     /// Appends the members of a row, each after a comma.
-    func append(to row: inout RowWriter) {
-        switch outcome {
-        case .ok: row.append(",\"outcome\":\"ok\"")
-        case .failed: row.append(",\"outcome\":\"failed\"")
-        case .running: row.append(",\"outcome\":\"running\"")
+    func append(_ fields: RowFields, to row: inout RowWriter) {
+        if fields.contains(.outcome) {
+            switch outcome {
+            case .ok: row.append(",\"outcome\":\"ok\"")
+            case .failed: row.append(",\"outcome\":\"failed\"")
+            case .running: row.append(",\"outcome\":\"running\"")
+            }
         }
         guard let reason else { return }
-        row.append(",\"outcome_note\":")
-        row.append(number: UInt64(reason.note))
+        if fields.contains(.outcomeNote) {
+            row.append(",\"outcome_note\":")
+            row.append(number: UInt64(reason.note))
+        }
+        guard fields.contains(.outcomeRule) else { return }
         switch reason.rule {
         case .stated: row.append(",\"outcome_rule\":\"stated\"")
         case .member: row.append(",\"outcome_rule\":\"member\"")

@@ -113,7 +113,9 @@ package struct Replay: LogReader {
         case .sliceFailed: retry(or: Refusal(.notReady), context, &actions)
         case .sliceRefused(let refusal): fail(refusal, &actions)
         case .sliceUnsupported:
-            if cursor.fallBack() { ask(&actions) } else { fail(.olderNode(context), &actions) }
+            if cursor.fallBack() { return ask(&actions) }
+            let parameters = cursor.range.fields == .all ? [] : ["fields"]
+            fail(.olderNode(context, parameters: parameters), &actions)
         case .tick:
             if reauthorize(context, state, &actions) { keepAlive(context.time.now, &actions) }
         case .skipped(let next, let logEnd):

@@ -24,7 +24,7 @@ enum ReplayRoutes {
                 "removals", .flag, "add rows that say which events to delete from a copy"),
             .query("keep_alive", .flag, "send an empty line after 15 seconds of silence"),
             .query("format", .words(["ndjson", "cloudevents"]), "the format of the rows"),
-            .after, .stale,
+            FieldsParameter.native, .after, .stale,
         ], options: [.streaming, .staleWithoutLeader],
         response: .media("application/x-ndjson") + .media("text/event-stream"), extraStatuses: [204]
     ) { request, bytes, state, _ throws(Refusal) in
@@ -64,11 +64,14 @@ enum ReplayRoutes {
         try access.limit(&filter)
         let includesRemoved: Bool = query.flag("include_removed", &faults)
         filter.wantsRemovals = query.flag("removals", &faults)
+        form.fields = FieldsParameter.read(query, for: filter, &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
         var slice = SliceRequest(
             from: from, until: until, form: includesRemoved ? .export : .rows,
             byteLimit: GatewayLimits.pageBytes, filter: filter)
         slice.export.includesRemoved = includesRemoved
+        slice.fields = form.fields ?? .all
+        form.omitsNames = !slice.fields.contains(.writtenByName)
         let plan = ReplayPlan(
             access: access, slice: slice, newest: lastEvent == nil ? newest : nil, form: form,
             follow: follow, stale: stale, after: after, lastEvent: lastEvent)

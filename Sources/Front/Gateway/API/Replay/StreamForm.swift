@@ -28,6 +28,8 @@ package struct StreamForm: Sendable {
     var isErasureListing: Bool = false
     /// Whether the reader wants no `written_by_name`.
     package var omitsNames: Bool = false
+    /// nil unless the reader has chosen the members of its rows.
+    var fields: RowFields?
     /// Whether a tar lacks events that are not signed yet.
     var lacksUnsigned: Bool = false
     /// nil unless its filter has a query.
@@ -105,7 +107,9 @@ package struct StreamForm: Sendable {
     package func headers(until: Sequence?) -> [(StaticString, String)] {
         let format: String
         switch content {
-        case .rows: return [("Cache-Control", "no-store"), ("X-Accel-Buffering", "no")]
+        case .rows:
+            return [("Cache-Control", "no-store"), ("X-Accel-Buffering", "no")]
+                + FieldsParameter.headers(of: fields)
         case .page: return [("Cache-Control", "no-store")]
         case .export(let export): format = export.format.rawValue
         case .archive: format = "tar"

@@ -12,8 +12,8 @@ struct TailBatch {
     /// `startedAt` of a place is the time of recording.
     private let places: [EventPlace]
     private let records: [RecordView]
-    /// The row of each record, once a group has accepted it.
-    private var rows: [[UInt8]?]
+    /// The rows that readers have got, by their fields. A record's row is empty until it is needed.
+    private var rows: [RowFields: [[UInt8]]] = [:]
     /// The indexes of the records that each group has accepted.
     private var matches: [Int: [Int]] = [:]
     /// Records that were begun. `candidates` are the groups that have yet to test the last of them.
@@ -39,7 +39,6 @@ struct TailBatch {
         guard offset == slice.rows.count else { return nil }
         (head, bytes, places) = (slice.head, slice.rows, slice.places)
         self.records = records
-        rows = Array(repeating: nil, count: records.count)
         hasRemoved = UInt64(records.count) < slice.head.next.value - from.value
     }
 
@@ -48,7 +47,7 @@ struct TailBatch {
 
     /// Does the next step of matching, and returns its cost in `TailReader.workPerTurn`'s unit; nil
     /// when every record is matched.
-    mutating func matchNext(_ groups: ReaderGroups, leaf: inout Leaf) -> Int? {
+    mutating func matchNext(_ groups: ReaderGroups) -> Int? {
         guard let group = candidates.popLast() else {
             guard begunCount < records.count else { return nil }
             candidates = groups.index.candidates(for: records[begunCount], in: bytes.span)
@@ -61,15 +60,7 @@ struct TailBatch {
         let isAccepted: Bool = groups.accepts(
             group, record, in: bytes.span, recordedAt: place.startedAt, work: &work)
         let cost: Int = 1 + max(record.range.count, work) / 256
-        guard isAccepted else { return cost }
-        matches[group, default: []].append(index)
-        if rows[index] == nil {
-            var row: [UInt8] = []
-            EventRow.append(
-                record, in: bytes.span, sequence: place.sequence, recordedAt: place.startedAt,
-                leaf: &leaf, includesOutcome: true, to: &row)
-            rows[index] = row
-        }
+        if isAccepted { matches[group, default: []].append(index) }
         return cost
     }
 
@@ -81,15 +72,28 @@ struct TailBatch {
             && matches[group, default: []].contains { records[$0].resource == .administration }
     }
 
-    /// What a node would answer to the request of a reader in this group.
-    func slice(for request: SliceRequest, group: Int) -> Slice {
+    /// What a node would answer to the request of a reader in this group, and the cost of new rows.
+    mutating func slice(for request: SliceRequest, group: Int, leaf: inout Leaf) -> (
+        slice: Slice, cost: Int
+    ) {
+        var written =
+            rows.removeValue(forKey: request.fields) ?? Array(repeating: [], count: records.count)
+        defer { rows[request.fields] = written }
+        var cost = 0
         var slice = Slice(head: head)
         slice.head.next = max(request.from, min(head.next, request.until ?? head.next))
         for index in matches[group, default: []] {
             let sequence: Sequence = places[index].sequence
             guard sequence >= request.from, sequence < slice.head.next else { continue }
             slice.places.append(EventPlace(sequence: sequence, startedAt: records[index].startedAt))
-            slice.rows += rows[index] ?? []
+            if written[index].isEmpty {
+                EventRow.append(
+                    records[index], in: bytes.span, sequence: sequence,
+                    recordedAt: places[index].startedAt, leaf: &leaf, includesOutcome: true,
+                    fields: request.fields, to: &written[index])
+                cost += records[index].range.count / 64
+            }
+            slice.rows += written[index]
         }
         slice.matchCount = UInt32(slice.places.count)
         if request.form == .export {
@@ -97,7 +101,7 @@ struct TailBatch {
             export.rows = slice.rows
             slice.rows = export.encoded
         }
-        return slice
+        return (slice, cost)
     }
 }
 

@@ -198,7 +198,7 @@ package struct TailReader {
     private mutating func step(_ leaf: inout Leaf, _ actions: inout [Action]) -> Int? {
         if state == .idle || state == .asking { return nil }
         if state == .matching {
-            if let cost = batch?.matchNext(readers, leaf: &leaf) { return cost }
+            if let cost = batch?.matchNext(readers) { return cost }
             if let batch { due = readers.concerned(by: batch).reversed() }
             state = .serving
             return due.count
@@ -207,7 +207,7 @@ package struct TailReader {
             finishRound()
             return 0
         }
-        if state == .serving { return Self.deliveryWork + serve(reader, &actions) / 64 }
+        if state == .serving { return Self.deliveryWork + serve(reader, &leaf, &actions) }
         if state == .failing { fail(reader, &actions) } else { release(reader, &actions) }
         return Self.deliveryWork
     }
@@ -247,21 +247,24 @@ package struct TailReader {
 
     // MARK: One reader
 
-    /// Returns the bytes of its rows.
-    private mutating func serve(_ exchange: ExchangeID, _ actions: inout [Action]) -> Int {
-        guard let batch, let reader = readers[exchange] else { return 0 }
+    /// Returns the cost of its rows.
+    private mutating func serve(
+        _ exchange: ExchangeID, _ leaf: inout Leaf, _ actions: inout [Action]
+    ) -> Int {
+        guard let reader = readers[exchange], var batch = batch.take() else { return 0 }
+        defer { self.batch = batch }
         let request: SliceRequest = reader.follower.request
         guard request.from < batch.head.next else { return 0 }
         guard !batch.needsNode(for: request, group: reader.group) else {
             release(exchange, &actions)
             return 0
         }
-        let slice: Slice = batch.slice(for: request, group: reader.group)
+        let (slice, cost) = batch.slice(for: request, group: reader.group, leaf: &leaf)
         // A reader whose reach has changed drops the slice, and continues from its last position.
         dismiss(exchange, &actions)
         served.insert(exchange)
         actions.append(.input(exchange, .slice(slice)))
-        return slice.rows.count
+        return cost + slice.rows.count / 64
     }
 
     private mutating func fail(_ exchange: ExchangeID, _ actions: inout [Action]) {

@@ -38,6 +38,9 @@ struct NativeQuery {
         query.value(name).map { query.text[$0].elementsEqual("true".utf8) } ?? false
     }
 
+    /// Whether the request has the parameter, even without a value.
+    func has(_ name: StaticString) -> Bool { query.value(name) != nil }
+
     /// The value of a parameter; nil when it is absent or empty.
     func text(_ name: StaticString) -> [UInt8]? {
         // Only builds for tests stop here: a missing declaration must not end a server.
