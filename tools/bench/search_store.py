@@ -31,9 +31,10 @@ def allocated_bytes(path: Path) -> int:
 
 
 class Store:
-    def __init__(self, directory: Path, node_count: int) -> None:
+    def __init__(self, directory: Path, node_count: int, node_flags: tuple[str, ...] = ()) -> None:
         self.directory: Path = directory
         self.node_count: int = node_count
+        self.node_flags = node_flags
         self.port: int = allocate(1)
         self.servers: list[subprocess.Popen[bytes]] = []
         self.start_seconds: float = 0
@@ -93,13 +94,17 @@ class Store:
         with tempfile.TemporaryDirectory(prefix="copy-", dir=self.directory.parent) as name:
             shutil.copytree(self.directory, name, dirs_exist_ok=True)
             os.sync()
-            yield Store(Path(name), self.node_count)
+            yield Store(Path(name), self.node_count, self.node_flags)
 
     def erase(self, program: str, unique_ids: list[str]) -> None:
         """Returns when the events are gone from the disks."""
         (self.directory / "ids").write_text("\n".join(unique_ids) + "\n")
+        self.administer(program, "erase", "--ids-from", "ids", "--reason", "benchmark", "--wait")
+
+    def administer(self, *command: str) -> None:
+        """Runs a client command with the administrator's token."""
         self._run(
-            *(program, "erase", "--ids-from", "ids", "--reason", "benchmark", "--wait"),
+            *command,
             *("--to", f"http://127.0.0.1:{self.port}", "--token-file", str(self._token_file("admin-token"))),
         )
 
@@ -108,10 +113,13 @@ class Store:
     def _commands(self) -> list[list[str]]:
         gateway: list[str] = ["--listen", f"127.0.0.1:{self.port}", "--requests-per-second-per-token", "off"]
         if self.node_count == 1:
-            return [["serve", "--data", "serve", *gateway]]
+            return [["serve", "--data", "serve", *gateway, *self.node_flags]]
         addresses: list[str] = (self.directory / "addresses").read_text().split()
         return [
-            *(["node", "--data", f"node-{node}", "--listen", at] for node, at in enumerate(addresses, 1)),
+            *(
+                ["node", "--data", f"node-{node}", "--listen", at, *self.node_flags]
+                for node, at in enumerate(addresses, 1)
+            ),
             ["gateway", "--genesis", "genesis", *gateway],
         ]
 
@@ -192,7 +200,7 @@ class Store:
         return max(int(line.split()[1]) * 1024 for line in lines if line.startswith("VmHWM:"))
 
     def bytes_by_kind(self) -> dict[str, int]:
-        """The allocated bytes of one stopped node, by the last word in the names of its files."""
+        """The allocated bytes of one stopped or settled node, by the last word in the names of its files."""
         kinds: Counter[str] = Counter()
         for path in (self.directory / ("serve/node" if self.node_count == 1 else "node-1")).iterdir():
             words: list[str] = [word for word in path.name.split(".") if not word.isdigit()]
