@@ -60,7 +60,8 @@ struct CompactTests {
         let summary = RunSummary(run: "7", cluster)
         #expect(summary.state == "completed")
         #expect(
-            summary.text == "run 7 (latest) completed: 3 segments, 5 events compacted away, "
+            summary.text(.init())
+                == "run 7 (latest) completed: 3 segments, 5 revisions compacted away, "
                 + "0 erased, 100 bytes became 40\n")
         #expect(
             summary.json == "{\"run\":7,\"policy\":\"latest\",\"state\":\"completed\","
@@ -75,7 +76,7 @@ struct CompactTests {
             "{\"id\":2,\"reachable\":true,\"compaction\":{\"run\":7,\"clock_ahead_ms\":-90000}}"
         let summary = RunSummary(run: "7", try state(nodes: node() + "," + withheld))
         let sentence = "node 2 took no part: its clock was 90 s behind the log's time"
-        #expect(summary.text.hasSuffix("\n\(sentence)\n"))
+        #expect(summary.text(.init()).hasSuffix("\n\(sentence)\n"))
         #expect(summary.json.hasSuffix(",\"because\":\"\(sentence)\"}\n"))
     }
 
@@ -99,9 +100,9 @@ struct CompactTests {
                             + "\"bytes_before\":50,\"bytes_after\":20}],\"next\":null}").utf8)))
         }
         #expect(
-            sum.text.hasSuffix(
-                "2 segments: 6 events would go, 8 stay, 60 of 100 bytes come back; "
-                    + "nothing was changed\n"))
+            sum.summary(policy: "latest", .init()).hasPrefix(
+                "2 segments: 6 revisions would go, 8 stay; nothing was changed\n"
+                    + "the segments would change by -60 B; "))
         #expect(sum.json("latest").contains("\"events_gone\":6,\"bytes_before\":100"))
     }
 

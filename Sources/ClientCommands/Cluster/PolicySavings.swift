@@ -5,19 +5,11 @@ import Records
 
 /// What each policy would free, for `daybook status --space`: one dry run for each.
 struct PolicySavings {
-    private struct Row {
-        let policy: String
-        let events: UInt64
-        /// Negative if the segments would grow, as compressed ones can.
-        let segmentBytes: Int64
-        let indexAndTreeBytes: UInt64
-    }
-
     private static let defaultDays: String = "90"
-    /// An index row and a leaf hash (segment-format.md).
-    private static let bytesPerEvent: UInt64 = 94
 
-    private var rows: [Row] = []
+    private var rows: [(policy: String, sum: EstimateSum)] = []
+    /// Explanations of the rows that grow, each once.
+    private var advice: [String] = []
 
     /// Validates `--days`.
     static func days(_ arguments: Arguments) throws(UsageError) -> String? {
@@ -36,41 +28,32 @@ struct PolicySavings {
         let days: String = days ?? scheduled.map { String($0) } ?? Self.defaultDays
         var policies: [String] = ["latest", "newer-than:\(days)"]
         if status.hasRules(.v4) { policies.append("expire:\(days)") }
-        let leader = status.node(status.leader)?.storage
-        let limit = leader?.space.map { $0.indexBytes.saturatingAdd($0.treeBytes) } ?? .max
         for policy in policies {
-            let sum: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
-            let expired: UInt64 = min(sum.expired, limit / Self.bytesPerEvent)
-            let freed: Int64 = Int64(clamping: sum.before) - Int64(clamping: sum.after)
-            let columns: UInt64 = leader.flatMap { Self.columnBytes(freed, of: $0) } ?? 0
-            rows.append(
-                Row(
-                    policy: policy, events: sum.gone, segmentBytes: freed,
-                    indexAndTreeBytes: min(
-                        columns.saturatingAdd(expired * Self.bytesPerEvent), limit)))
+            let sum = try CompactionPreview.fetch(policy: policy, client)
+            rows.append((policy, sum))
+            let sentences = CompactionAdvice(for: try CompactCommand.parse(policy: policy), status)
+            let known = advice
+            advice += EffectText.advice(sum.effect, sentences).filter { !known.contains($0) }
         }
-    }
-
-    /// What column files lose if the segments lose `freed` bytes: about the same share.
-    private static func columnBytes(_ freed: Int64, of node: StorageView) -> UInt64? {
-        let log = node.logBytes
-        guard freed > 0, log > 0, let bytes = node.columns?.bytes else { return nil }
-        return UInt64(UInt128(bytes) * UInt128(min(UInt64(freed), log)) / UInt128(log))
     }
 
     var text: String {
         var table = Table([
-            ("POLICY", .left), ("EVENTS", .right), ("SEGMENTS", .right), ("INDEX AND TREE", .right),
+            ("POLICY", .left), ("REVISIONS", .right), ("WHOLE EVENTS", .right),
+            ("SEGMENTS", .right),
+            ("DATA DIRECTORY", .left),
         ])
-        for row in rows {
-            let size: String = ByteText.text(Int(clamping: row.segmentBytes.magnitude))
-            let derived: String = ByteText.text(Int(clamping: row.indexAndTreeBytes))
+        for (policy, sum) in rows {
+            let directory = sum.effect.map {
+                "\($0.directoryBytes > 0 ? "grows" : "shrinks") by about \(EffectText.size($0.directoryBytes))"
+            }
             table.append([
-                row.policy, "\(row.events)", row.segmentBytes < 0 ? "adds \(size)" : size,
-                row.indexAndTreeBytes > 0 ? "about \(derived)" : derived,
+                policy, "\(sum.gone)", sum.effect.map { "\($0.wholeEvents)" } ?? "-",
+                EffectText.signed(sum.effect?.segmentBytes ?? sum.segmentChange), directory ?? "-",
             ])
         }
-        return "\nwhat each policy would free on a node; nothing was changed\n" + table.text()
+        return "\nwhat each policy would remove on a node; nothing was changed\n" + table.text()
+            + EffectText.lines(advice)
     }
 
     /// The JSON object `status` with the further member `policies`.
@@ -82,9 +65,14 @@ struct PolicySavings {
             array.element(to: &output)
             var object = JSONObjectWriter(to: &output)
             object.member("policy", row.policy, to: &output)
-            object.member("events_gone", row.events, to: &output)
-            object.member("segment_bytes_freed", row.segmentBytes, to: &output)
-            object.member("index_and_tree_bytes_freed", row.indexAndTreeBytes, to: &output)
+            object.member("events_gone", row.sum.gone, to: &output)
+            object.member("segment_bytes_freed", -row.sum.segmentChange, to: &output)
+            let derived = min(row.sum.effect?.derivedBytes ?? 0, 0)
+            object.member("index_and_tree_bytes_freed", derived.magnitude, to: &output)
+            if let effect = row.sum.effect {
+                object.name("effect", to: &output)
+                effect.appendJSON(to: &output)
+            }
             object.close(to: &output)
         }
         array.close(to: &output)

@@ -39,7 +39,10 @@ package enum CompactCommand {
         let client = try HTTPClient(arguments)
         if arguments.isSet("dry-run") {
             let total: EstimateSum = try CompactionPreview.fetch(policy: policy, client)
-            StandardStream.output.write(arguments.isSet("json") ? total.json(policy) : total.text)
+            StandardStream.output.write(
+                arguments.isSet("json")
+                    ? total.json(policy)
+                    : total.details + CompactionPreview.summary(total, policy: policy, client))
             CompactionPreview.warn(policy: policy, isDryRun: true, client)
             return .done
         }
@@ -65,10 +68,12 @@ package enum CompactCommand {
             if kind != .dropDamaged, CheckedNodes(state).unchecked.isEmpty {
                 damage = CompactionObstacles(status: state.view).damageWarning ?? damage
             }
-            return state.isOver(run: run)
+            return state.isOver(run: run) && !state.isMeasuring(run: run)
         }
         let summary = RunSummary(run: run, result, earlierDamage: damage)
-        StandardStream.output.write(arguments.isSet("json") ? summary.json : summary.text)
+        StandardStream.output.write(
+            arguments.isSet("json")
+                ? summary.json : summary.text(CompactionAdvice(for: kind, result.view)))
         return summary.state == "completed" && summary.damage == nil ? .done : .refused
     }
 
@@ -80,7 +85,8 @@ package enum CompactCommand {
 
     private static func confirm(_ policy: String, _ client: HTTPClient) throws {
         do {
-            StandardStream.output.write(try CompactionPreview.fetch(policy: policy, client).summary)
+            let total = try CompactionPreview.fetch(policy: policy, client)
+            StandardStream.output.write(CompactionPreview.summary(total, policy: policy, client))
         } catch let failure as CommandFailure {
             throw CommandFailure(
                 failure.code,
@@ -133,6 +139,7 @@ struct RunSummary {
     private var expired: UInt64 = 0
     private var before: UInt64 = 0
     private var after: UInt64 = 0
+    private var effect: CompactionEffectView?
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
     private let files: CheckedNodes
@@ -149,6 +156,7 @@ struct RunSummary {
         for node in cluster.view.nodes {
             let part = node.storage.compaction
             guard part.run == UInt64(run) else { continue }
+            effect = part.effect ?? effect
             if let ahead = part.clockAheadMilliseconds {
                 withheld.append(
                     "node \(node.id) took no part: its clock was "
@@ -171,16 +179,27 @@ struct RunSummary {
 
     private var removed: String {
         switch policy {
-        case "expire": "\(Counted.text(expired, "event")) expired, \(compacted) compacted away"
-        case "drop-damaged": "\(Counted.text(expired, "event")) dropped"
-        default: "\(Counted.text(compacted, "event")) compacted away"
+        case "expire": "\(Counted.text(expired, "revision")) expired, \(compacted) compacted away"
+        case "drop-damaged": "\(Counted.text(expired, "revision")) dropped"
+        default: "\(Counted.text(compacted, "revision")) compacted away"
         }
     }
 
-    var text: String {
-        Printable.text(
+    private func effectLines(_ advice: CompactionAdvice) -> String {
+        guard let effect, state == "completed" else { return "" }
+        let isUnchanged = compacted == 0 && expired == 0 && erased == 0 && damage == nil
+        return EffectText.lines(isUnchanged ? [advice.ifNothingGoes] : [])
+            + EffectText.directory(effect, isPreview: false)
+            + EffectText.lines(EffectText.advice(effect, advice))
+    }
+
+    func text(_ advice: CompactionAdvice) -> String {
+        let sizes = effect == nil ? ", \(before) bytes became \(after)" : ""
+        let counts = Printable.text(
             "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
-                + "\(removed), \(erased) erased, \(before) bytes became \(after)") + "\n"
+                + "\(removed)\(EffectText.wholeEvents(effect, policy: policy)), \(erased) erased\(sizes)"
+        )
+        return "\(counts)\n\(effectLines(advice))"
             + files.warnings(mayHave: "its old files")
             + reasons.map { Printable.text($0) + "\n" }.joined()
             + (state == "no-majority" && (reasons.isEmpty || policy == "drop-damaged")
@@ -213,6 +232,10 @@ struct RunSummary {
         object.member("bytes_after", after, to: &line)
         object.member("events_expired", expired, to: &line)
         if policy == "drop-damaged" { object.member("events_dropped", expired, to: &line) }
+        if let effect {
+            object.name("effect", to: &line)
+            effect.appendJSON(to: &line)
+        }
         files.append(&object, to: &line)
         if !reasons.isEmpty {
             object.member("because", reasons.joined(separator: "; "), to: &line)

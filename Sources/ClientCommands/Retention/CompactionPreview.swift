@@ -38,6 +38,17 @@ enum CompactionPreview {
         return total
     }
 
+    /// The totals of a preview, and the reason if nothing would go or the directory would grow.
+    static func summary(_ sum: EstimateSum, policy: String, _ client: HTTPClient) -> String {
+        var advice = CompactionAdvice()
+        if let order = CompactionOrder(byHand: policy),
+            let status = try? ClusterView(asking: client)
+        {
+            advice = CompactionAdvice(for: order.policy, status)
+        }
+        return sum.summary(policy: policy, advice)
+    }
+
     /// Writes to standard error what the figures do not show.
     static func warn(policy: String, isDryRun: Bool, _ client: HTTPClient) {
         let target = "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
@@ -74,19 +85,26 @@ struct EstimateSum {
     private var drop: DropSum = .init()
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
-    /// Those of `gone` that expire.
-    private(set) var expired: UInt64 = 0
+    /// nil from older servers.
+    private(set) var effect: CompactionEffectView?
     private(set) var before: UInt64 = 0
     private(set) var after: UInt64 = 0
     private var table = Table([
         ("SEGMENT", .right), ("GENERATION", .right), ("STAY", .right), ("GO", .right),
-        ("BYTES", .right), ("BYTES AFTER", .right),
+        ("BYTES", .right),
     ])
 
     init() {}
 
     mutating func add(_ answer: JSONAnswer) {
         drop.add(answer)
+        if let node = answer.member("effect", answer.document.root),
+            let page = CompactionEffectView.read(node, in: answer)
+        {
+            if rows.isEmpty, effect == nil { effect = page } else { effect?.add(page) }
+        } else {
+            effect = nil
+        }
         for segment in answer.elements("segments", answer.document.root) {
             let number = { UInt64(answer.text($0, segment)) ?? 0 }
             rows.append(answer.raw(segment))
@@ -94,30 +112,41 @@ struct EstimateSum {
                 .saturatingAdd(number("events_expired"))
             kept = kept.saturatingAdd(number("events_kept"))
             gone = gone.saturatingAdd(goes)
-            expired = expired.saturatingAdd(number("events_expired"))
             before = before.saturatingAdd(number("bytes_before"))
             after = after.saturatingAdd(number("bytes_after"))
             table.append([
                 answer.text("first_index", segment), answer.text("generation", segment),
                 answer.text("events_kept", segment), "\(goes)",
-                answer.text("bytes_before", segment), answer.text("bytes_after", segment),
+                answer.text("bytes_before", segment),
             ])
         }
     }
 
-    var text: String { table.text() + drop.text + summary }
+    var details: String { table.text() + drop.text }
 
-    var summary: String {
-        "\(Counted.text(rows.count, "segment")): "
-            + "\(Counted.text(gone, "event")) would go, "
-            + "\(Counted.text(kept, "stays", "stay")), "
-            + "\(before - min(after, before)) of \(before) bytes come back; "
-            + "nothing was changed\n"
+    /// The change of the rewritten segments alone, which is all that an older server tells.
+    var segmentChange: Int64 { Int64(clamping: after) - Int64(clamping: before) }
+
+    func summary(policy: String, _ advice: CompactionAdvice) -> String {
+        let counts =
+            "\(Counted.text(rows.count, "segment")): \(Counted.text(gone, "revision")) would go"
+            + "\(EffectText.wholeEvents(effect, policy: policy)), "
+            + "\(Counted.text(kept, "stays", "stay")); nothing was changed\n"
+        guard let effect else {
+            return counts + "the segments would change by \(EffectText.signed(segmentChange)); "
+                + "this server's release does not measure its other files\n"
+                + EffectText.lines(segmentChange > 0 ? [advice.ifLarger] : [])
+        }
+        return counts + EffectText.lines(gone == 0 ? [advice.ifNothingGoes] : [])
+            + EffectText.directory(effect, isPreview: true)
+            + EffectText.lines(EffectText.advice(effect, advice))
     }
 
     func json(_ policy: String) -> String {
-        "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
+        let member = effect.map { ",\"effect\":" + String(decoding: $0.json, as: UTF8.self) } ?? ""
+        return
+            "{\"dry_run\":true,\"policy\":\"\(policy)\",\"segments\":[\(rows.joined(separator: ","))],"
             + "\"events_kept\":\(kept),\"events_gone\":\(gone),\"bytes_before\":\(before),"
-            + "\"bytes_after\":\(after)\(drop.members)}\n"
+            + "\"bytes_after\":\(after)\(drop.members)\(member)}\n"
     }
 }

@@ -70,7 +70,8 @@ package enum RetentionCommand {
             StandardStream.output.write(
                 arguments.isSet("json")
                     ? total.json(wanted.policy)
-                    : Printable.lines("now: \(before)\nnew: \(wanted.text)\n") + total.summary
+                    : Printable.lines("now: \(before)\nnew: \(wanted.text)\n")
+                        + CompactionPreview.summary(total, policy: wanted.policy, client)
                         + "repeat with --confirm to store the setting and begin the first run\n")
             CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
             return .done

@@ -26,6 +26,14 @@ struct ClusterState {
         return !isUnderWay && oldFiles.areGone
     }
 
+    /// Whether a node is about to tell how the run has changed its directory.
+    func isMeasuring(run: String) -> Bool {
+        view.nodes.contains {
+            $0.isReachable && $0.storage.compaction.isMeasuring
+                && $0.storage.compaction.run == UInt64(run)
+        }
+    }
+
     /// Whether deleted users leave the files: older rules keep what commands say of them.
     var forgetsUsers: Bool { view.hasRules(.v3) }
 

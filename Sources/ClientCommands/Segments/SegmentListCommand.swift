@@ -168,6 +168,11 @@ package enum SegmentListCommand {
                 part("live", live), part("superseded", superseded), part("erased", erased),
                 part("other", bytes - live - superseded - erased),
             ].joined(separator: ", ") + "\n"
+        if superseded > 0 {
+            text +=
+                "superseded bytes are counted uncompressed, and leave stubs: "
+                + "`daybook compact --dry-run` shows what a compaction would free\n"
+        }
         let expired: Int = rows.reduce(0) { $0 + $1.usage.expiredEvents }
         if expired > 0 {
             text += "\(Counted.text(expired, "event")) expired or dropped as damaged\n"

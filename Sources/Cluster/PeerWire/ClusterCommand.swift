@@ -208,6 +208,11 @@ package struct ClusterReply: Equatable, Sendable {
         case 2: outcome = .none
         case 3: outcome = .unknown
         case 4: outcome = .estimate(try CompactionEstimate(&cursor, bytes))
+        case 23:
+            let effect = try CompactionEffect(&cursor, bytes)
+            var estimate = try CompactionEstimate(&cursor, bytes)
+            estimate.effect = effect
+            outcome = .estimate(estimate)
         case 5: outcome = .holds(try HoldsPage(&cursor, bytes))
         case 9: outcome = .retention(try RetentionStatus.Schedule.read(&cursor, bytes))
         case 20: outcome = .caseHolds(try CaseHoldRow.list(&cursor, bytes))
@@ -240,7 +245,8 @@ package struct ClusterReply: Equatable, Sendable {
         case .none: payload.append(2)
         case .unknown: payload.append(3)
         case .estimate(let estimate):
-            payload.append(4)
+            payload.append(estimate.effect == nil ? 4 : 23)
+            estimate.effect?.append(to: &payload)
             estimate.append(to: &payload)
         case .holds(let page):
             payload.append(5)

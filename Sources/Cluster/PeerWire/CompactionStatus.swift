@@ -109,6 +109,10 @@ package struct CompactionStatus: Equatable, Sendable {
     package var holds: UInt32 = 0
     /// From `PeerVersion.v6` on, at the end of `NodeStatus`.
     package var caseHolds: UInt32 = 0
+    /// The run's, if this node has measured it. From `PeerVersion.v8` on, at the end of `NodeStatus`.
+    package var effect: CompactionEffect?
+    /// Whether `effect` is still to come.
+    package var isMeasuring: Bool = false
 
     package init() {}
 

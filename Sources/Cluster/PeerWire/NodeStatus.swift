@@ -193,7 +193,7 @@ package struct NodeStatus: Equatable, Sendable {
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>
     ) throws(ByteDefect) {
         let present: UInt8 = try cursor.integer(bytes)
-        guard present < 16 else { throw ByteDefect(offset: cursor.offset - 1) }
+        guard present & 0x3f < 16 else { throw ByteDefect(offset: cursor.offset - 1) }
         if present & 1 != 0 { space = try SpaceUsage(&cursor, bytes) }
         if present & 2 != 0 { shortage = try RoomShortage(&cursor, bytes) }
         if present & 4 != 0 {
@@ -204,6 +204,8 @@ package struct NodeStatus: Equatable, Sendable {
             for _ in 0..<count { setAside.append(try SetAsideStatus(&cursor, bytes)) }
         }
         contradictsLeader = present & 8 != 0
+        storage.compaction.isMeasuring = present & 0x40 != 0
+        if present & 0x80 != 0 { storage.compaction.effect = try CompactionEffect(&cursor, bytes) }
         if cursor.remaining > 0 { columns = try ColumnStatus(&cursor, bytes) }
     }
 
@@ -269,11 +271,15 @@ package struct NodeStatus: Equatable, Sendable {
         var present: UInt8 = (space == nil ? 0 : 1) | (shortage == nil ? 0 : 2)
         if !stores.isEmpty { present |= 4 }
         if version >= .v8, contradictsLeader { present |= 8 }
+        let effect = version >= .v8 ? storage.compaction.effect : nil
+        if version >= .v8, storage.compaction.isMeasuring { present |= 0x40 }
+        if effect != nil { present |= 0x80 }
         payload.append(present)
         space?.append(to: &payload)
         shortage?.append(to: &payload)
         if !stores.isEmpty { payload.append(UInt8(stores.count)) }
         for store in stores { store.append(to: &payload) }
+        effect?.append(to: &payload)
         columns?.append(to: &payload)
     }
 }

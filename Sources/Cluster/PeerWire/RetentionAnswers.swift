@@ -107,6 +107,8 @@ package struct CompactionEstimate: Equatable, Sendable {
     package var next: UInt64 = 0
     /// From `PeerVersion.v8` on; nil unless events would be dropped.
     package var drop: DropPreview?
+    /// This page's share. `ClusterReply` encodes it; nil from older leaders.
+    package var effect: CompactionEffect?
 
     package init() {}
 

@@ -109,6 +109,8 @@ package struct Replica {
         case .compaction(let report) where report.isOfQuestion:
             switch report {
             case .countedCovered(let result): administration.counted(result, &turn)
+            case .measured(let run, let files):
+                administration.measurement?.measured(files, for: run, &turn)
             case .searched(.oldest, _, _): oldestEvent.receive(report, now: turn.now)
             case .searched, .listedRuns: administration.compactions.scheduled.receive(report, log)
             default:
@@ -295,6 +297,7 @@ package struct Replica {
         if !archive.isSwapping {
             let isShort = archive.shortage(log) != nil
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
+            administration.measurement?.advance(archive, log, &turn)
         }
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.dropped = archive.compacting.parts.last?.tally.dropped

@@ -127,7 +127,7 @@ extension ClusterExamination {
                     + "\(Counted.text(days, "day")) at its recent rate.",
                 meaning: "It will then accept no more events. Enlarge the disk, or check "
                     + "how much a clean-up would free.",
-                command: daybook("compact --dry-run")))
+                command: daybook("status --space")))
     }
 
     mutating func lookAtCertificates() {

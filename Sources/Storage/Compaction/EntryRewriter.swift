@@ -55,6 +55,7 @@ struct EntryRewriter {
             let recordedAt: Timestamp = entry.timestamp.advanced(byMicroseconds: ordinal)
             let fate = try fates.fate(of: stored, bytes, sequence, recordedAt)
             try listing.note(fate, of: stored, bytes, sequence, recordedAt)
+            if fates.endsEvent(fate, of: stored, at: sequence) { tally.wholeEvents += 1 }
             judged.append(
                 Judged(stored: stored, sequence: sequence, recordedAt: recordedAt, fate: fate))
             ordinal += stored.sequenceCount

@@ -75,6 +75,15 @@ struct RecordFates {
         }
     }
 
+    /// Whether the policy removes the current revision of an event with this record.
+    func endsEvent(_ fate: RecordFate, of stored: StoredHead, at sequence: Sequence) -> Bool {
+        switch fate {
+        case .stays, .erased: false
+        case .compacted, .expired, .pruned:
+            stored.resource == .auditEvent && !superseded.contains(sequence)
+        }
+    }
+
     /// Passes the erased events up to `sequence`; the mark if it is one itself.
     private mutating func erasedMark(at sequence: Sequence) -> Digest? {
         while nextErasedSequence.value <= sequence.value {

@@ -23,7 +23,7 @@ package struct SegmentCompaction<D: Disk> {
         package let descriptor: SegmentDescriptor
         /// What stands beside the output, nil where nothing changed.
         package let written: (digests: ChunkDigests, catalogue: SegmentCatalogue)?
-        /// With the bytes on this node's disk, as `planStored` counts them.
+        /// With the bytes on this node's disk.
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
         package let readers: RemovedRanges
@@ -62,31 +62,30 @@ package struct SegmentCompaction<D: Disk> {
         return try compactor.finish()
     }
 
-    /// Like `plan`, with the bytes on this node's disk, where the input is compressed. Stubs do not
-    /// compress, so the output is made and compressed in memory.
-    package func planStored() throws(ReadFailure) -> SegmentTally {
-        let stored: Int?
-        do { stored = try disk.storedByteCount(of: input.file) } catch { throw .disk(error) }
-        var tally: SegmentTally = try plan()
-        guard let stored, stored < input.byteCount else { return tally }
-        tally.inputBytes = stored
-        guard tally.changes else { return tally }
-        var compactor: Compactor = compactor(.run)
-        var size = CompressedSize()
-        try read(into: &compactor) { compactor throws(ReadFailure) in
-            size.append(compactor.output)
-            compactor.drain()
-            return true
-        }
-        tally.outputBytes = size.storedByteCount
-        return tally
-    }
-
     /// The same for a segment that may still grow: reads `byteCount` bytes, and expects no SEAL.
     package func planPrefix() throws(ReadFailure) -> SegmentTally {
         var compactor = compactor(.plan)
         try read(into: &compactor, limit: input.byteCount) { _ throws(ReadFailure) in true }
         return compactor.tally
+    }
+
+    /// Makes the output of a segment, sealed or not, without writing it. `take` gets pieces of whole
+    /// entries, each with the offset of its first. The places lack their summary.
+    package func rehearse(
+        _ take: ([UInt8], Int) throws(EntryDefect) -> Void
+    ) throws(ReadFailure) -> (places: SegmentPlaces, treeNodes: Int) {
+        var compactor = compactor(.run)
+        try read(into: &compactor, limit: input.byteCount) { compactor throws(ReadFailure) in
+            do throws(EntryDefect) {
+                try take(
+                    compactor.output, compactor.outputOffset == 0 ? SegmentHeader.compactedSize : 0)
+            } catch { throw .corrupt(file: input.file, offset: 0, defect: .entry(error)) }
+            compactor.drain()
+            return true
+        }
+        let places = SegmentPlaces(
+            digests: compactor.digests(), catalogue: compactor.catalogue, summary: [])
+        return (places, compactor.leaves.hashes.count)
     }
 
     /// Writes the output, unless it would be the input. It is durable once its file is synced.

@@ -18,6 +18,8 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
     package var dropped: DroppedEvents = .init()
     /// Entries that an expiry drops, and expired stubs that join a pruned run.
     package var pruned: Int = 0
+    /// Events whose current revision the policy removes.
+    package var wholeEvents: Int = 0
     package var inputBytes = 0
     package var outputBytes = 0
 
@@ -43,6 +45,7 @@ package struct SegmentTally: Equatable, Sendable, CustomStringConvertible {
         left.expired += right.expired
         left.dropped.append(contentsOf: right.dropped)
         left.pruned += right.pruned
+        left.wholeEvents += right.wholeEvents
         left.inputBytes += right.inputBytes
         left.outputBytes += right.outputBytes
     }

@@ -18,7 +18,11 @@ package enum CompactionTask: Equatable, Sendable {
         columns: ColumnRecipe? = nil)
     /// Says what would become of the segment at this place of the manifest, which `tail` continues.
     /// Writes nothing.
-    case plan(place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [])
+    case plan(
+        place: Int, rules: CompactionRules, tail: [SegmentDescriptor] = [],
+        storage: SettledStorage = .init())
+    /// Measures the directory for a run, without the segments after the entry `through`. Writes nothing.
+    case measure(run: LogIndex, through: LogIndex)
     /// Looks for the next audit event. Writes nothing.
     case findEvent(EventSearch)
     /// Counts what a case hold covers. Writes nothing.
@@ -56,7 +60,9 @@ package enum CompactionTaskReport: Equatable, Sendable {
     /// The same of an estimate.
     case planning
     /// nil where the manifest has no such place.
-    case planned(SegmentDescriptor?, SegmentTally)
+    case planned(SegmentDescriptor?, SegmentTally, change: DirectoryBytes)
+    /// nil if the directory cannot be read.
+    case measured(run: LogIndex, DirectoryBytes?)
     /// The segment is damaged, and a run would pass over it.
     case skipped(SegmentDescriptor)
     /// Something that the estimate depends on is damaged.
@@ -75,7 +81,7 @@ package enum CompactionTaskReport: Equatable, Sendable {
     package var isOfQuestion: Bool {
         switch self {
         case .planning, .planned, .skipped, .unplanned, .lookedForUsers, .searched, .listedRuns,
-            .countedCovered:
+            .countedCovered, .measured:
             true
         default: false
         }
@@ -99,18 +105,20 @@ extension Maintainer {
             }
             guard let superseded else { return .preparing(compaction: rules.compaction) }
             return try make(inputs, rules, superseded, recipe)
-        case .plan(let place, let rules, let tail):
+        case .plan(let place, let rules, let tail, let storage):
             do {
                 guard let bits = try estimatedBits(for: rules, at: place, tail: tail) else {
                     return .planning
                 }
-                return try plan(place, rules, bits, tail: tail)
+                return try plan(place, rules, bits, tail: tail, storage)
             } catch {
                 guard segments(with: tail).contains(where: { error.isDamage(of: $0.file) }) else {
                     throw error
                 }
                 return .unplanned(error)
             }
+        case .measure(let run, let last):
+            return .measured(run: run, try? DirectoryBytes(of: disk, through: last))
         case .findEvent(let search):
             return .searched(search.purpose, from: search.from, findEvent(search))
         case .countCovered(let page): return .countedCovered(count(page))
@@ -240,10 +248,10 @@ extension Maintainer {
 
     private func plan(
         _ place: Int, _ rules: CompactionRules, _ superseded: SupersededBits,
-        tail: [SegmentDescriptor]
+        tail: [SegmentDescriptor], _ storage: SettledStorage
     ) throws(ReadFailure) -> CompactionTaskReport {
         let segments = segments(with: tail)
-        guard place < segments.count else { return .planned(nil, SegmentTally()) }
+        guard place < segments.count else { return .planned(nil, SegmentTally(), change: .init()) }
         // A compaction may have replaced the segment since the estimate began.
         var rules = rules
         rules.generation = segments[place].generation + 1
@@ -252,15 +260,19 @@ extension Maintainer {
             disk: disk, input: input.segment, after: input.before, rules: rules,
             superseded: superseded)
         let isArchived = place < manifest.segments.count
+        let forecast = SegmentForecast(
+            segment: input.segment, place: place, isArchived: isArchived, rules: rules,
+            storage: storage, tables: tables, disk: disk)
         do throws(ReadFailure) {
             do throws(ReadFailure) {
-                let tally = isArchived ? try compaction.planStored() : try compaction.planPrefix()
-                return .planned(input.segment, tally)
+                let (tally, change) = try forecast.run(compaction)
+                return .planned(input.segment, tally, change: change)
             } catch  where isArchived && error.isDamage(of: input.segment.file) {
                 guard rules.policy == .dropDamaged else { return .skipped(input.segment) }
                 let salvage = SegmentSalvage(
                     input: input, manifest: manifest, tree: try openTree().newestRoot, disk: disk)
-                return .planned(input.segment, try salvage.run(compaction, isWritten: false).tally)
+                let tally = try salvage.run(compaction, isWritten: false).tally
+                return .planned(input.segment, tally, change: try forecast.salvaged(tally))
             }
         } catch {
             guard error.isCorrupt || error.isUnreadable else { throw error }

@@ -21,7 +21,7 @@ struct SupersededSearch {
             holdsChangedAt = rules.cases.changedAt
             let all: [Timestamp] = [rules.timeBound] + rules.expiry.applications.map(\.timeBound)
             timeBounds =
-                policy == .expire || policy == .newerThan && rules.keepsStops
+                policy == .expire || policy == .newerThan
                 ? Set(all.map(\.microseconds)).sorted().map { Timestamp(microseconds: $0) } : []
         }
     }
@@ -84,7 +84,8 @@ struct SupersededSearch {
             bits.pinned = Set(pinned?.elements(in: range) ?? [])
             bits.openRuns = openRuns.found
         case .continued(let found):
-            bits = SupersededBits(words: [])
+            let (first, words) = found.outdated.bitmap(of: range)
+            bits = SupersededBits(first: first, words: words)
             bits.continued = found.continued(in: range)
             bits.continuedStops = found.continuedStops(in: range)
             bits.pinned = Set(found.pinned.elements(in: range))
@@ -152,9 +153,6 @@ extension Maintainer {
         let question: SupersededSearch.Question = search.question
         let covered: SequenceBits = search.coverage.covered
         let needsPinned: Bool = search.pinned == nil && !covered.isEmpty
-        if question.policy == .newerThan, question.timeBounds.isEmpty, !needsPinned {
-            return .superseded(SequenceBits())
-        }
         let tailRows: SegmentRows? = try rows(of: tail, before: question.cut)
         let wanted: Sequence = PlantedBug.cutIgnored.isPlanted ? tables.nextSequence : question.cut
         let cut: Sequence = tailRows == nil ? min(wanted, tables.nextSequence) : question.cut

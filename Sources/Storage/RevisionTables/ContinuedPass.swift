@@ -29,6 +29,8 @@ package struct ContinuedPass {
         fileprivate var stops: [SequenceBits]
         /// All revisions of the unique_ids that have a covered one.
         package fileprivate(set) var pinned: SequenceBits = .init()
+        /// The revisions that are not their event's current one.
+        package fileprivate(set) var outdated: SequenceBits = .init()
 
         /// The latest bound past which each of the events in `range` is continued.
         package func continued(in range: Range<Sequence>) -> [Sequence: Timestamp] {
@@ -78,6 +80,9 @@ package struct ContinuedPass {
             if row.key != key { finishKey() }
             key = row.key
             revisions.append(row.sequence)
+            if let outdated = row.isLateStart ? row.sequence : current {
+                result.outdated.insert(outdated)
+            }
             if row.isLateStart { keepStop(of: row.sequence) } else { current = row.sequence }
         }
         rows = next

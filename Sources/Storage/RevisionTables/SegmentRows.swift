@@ -81,6 +81,21 @@ package struct SegmentRows {
         }
     }
 
+    /// The size of the table that `write` would make, if its blocks were full.
+    package func tableByteCount(sequences: Range<Sequence>, format: TableFormat) -> Int {
+        guard !sequences.isEmpty else { return 0 }
+        let keys = (rows + rows.compactMap(ContentRows.row)).map(\.key)
+        let counts = RowCounts(rows: keys.count, keys: Set(keys).count)
+        let header = TableHeader(
+            sequences: sequences, level: 0, rewrite: 0, seed: seed,
+            contentsFrom: sequences.lowerBound, capacity: counts, format: format)
+        let rowBytes =
+            format == .wide
+            ? counts.rows * BlockLayout.byteCount / BlockLayout.rows
+            : ShortRowLayout(sequences).byteCount(keys: counts.keys, rows: counts.rows)
+        return header.blocksOffset + rowBytes
+    }
+
     /// Writes the table of the segment that holds `sequences`, which are not none. Durable on
     /// return. A short stub has no digest for a wide row, and makes the table short.
     package consuming func write(

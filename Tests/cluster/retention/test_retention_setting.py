@@ -80,7 +80,7 @@ def test_only_a_confirmed_setting_applies_the_periods(cluster):
     flags = ("--policy", "expire:30", "--period", f"{OTHER}:7")
     before = cluster.ask("GET", "/v1/events?resource=all").lines
     done = cluster.run("retention", "set", *flags)
-    assert "2 events would go" in done.stdout and PRICE in done.stderr, done.stdout + done.stderr
+    assert "2 revisions would go" in done.stdout and PRICE in done.stderr, done.stdout + done.stderr
     assert cluster.ask("GET", "/v1/events?resource=all").lines == before
     assert shown(cluster, "source") == [None]
     confirm(cluster, *flags)

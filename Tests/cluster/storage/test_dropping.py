@@ -123,7 +123,7 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     damage(cluster, 1, "middle", nodes=(1, 2))
     assert "no-majority" in cluster.run("compact", "--policy", "drop-damaged", "--wait", code=1).output
     until(lambda: all(row["damaged_entries"] == "" for row in cluster.running_rows()), TIMEOUT, "repairs end")
-    assert "0 events dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
+    assert "0 revisions dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
     assert len(cluster.replay()) == COUNT
     damage(cluster, 1, "middle", nodes=(1, 2, 3))
     assert "damaged segments are left" in cluster.run("compact", "--wait", code=1).output

@@ -60,6 +60,8 @@ struct Administration {
     /// The entry that raises the rules, while it is not applied.
     var rulesEntry: LogIndex?
     var estimate: RunningEstimate?
+    /// The measurement of the last run that was ordered here.
+    var measurement: RunMeasurement?
     /// Plans that the maintainer makes and nobody waits for any more.
     var givenUpPlans = 0
     /// Whether the maintainer has a page to count, even if its request is gone.
@@ -281,7 +283,7 @@ struct Administration {
             }
         case (.cluster(let command), .cluster(var result)):
             if case .estimate(var page) = result, request.version < .v8 {
-                page.drop = nil
+                (page.drop, page.effect) = (nil, nil)
                 result = .estimate(page)
             }
             turn.send(to: .client(request.client)) { bytes in

@@ -21,7 +21,12 @@ extension Administration {
                 return nil
             }
             if case .compact(let order) = command.command.change, order.sealsFirst {
+                let tail = log.tailBytes
                 log.seal(&turn)
+                let run = log.propose(command, &turn)
+                measurement = RunMeasurement(run: run, tail: tail, log, &turn)
+                request.stage = .proposed(run, answer: nil)
+                return nil
             }
             request.stage = .proposed(log.propose(command, &turn), answer: nil)
             return nil

@@ -1,3 +1,4 @@
+import Columns
 import Compaction
 import Ledger
 import Maintenance
@@ -10,7 +11,11 @@ import SegmentLog
 
 /// What a compaction would do, while the maintainer looks at the segments of one page.
 struct RunningEstimate {
+    /// A page takes no further segment this long after its first, so that it meets a request's deadline.
+    static let pageNanoseconds: UInt64 = 500_000_000
+
     let rules: CompactionRules
+    let storage: SettledStorage
     /// The segments after the archive, up to the entry `through`.
     let tail: [SegmentDescriptor]
     let through: LogIndex
@@ -18,11 +23,14 @@ struct RunningEstimate {
     var hasBegun = false
     /// The next segment, and the one behind the page's last.
     var next: Int
-    let end: Int
+    var end: Int
     /// Behind the last segment of all pages.
     let last: Int
     var found = CompactionEstimate()
     var dropped: DroppedEvents = .init()
+    var change: DirectoryBytes
+    var wholeEvents: Int = 0
+    var deadline: Instant?
     /// Whose holds the requester may see.
     let reader: ObjectReach
 }
@@ -47,9 +55,11 @@ extension Administration {
         let last: Int = max(Int(run.segmentCount) - mergedCount, 0)
         let first = min(Int(clamping: place), last)
         let running = RunningEstimate(
-            rules: rules, tail: log.tailSegments(through: log.ledger.applied),
+            rules: rules, storage: log.settledStorage(segmentCount: last + 1),
+            tail: log.tailSegments(through: log.ledger.applied),
             through: log.ledger.applied, next: first,
-            end: min(first + CompactionEstimate.limit, last), last: last, reader: reader)
+            end: min(first + CompactionEstimate.limit, last), last: last,
+            change: first == 0 ? log.runOverhead : DirectoryBytes(), reader: reader)
         guard first < running.end else { return running.answer(log.ledger) }
         estimate = running
         stage = .estimates
@@ -69,7 +79,10 @@ extension Administration {
     private func look(_ turn: inout Turn) {
         guard let estimate else { return }
         turn.maintenance.append(
-            .compaction(.plan(place: estimate.next, rules: estimate.rules, tail: estimate.tail)))
+            .compaction(
+                .plan(
+                    place: estimate.next, rules: estimate.rules, tail: estimate.tail,
+                    storage: estimate.storage)))
     }
 
     /// The client is gone, or this node serves no more.
@@ -93,15 +106,8 @@ extension Administration {
             return false
         }
         switch report {
-        case .planned(let segment, let tally):
-            estimate?.next += 1
-            estimate?.dropped.append(contentsOf: tally.dropped)
-            if let segment {
-                estimate?.found.rows.append(
-                    .init(
-                        firstIndex: segment.firstIndex, generation: segment.generation,
-                        kept: UInt64(tally.kept), figures: CompactionFigures(tally)))
-            }
+        case .planned(let segment, let tally, let change):
+            estimate?.add(segment, tally, change, now: turn.now)
         case .skipped: estimate?.next += 1
         case .unplanned(let failure):
             end(.refused(.damaged, detail: "A segment cannot be read: \(failure)"), &turn)
@@ -120,10 +126,48 @@ extension Administration {
     }
 }
 
+extension ReplicatedLog {
+    fileprivate func settledStorage(segmentCount: Int) -> SettledStorage {
+        var storage = SettledStorage()
+        if let uncompressed = settings.uncompressedSegments, ledger.rules.version >= .v4 {
+            storage.compressedCount = max(segmentCount - uncompressed, 0)
+        }
+        storage.columns = ColumnSchedule.recipe(forSegmentBytes: settings.segmentBytes, self)
+        storage.indexFormat = ledger.rules.version >= .v6 ? .short : .wide
+        return storage
+    }
+
+    /// The space that a run itself takes. Its order gets a segment of one block, with places, columns and
+    /// an index table of two. Its other entries go into a new open segment.
+    fileprivate var runOverhead: DirectoryBytes {
+        let newStates = max(StateTableFile.keptCount - catalogue.archive.segments.count, 0)
+        return DirectoryBytes(
+            segments: DirectoryBytes.blockBytes,
+            derived: (4 + newStates) * DirectoryBytes.blockBytes,
+            preallocated: settings.log.segmentBytes - tailBytes.preallocated)
+    }
+}
+
 extension RunningEstimate {
+    fileprivate mutating func add(
+        _ segment: SegmentDescriptor?, _ tally: SegmentTally, _ bytes: DirectoryBytes, now: Instant
+    ) {
+        next += 1
+        if let deadline, now >= deadline { end = next }
+        deadline = deadline ?? now.advanced(byNanoseconds: Self.pageNanoseconds)
+        dropped.append(contentsOf: tally.dropped)
+        (change, wholeEvents) = (change + bytes, wholeEvents + tally.wholeEvents)
+        guard let segment else { return }
+        found.rows.append(
+            .init(
+                firstIndex: segment.firstIndex, generation: segment.generation,
+                kept: UInt64(tally.kept), figures: CompactionFigures(tally)))
+    }
+
     fileprivate func answer(_ ledger: Ledger) -> ClusterReply.Outcome {
         var found = found
         found.next = end < last ? UInt64(end) : 0
+        found.effect = CompactionEffect(change, wholeEvents: wholeEvents)
         do { found.drop = try dropPreview(ledger) } catch {
             return .refused(.damaged, detail: "The index of held events cannot be read: \(error)")
         }

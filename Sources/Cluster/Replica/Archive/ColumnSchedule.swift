@@ -60,6 +60,12 @@ struct ColumnSchedule {
         return unchecked.isEmpty ? pausedUntil : .zero
     }
 
+    /// Whether all files are written for which there is room.
+    func isIdle(_ log: ReplicatedLog) -> Bool {
+        running == nil && unchecked.isEmpty
+            && missing.last.flatMap { Self.recipe(forSegmentBytes: $0.byteCount, log) } == nil
+    }
+
     /// nil while columns are off.
     func fileState(_ log: ReplicatedLog) -> ColumnFileState? {
         guard log.settings.columns != nil else { return nil }

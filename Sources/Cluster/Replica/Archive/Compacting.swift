@@ -104,6 +104,8 @@ struct Compacting {
     /// What this node made for the run of this entry, and in all, since it started.
     var figures: (run: LogIndex, CompactionFigures) = (.zero, CompactionFigures())
     var total = CompactionFigures()
+    /// The events that lost their current revision in that run.
+    var wholeEvents: Int = 0
 
     /// The last run of which this node withheld its part, and the microseconds that its clock was ahead of the
     /// log's time.
@@ -146,7 +148,8 @@ struct Compacting {
         let made = CompactionFigures(part.tally)
         total += made
         guard let run = part.run else { return }
-        if figures.run != run { figures = (run, CompactionFigures()) }
+        if figures.run != run { (figures, wholeEvents) = ((run, CompactionFigures()), 0) }
+        wholeEvents += part.tally.wholeEvents
         figures.1 += made
     }
 
@@ -394,7 +397,7 @@ extension Archive {
             compacting.isSweeping = false
             turn.hasNews = true
         case .lookedForUsers, .planning, .planned, .skipped, .unplanned, .searched, .listedRuns,
-            .countedCovered:
+            .countedCovered, .measured:
             preconditionFailure("\(report) is for the leader's questions")
         }
     }

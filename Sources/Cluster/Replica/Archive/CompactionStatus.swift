@@ -25,7 +25,8 @@ extension CompactionFigures {
 
 extension Archive {
     /// What this node says of its part.
-    func compactionStatus(_ log: ReplicatedLog) -> CompactionStatus {
+    func compactionStatus(_ log: ReplicatedLog, _ measurement: RunMeasurement?) -> CompactionStatus
+    {
         var status = CompactionStatus()
         let retention = log.ledger.retention
         if let run = retention.run {
@@ -44,6 +45,11 @@ extension Archive {
                 segments: last.segmentCount, done: last.segmentCount)
         }
         if status.run?.index == compacting.figures.run { status.figures = compacting.figures.1 }
+        if let measurement, measurement.run == status.run?.index {
+            let events = compacting.figures.run == measurement.run ? compacting.wholeEvents : 0
+            status.effect = measurement.change.map { CompactionEffect($0, wholeEvents: events) }
+            status.isMeasuring = !measurement.isOver
+        }
         status.total = compacting.total
         switch compacting.parts.last?.phase {
         case nil: status.stage = .idle

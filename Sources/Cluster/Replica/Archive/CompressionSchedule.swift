@@ -34,6 +34,8 @@ struct CompressionSchedule {
     private var sequenceBefore: Sequence?
     private var pausedUntil: Instant = .zero
 
+    var isIdle: Bool { running == nil && unmeasured.isEmpty && waiting.isEmpty }
+
     /// When a task is due.
     var deadline: Instant {
         guard running == nil else { return Instant(nanoseconds: .max) }

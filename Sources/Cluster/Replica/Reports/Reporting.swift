@@ -105,7 +105,7 @@ extension Replica {
         status.storage.archivedThrough = log.catalogue.archive.lastIndex
         status.storage.care = care
         status.storage.takeover = archive.progress
-        status.storage.compaction = archive.compactionStatus(log)
+        status.storage.compaction = archive.compactionStatus(log, administration.measurement)
         status.retention = RetentionStatus(
             schedule: administration.compactions.scheduled.status(log),
             oldestEvent: oldestEvent.oldest)

@@ -4,7 +4,7 @@ import { ask } from "./api.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ kept: number, compacted: number, expired: number, erased: number, before: number, after: number }} Estimate
+ * @typedef {{ kept: number, compacted: number, expired: number, erased: number, effect: Row | null }} Estimate `effect` is null if the leader is older
  */
 
 /**
@@ -12,7 +12,8 @@ import { ask } from "./api.js";
  * @param {string} path @param {Row} body @param {(segments: number) => void} progress @param {AbortSignal} signal @returns {Promise<Estimate>}
  */
 export async function estimate(path, body, progress, signal) {
-  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, before: 0, after: 0 };
+  /** @type {Estimate} */
+  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, effect: {} };
   for (let from = 0, segments = 0; typeof from === "number";) {
     progress(segments);
     const page = await ask(path, { body: { ...body, from }, signal });
@@ -22,19 +23,27 @@ export async function estimate(path, body, progress, signal) {
       total.compacted += segment.events_compacted;
       total.expired += segment.events_expired ?? 0;
       total.erased += segment.events_erased;
-      total.before += segment.bytes_before;
-      total.after += segment.bytes_after;
     }
+    const sum = total.effect;
+    total.effect = sum && page.effect ? Object.fromEntries(Object.keys(page.effect).map((name) => [name, (sum[name] ?? 0) + page.effect[name]])) : null;
     segments += page.segments.length;
     from = page.next;
   }
   return total;
 }
 
-/** @param {string} policy @param {AbortSignal} signal */
-export async function previewWarnings(policy, signal) {
+/** @param {Estimate} total @param {Row} advice the server's sentences for each case */
+function explanations({ compacted, expired, erased, effect }, advice) {
+  if (!effect) return [];
+  if (compacted + expired + erased === 0) return [advice.if_nothing_goes];
+  if (effect.directory_bytes <= 0) return [];
+  return effect.preallocated_bytes > effect.directory_bytes / 2 ? [advice.if_preallocated, advice.if_larger] : [advice.if_larger];
+}
+
+/** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
+export async function previewWarnings(policy, total, signal) {
   const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), ask(`/v1/compactions/warnings?${new URLSearchParams({ policy })}`, { signal })]);
-  const sentences = [...found.notes ?? [], ...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
+  const sentences = [...(found.advice ? explanations(total, found.advice) : []), ...found.notes ?? [], ...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }
 

@@ -53,17 +53,26 @@ function policyFields(policy, forExpiry) {
 const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${given.get("policy")}:${Number(given.get("days"))}`);
 
 /**
+ * Ends a sentence that counts versions.
+ * @param {Row | null | undefined} effect @param {string} grows @param {string} shrinks
+ */
+function effectText(effect, grows, shrinks) {
+  if (!effect) return ".";
+  const { whole_events_gone: events, directory_bytes: bytes } = effect;
+  return ` (${plural(events, "whole event")}). The disk space used ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}.`;
+}
+
+/**
  * The server's dry run in words.
  * @param {string} path @param {Row} body @param {Report} report @param {AbortSignal} signal
  */
 async function dryRun(path, body, report, signal) {
   const total = await estimate(path, body, (segments) => report(`Counting: ${plural(segments, "file")} so far…`), signal);
   const removed = total.expired + total.compacted;
-  const freed = total.before - total.after;
   return { removed, parts: [
     make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "version")}` : "Nothing"} would be removed now`),
-      removed > 0 && freed > 0 ? `, which frees ${size(freed)}.` : "."),
-    notes(await previewWarnings(body.policy, signal), "warn"),
+      removed > 0 ? effectText(total.effect, "would grow by about", "would shrink by about") : "."),
+    notes(await previewWarnings(body.policy, total, signal), "warn"),
     notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }
@@ -101,7 +110,8 @@ function followRun(id, report, signal) {
       update("", "The clean-up is over, and another has begun since. Settings > Changes lists what was removed.", unchecked);
       return true;
     }
-    if (run?.id !== id || run.state === "under-way" || !files.isSettled) {
+    const isMeasuring = cluster.nodes.some((/** @type {Row} */ node) => node.reachable && node.compaction?.measuring);
+    if (run?.id !== id || run.state === "under-way" || !files.isSettled || isMeasuring) {
       const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "has begun";
       update("", `The clean-up ${progress}. You can close this window.`, [...files.waiting, ...unchecked]);
       return false;
@@ -121,8 +131,9 @@ function runResult(run, nodes) {
   const [figures] = took.map((node) => node.compaction).sort((a, b) => b.bytes_before - a.bytes_before);
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
     `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
+  const effect = took.find((node) => node.compaction.effect)?.compaction.effect;
   const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
-  return { text: `The clean-up ${ending}${figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "version")} removed` : ""}.`,
+  return { text: `The clean-up ${ending}${figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "version")} removed` : ""}${effectText(effect, "grew by", "shrank by")}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 

@@ -1,6 +1,6 @@
 // Where each node's disk space goes, and what each retention policy would free.
 
-import { ask } from "./api.js";
+import { estimate } from "./compaction-preview.js";
 import { make, plural } from "./dom.js";
 import { may } from "./session.js";
 
@@ -10,8 +10,6 @@ const PARTS = [["Events", "segment_bytes"], ["Index", "index_bytes"], ["Proofs",
   ["Reserved", "preallocated_bytes"], ["Total", "total_bytes"]];
 /** @type {Record<string, string>} */
 const POLICIES = { latest: "Keep only newest versions", "newer-than": "Delete old events, but remember their IDs", expire: "Delete old events" };
-/** An index row and a leaf hash. */
-const BYTES_PER_EVENT = 94;
 
 /** @param {number} bytes */
 export function size(bytes) {
@@ -34,23 +32,11 @@ function table(titles, rows) {
     make("tbody", null, rows.map((row) => make("tr", null, row.map((cell, column) => make("td", { ...style(column), "data-title": titles[column] }, cell)))))));
 }
 
-/**
- * One dry run, page by page.
- * @param {string} policy @param {number} derivedBytes of the leader's index and tree @param {AbortSignal} signal
- */
-async function estimate(policy, derivedBytes, signal) {
-  let [events, expired, freed] = [0, 0, 0];
-  for (let from = 0; typeof from === "number";) {
-    const page = await ask("/v1/compactions", { body: { policy, dry_run: true, from }, signal });
-    for (const segment of page.segments) {
-      expired += segment.events_expired ?? 0;
-      events += segment.events_compacted + segment.events_erased;
-      freed += segment.bytes_before - segment.bytes_after;
-    }
-    from = page.next;
-  }
-  return [POLICIES[policy.split(":")[0]], (events + expired).toLocaleString("en"), freed < 0 ? `none (adds ${size(-freed)})` : size(freed),
-    expired ? `about ${size(Math.min(expired * BYTES_PER_EVENT, derivedBytes))}` : size(0)];
+/** @param {string} policy @param {AbortSignal} signal */
+async function policyRow(policy, signal) {
+  const { compacted, expired, erased, effect } = await estimate("/v1/compactions", { policy, dry_run: true }, () => undefined, signal);
+  return [POLICIES[policy.split(":")[0]], (compacted + expired + erased).toLocaleString("en"), effect?.whole_events_gone.toLocaleString("en") ?? "unknown",
+    effect ? `${effect.directory_bytes > 0 ? "grows" : "shrinks"} by about ${size(Math.abs(effect.directory_bytes))}` : "unknown"];
 }
 
 /**
@@ -70,16 +56,15 @@ export function spaceSection(signal) {
   /** @param {Event} event */
   async function compare(event) {
     event.preventDefault();
-    const space = cluster.nodes.find((/** @type {Row} */ node) => node.id === cluster.leader)?.space;
     const policies = ["latest", `newer-than:${days.valueAsNumber}`, ...(cluster.upgrade?.rules >= 4 ? [`expire:${days.valueAsNumber}`] : [])];
     button.disabled = true;
     try {
       const rows = [];
       for (const policy of policies) {
         results.replaceChildren(make("p", { class: "soft" }, "Counting…"));
-        rows.push(await estimate(policy, space ? space.index_bytes + space.tree_bytes : Infinity, signal));
+        rows.push(await policyRow(policy, signal));
       }
-      results.replaceChildren(table(["Choice", "Versions removed", "Space freed in event files", "Space freed in indexes"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
+      results.replaceChildren(table(["Choice", "Versions removed", "Whole events removed", "Disk space used"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
     } catch (error) {
       results.replaceChildren(make("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }

@@ -52,6 +52,9 @@ package struct NodeCompactionView: StatusObject {
     package var bytesBefore: UInt64 = 0
     package var bytesAfter: UInt64 = 0
     package var eventsExpired: UInt64 = 0
+    /// Only the node at which the run was ordered measures it.
+    package var effect: CompactionEffectView?
+    package var isMeasuring: Bool = false
 
     package init() {}
 
@@ -66,5 +69,7 @@ package struct NodeCompactionView: StatusObject {
         coder.member("bytes_before", &bytesBefore)
         coder.member("bytes_after", &bytesAfter)
         coder.member("events_expired", &eventsExpired)
+        coder.optional("effect", &effect)
+        coder.member("measuring", &isMeasuring, unless: false)
     }
 }

@@ -14,6 +14,7 @@ indirect enum Schema: Sendable {
     /// One of these strings.
     case words([String])
     case integer(ClosedRange<UInt64> = 0...(.max))
+    case signedInteger
     case number
     case flag
     case constant(Bool)
@@ -51,7 +52,7 @@ indirect enum Schema: Sendable {
         case .either(let schemas): schemas.flatMap(\.components)
         case .object(let members, _): members.flatMap(\.schema.components)
         case .any, .text, .name, .time, .hexadecimal, .words, .integer, .number, .flag, .constant,
-            .code, .null, .binary, .lines:
+            .code, .null, .binary, .lines, .signedInteger:
             []
         }
     }
@@ -94,6 +95,9 @@ extension Schema {
         case .words(let words):
             object.member("type", "string", to: &output)
             object.member("enum", words, to: &output)
+        case .signedInteger:
+            object.member("type", "integer", to: &output)
+            object.member("format", "int64", to: &output)
         case .integer(let range):
             object.member("type", "integer", to: &output)
             // Without a format, generated clients use 32 bits.

@@ -12,6 +12,12 @@ enum CompactionJSON {
         .required("events_expired", .integer()),
     ]
 
+    static let effectSchema: Schema = .object([
+        .required("whole_events_gone", .integer()), .required("directory_bytes", .signedInteger),
+        .required("segment_bytes", .signedInteger), .required("derived_bytes", .signedInteger),
+        .required("preallocated_bytes", .signedInteger),
+    ])
+
     static let oldFilesSchema: Schema = .object([
         .required("gone", .flag), .optional("erased_through", .integer()),
         .required(
@@ -45,6 +51,17 @@ enum CompactionJSON {
         (view.eventsCompacted, view.eventsErased) = (figures.compacted, figures.erased)
         (view.bytesBefore, view.bytesAfter) = (figures.bytesBefore, figures.bytesAfter)
         view.eventsExpired = figures.expired
+        (view.effect, view.isMeasuring) = (status.effect.map(effectView), status.isMeasuring)
+        return view
+    }
+
+    static func effectView(_ effect: CompactionEffect) -> CompactionEffectView {
+        var view = CompactionEffectView()
+        (view.wholeEvents, view.segmentBytes) = (effect.wholeEvents, effect.segmentBytes)
+        (view.derivedBytes, view.preallocatedBytes) = (
+            effect.derivedBytes, effect.preallocatedBytes
+        )
+        view.directoryBytes = effect.segmentBytes &+ effect.derivedBytes &+ effect.preallocatedBytes
         return view
     }
 

@@ -9,6 +9,12 @@ struct CompactionWarnings: BufferedReader {
     static let schema: Schema = .object([
         .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),
         .required("notes", .array(.text())),
+        .required(
+            "advice",
+            .object([
+                .required("if_nothing_goes", .text()), .required("if_larger", .text()),
+                .required("if_preallocated", .text()),
+            ])),
     ])
 
     /// Subscriptions that are named. The others are counted.
@@ -82,6 +88,8 @@ struct CompactionWarnings: BufferedReader {
             let isByAge = policy == .expire || policy == .newerThan
             let notes = isByAge ? [Self.ageNote] : policy == .latest ? [Self.pastNote] : []
             object.member("notes", notes, to: &body)
+            object.name("advice", to: &body)
+            CompactionAdvice(for: policy, status).appendJSON(to: &body)
             object.close(to: &body)
             return .json(body)
         }

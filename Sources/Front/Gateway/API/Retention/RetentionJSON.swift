@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Ledger
 import PeerWire
@@ -26,7 +27,7 @@ enum RetentionJSON {
                         .required("first_index", .integer()), .required("generation", .integer()),
                         .required("events_kept", .integer()),
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
-        .optional("events_dropped", .integer()),
+        .optional("effect", CompactionJSON.effectSchema), .optional("events_dropped", .integer()),
         .optional(
             "dropped_sequences",
             .array(.object([.required("first", .integer()), .required("last", .integer())]))),
@@ -93,6 +94,10 @@ enum RetentionJSON {
             segment.close(to: &body)
         }
         array.close(to: &body)
+        if let effect = estimate.effect {
+            object.name("effect", to: &body)
+            CompactionJSON.effectView(effect).appendJSON(to: &body)
+        }
         if let drop = estimate.drop {
             drop.events.append(in: &object, to: &body)
             object.member("holds_affected", drop.heldCount, to: &body)

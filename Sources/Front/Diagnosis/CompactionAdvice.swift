@@ -1,0 +1,41 @@
+package import Records
+
+/// Sentences that explain a disappointing compaction. A client adds up the pages of a preview, and shows
+/// those that apply to the sum.
+package struct CompactionAdvice: StatusObject {
+    package var ifNothingGoes: String = ""
+    /// Applies if the directory grows.
+    package var ifLarger: String = ""
+    /// Applies if most of that growth is preallocated space.
+    package var ifPreallocated: String = ""
+
+    package init() {}
+
+    package init(for policy: CompactionPolicy, _ status: ClusterView) {
+        let reason =
+            switch policy {
+            case .latest: "no event has an outdated revision that may go"
+            case .newerThan, .expire: "all revisions were recorded within the period, or are held"
+            case .dropDamaged, .erasures: "no damaged entry holds a revision"
+            }
+        ifNothingGoes = "nothing to remove: \(reason)"
+        ifPreallocated =
+            "the newest events are in a preallocated segment, so removing them frees nothing: "
+            + "a run archives that segment and preallocates the next, which new events then fill"
+        ifLarger =
+            policy == .expire
+            ? "deleting old events (the policy expire) frees space once enough archived ones are older than the period"
+            : "to free space, delete old events (the policy expire:DAYS)"
+        if !status.hasRules(.v4) {
+            ifLarger += ", which needs `daybook upgrade finish`"
+        } else if !status.hasRules(.v6), policy == .latest || policy == .newerThan {
+            ifLarger += "; this policy leaves smaller files after `daybook upgrade finish`"
+        }
+    }
+
+    package mutating func code(_ coder: inout some StatusCoder) {
+        coder.member("if_nothing_goes", &ifNothingGoes)
+        coder.member("if_larger", &ifLarger)
+        coder.member("if_preallocated", &ifPreallocated)
+    }
+}
