@@ -325,7 +325,8 @@ struct Sample: Sendable {
 
     static let clusterReplies: [ClusterReply.Outcome] =
         [
-            .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate), .holds(holds),
+            .leads(NodeID(2), Term(3)), .none, .unknown, .estimate(estimate),
+            .estimate(measuredEstimate), .holds(holds),
             .sealed(through: LogIndex(8), next: Sequence(5)), .members(members), .retention(nil),
             .caseHolds([caseHold, holdByStart]), .coverage(nil),
             .heldEvents(
@@ -364,6 +365,15 @@ struct Sample: Sendable {
         ]
         estimate.next = 3
         return estimate
+    }()
+
+    static let measuredEstimate: CompactionEstimate = {
+        var effect = CompactionEffect()
+        (effect.wholeEvents, effect.segmentBytes) = (1, -2)
+        (effect.derivedBytes, effect.preallocatedBytes) = (.min, .max)
+        var page = estimate
+        page.effect = effect
+        return page
     }()
 
     static let holds = HoldsPage(

@@ -27,7 +27,7 @@ enum EffectText {
     /// Explains a growth; empty without one.
     static func advice(_ effect: CompactionEffectView?, _ advice: CompactionAdvice) -> [String] {
         guard let effect, effect.directoryBytes > 0 else { return [] }
-        let isReserve = effect.preallocatedBytes > effect.directoryBytes / 2
+        let isReserve = effect.preallocatedBytes > 0
         return (isReserve ? [advice.ifPreallocated] : []) + [advice.ifLarger]
     }
 

@@ -6,7 +6,7 @@ package struct CompactionAdvice: StatusObject {
     package var ifNothingGoes: String = ""
     /// Applies if the directory grows.
     package var ifLarger: String = ""
-    /// Applies if most of that growth is preallocated space.
+    /// Applies if some of that growth is preallocated space.
     package var ifPreallocated: String = ""
 
     package init() {}
@@ -20,8 +20,8 @@ package struct CompactionAdvice: StatusObject {
             }
         ifNothingGoes = "nothing to remove: \(reason)"
         ifPreallocated =
-            "the newest events are in a preallocated segment, so removing them frees nothing: "
-            + "a run archives that segment and preallocates the next, which new events then fill"
+            "new events are written in a preallocated segment, where removing them frees nothing: "
+            + "a run archives that segment and preallocates the next"
         ifLarger =
             policy == .expire
             ? "deleting old events (the policy expire) frees space once enough archived ones are older than the period"

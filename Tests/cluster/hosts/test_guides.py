@@ -258,7 +258,10 @@ def test_the_commands_for_backup(terminal, server):
 
 
 def test_the_commands_for_retention(terminal, server):
-    terminal.run(guide("365 --dry-run", "retention") + guide("365 --dry-run", "runbooks"))
+    terminal.run(guide("365 --dry-run", "compaction"), "the data directory would")
+    terminal.run(guide("365 --wait", "compaction"), "(0 whole events)")
+    terminal.run(guide("the last run", "compaction"), "completed")
+    terminal.run(guide("365 --dry-run", "runbooks"))
     terminal.run(guide("hold add nightly", "retention"), "case 4711")
     terminal.run(guide("erase nightly-import-17", "erasure") + guide("erase --search", "erasure"))
     assert re.findall(r"nightly-import-17|ada@example", terminal.run("daybook replay", "event-9")) == []

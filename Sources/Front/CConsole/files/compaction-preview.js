@@ -37,7 +37,7 @@ function explanations({ compacted, expired, erased, effect }, advice) {
   if (!effect) return [];
   if (compacted + expired + erased === 0) return [advice.if_nothing_goes];
   if (effect.directory_bytes <= 0) return [];
-  return effect.preallocated_bytes > effect.directory_bytes / 2 ? [advice.if_preallocated, advice.if_larger] : [advice.if_larger];
+  return effect.preallocated_bytes > 0 ? [advice.if_preallocated, advice.if_larger] : [advice.if_larger];
 }
 
 /** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
