@@ -28,6 +28,24 @@ import Testing
         #expect(found.max() == 512 && found.last == 512)
     }
 
+    @Test func `only a fast client of a quiet log reads ahead`() {
+        var size = SliceSize()
+        var now = Instant.zero
+        func readsAhead(slices: Int, milliseconds: UInt64, end: UInt64 = 9) -> Bool {
+            for _ in 0..<slices {
+                now = now.advanced(byNanoseconds: milliseconds * 1_000_000)
+                size.note(logEnd: Sequence(end), isDrained: true, readerCount: 2, now: now)
+            }
+            return size.readsAhead
+        }
+        let found = [
+            readsAhead(slices: 4, milliseconds: 1), readsAhead(slices: 9, milliseconds: 1),
+            readsAhead(slices: 9, milliseconds: 20), readsAhead(slices: 3, milliseconds: 40),
+            readsAhead(slices: 4, milliseconds: 1), readsAhead(slices: 1, milliseconds: 1, end: 10),
+        ]
+        #expect(found == [false, true, true, false, true, false])
+    }
+
     @Test func `a post makes slices small for a second`() throws {
         var driver: ReplayDriver = try ReplayDriver.streaming("/v1/events")
         _ = sizes(8, &driver)

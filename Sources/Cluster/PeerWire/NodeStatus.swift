@@ -111,6 +111,9 @@ package struct NodeStatus: Equatable, Sendable {
     package var setAside: [SetAsideStatus] = []
     /// The node ignores the leader, whose log contradicts its own.
     package var contradictsLeader: Bool = false
+    /// The slices that it can read at once. It is sent in the byte of `serves`, so it is 1 for a node
+    /// that does not serve.
+    package var readerCount: Int = 1
 
     package init(node: NodeID) {
         self.node = node
@@ -131,7 +134,8 @@ package struct NodeStatus: Equatable, Sendable {
             throw ByteDefect(offset: cursor.offset)
         }
         self.role = role
-        serves = try cursor.integer(bytes, as: UInt8.self) != 0
+        let readers = Int(try cursor.integer(bytes, as: UInt8.self))
+        (serves, readerCount) = (readers != 0, max(readers, 1))
         term = Term(try cursor.integer(bytes))
         let leaderID = try cursor.integer(bytes, as: UInt32.self)
         leader = leaderID == 0 ? nil : NodeID(leaderID)
@@ -212,7 +216,7 @@ package struct NodeStatus: Equatable, Sendable {
     package func append(to payload: inout [UInt8], speaking version: PeerVersion = .newest) {
         payload.append(littleEndian: node.value)
         payload.append(role.rawValue)
-        payload.append(serves ? 1 : 0)
+        payload.append(serves ? UInt8(clamping: version >= .v8 ? max(readerCount, 1) : 1) : 0)
         payload.append(littleEndian: term.value)
         payload.append(littleEndian: leader?.value ?? 0)
         payload.append(littleEndian: commit.value)

@@ -58,11 +58,13 @@ package struct ClusterClient {
     let deadlineNanoseconds: UInt64
     /// Of events, by which one that was sent twice is known again.
     private let salts: KeyStream
-    private var nextID: UInt64 = 1
+    private(set) var nextID: UInt64 = 1
     private var batches: [Batch] = []
     private var open: Batch?
     private var commands: [PendingCommand] = []
     var queries: QueryTable = .init()
+    /// Only one read at a time is spread, which bounds the memory. It can keep every reader busy.
+    var readAhead: ReadAhead?
     /// Since the last turn.
     var hasAnsweredScan = false
     /// Counts the turns in which a scan was answered; the last was at `scanAnsweredAt`.
@@ -98,6 +100,12 @@ package struct ClusterClient {
         return best?.id
     }
 
+    /// The slices that the leader can read at once.
+    package var readerCount: Int {
+        guard let leader, let index = nodes.firstIndex(where: { $0.id == leader }) else { return 1 }
+        return nodes[index].status?.readerCount ?? 1
+    }
+
     /// Whether more events may wait; if not, requests are `not-ready`.
     package private(set) var hasRoom = true
 
@@ -115,6 +123,7 @@ package struct ClusterClient {
         }
         note(batches.first?.deadline)
         note(queries.earliestDeadline)
+        note(readAhead?.deadline)
         for command in commands { note(command.deadline) }
         note(requests.first?.deadline)
         note(fetches.first?.deadline)
@@ -346,6 +355,7 @@ package struct ClusterClient {
         reportPresence(now: now)
         let leader = leader
         if let leader { sendToLeader(leader) }
+        advanceReadAhead(now: now)
         sendQueries(leader: leader, now: now)
         advanceTreeFetches(leader: leader, now: now)
     }

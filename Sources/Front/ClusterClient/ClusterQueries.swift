@@ -8,26 +8,42 @@ package import Records
 
 extension ClusterClient {
     /// A read. `anywhere`: one that is to see all below a sequence may go to any node that has
-    /// applied that much.
+    /// applied that much. `readsAhead`: the caller will go on to the end of the range, one slice at a
+    /// time, and does not care where slices end.
     package mutating func query(
         _ consistency: Query.Consistency, _ subject: Query.Subject, anywhere: Bool = false,
-        exchange: ExchangeID, now: Instant
+        readsAhead: Bool = false, exchange: ExchangeID, now: Instant
+    ) {
+        var subject = subject
+        if readsAhead, !anywhere, case .slice(var request) = subject {
+            if case .after(let end) = consistency, spread(request, after: end, exchange) { return }
+            if consistency == .linearizable, request.form == .aggregate, readerCount > 1 {
+                request.matchLimit = min(request.matchLimit, ReadAhead.firstMatches)
+                subject = .slice(request)
+            }
+        }
+        if readAhead?.exchange == exchange { abandon(exchange) }
+        let query = Query(id: takeID(), consistency: consistency, subject: subject)
+        enqueue(query, anywhere: anywhere, isPart: false, exchange, now: now)
+    }
+
+    private mutating func enqueue(
+        _ query: Query, anywhere: Bool, isPart: Bool, _ exchange: ExchangeID, now: Instant
     ) {
         let isScan =
-            switch subject {
+            switch query.subject {
             case .event: false
             case .page(let page): !page.waits
             case .slice(let slice): !slice.waits && slice.form != .moments
             }
-        let isShort: Bool = isScan && hasNothingToScan(subject)
-        let query = Query(id: takeID(), consistency: consistency, subject: subject)
+        let isShort: Bool = isScan && hasNothingToScan(query.subject)
         queries.store(
             PendingQuery(
                 exchange: exchange, query: query,
                 deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
                 extendsUntil: now.advanced(byNanoseconds: 4 * deadlineNanoseconds),
                 queuedInRound: scanRound, isScan: isScan && !isShort, isShort: isShort,
-                goesAnywhere: anywhere))
+                goesAnywhere: anywhere, isPart: isPart))
     }
 
     /// Whether the slice is empty, or begins at the end of the log by the leader's last status.
@@ -44,6 +60,7 @@ extension ClusterClient {
 
     /// The client is gone: nobody waits for its reads any more. Events go on.
     package mutating func abandon(_ exchange: ExchangeID) {
+        if readAhead?.exchange == exchange { readAhead = nil }
         for id in queries.ids(of: exchange) {
             guard var pending = queries[id], pending.node != nil, pending.isScan else {
                 queries.remove(id)
@@ -94,8 +111,13 @@ extension ClusterClient {
                 slice.isGap = PeerVersion(common: versions).map { $0 >= .v8 } ?? false
             }
             queries.remove(head.id)
-            deliveries.append(.slice(pending.exchange, slice))
+            deliver(.slice(pending.exchange, slice), of: pending)
         }
+    }
+
+    private mutating func deliver(_ result: ClusterResult, of pending: PendingQuery) {
+        guard pending.isPart else { return deliveries.append(result) }
+        readAhead?.store(result, of: pending.query.id)
     }
 
     /// Takes the query back from its node.
@@ -118,7 +140,7 @@ extension ClusterClient {
         for id in queries.ids(at: node) {
             guard var pending = queries[id] else { continue }
             if pending.wasLost {
-                if !pending.isAbandoned { deliveries.append(.noRows(pending.exchange)) }
+                if !pending.isAbandoned { deliver(.noRows(pending.exchange), of: pending) }
                 queries.remove(id)
             } else {
                 pending.wasLost = true
@@ -136,14 +158,50 @@ extension ClusterClient {
         }
     }
 
+    // MARK: Reading ahead
+
+    /// True if the `ReadAhead` takes the request. Slices that were read before an erasure are dropped.
+    private mutating func spread(
+        _ request: SliceRequest, after logEnd: Sequence, _ exchange: ExchangeID
+    ) -> Bool {
+        if readAhead?.exchange == exchange {
+            if readAhead?.erasedThrough == erasedThrough, readAhead?.resume(with: request) == true {
+                return true
+            }
+            abandon(exchange)
+        }
+        guard readAhead == nil else { return false }
+        readAhead = ReadAhead(
+            request, after: logEnd, exchange: exchange, erasedThrough: erasedThrough,
+            readerCount: readerCount)
+        return readAhead != nil
+    }
+
+    /// Delivers the slice that the reader waits for, and requests further ones.
+    mutating func advanceReadAhead(now: Instant) {
+        guard var ahead = readAhead.take() else { return }
+        if let result = ahead.takeResult(now: now) { deliveries.append(result) }
+        if ahead.isOver || ahead.expiresAt.map({ $0 <= now }) == true {
+            return abandon(ahead.exchange)
+        }
+        let readerCount = readerCount
+        while let request = ahead.nextRequest(id: nextID, readerCount: readerCount) {
+            let query = Query(
+                id: takeID(), consistency: .after(ahead.logEnd), subject: .slice(request))
+            enqueue(query, anywhere: false, isPart: true, ahead.exchange, now: now)
+        }
+        readAhead = ahead
+    }
+
     // MARK: Sending
 
     /// Sends the queries that wait, oldest first, as far as their nodes take them.
     mutating func sendQueries(leader: NodeID?, now: Instant) {
         if !quarantine.isEmpty { refuseQuarantined(now: now) }
         for index in nodes.indices {
-            let isScanning: Bool = queries.loads[nodes[index].id]?.scanCount ?? 0 > 0
-            nodes[index].scans.note(isScanning: isScanning, now: now)
+            let scanCount = queries.loads[nodes[index].id]?.scanCount ?? 0
+            let readerCount = nodes[index].status?.readerCount ?? 1
+            nodes[index].scans.note(scanCount: scanCount, readerCount: readerCount, now: now)
         }
         // One bit for each queue whose queries have to wait.
         var blocked: UInt16 = 0
@@ -186,7 +244,7 @@ extension ClusterClient {
         else { return false }
         guard let query = pending.query.spoken(to: nodes[node]) else {
             queries.remove(pending.query.id)
-            deliveries.append(.unspoken(pending.exchange))
+            deliver(.unspoken(pending.exchange), of: pending)
             return true
         }
         if pending.isScan { nodes[node].scans.begin(now: now) }
@@ -207,7 +265,7 @@ extension ClusterClient {
                 let node = quarantine.node(crashedBy: pending.query.subject)
             else { continue }
             queries.remove(id)
-            deliveries.append(.readCrashed(pending.exchange, node))
+            deliver(.readCrashed(pending.exchange, node), of: pending)
         }
     }
 
@@ -235,6 +293,6 @@ extension ClusterClient {
         swap(&table, &queries)
         let expired: [PendingQuery] = table.removeExpired(now: now, deadline: extendedDeadline)
         queries = table
-        for pending in expired { deliveries.append(.noRows(pending.exchange)) }
+        for pending in expired { deliver(.noRows(pending.exchange), of: pending) }
     }
 }

@@ -20,6 +20,8 @@ struct PendingQuery {
     let isShort: Bool
     /// Any node that has what the query is after may answer it; without one the leader does.
     var goesAnywhere: Bool
+    /// Its result goes to the `ReadAhead`.
+    let isPart: Bool
     var node: NodeID?
     /// Nobody waits for its answer any more, but a node is at work on it.
     var isAbandoned = false

@@ -1,28 +1,32 @@
 import Records
 
-/// When a node is asked for the next page of a replay or a search. It reads one at a time: what it answers to it
-/// stands on the link before the receipts of others. While it takes events, as much time is theirs alone
-/// as the last page took.
+/// Decides when a node gets the next slice of a replay or a search. It gets one for each of its readers,
+/// because receipts wait behind the answers on the link. While it takes events, each slice is followed
+/// by a pause of the same length, in which no slice begins.
 struct ScanTurns: Sendable {
     /// The end of the time that is for events alone; nil where there is none.
     private(set) var pausesUntil: Instant?
     /// Events came since a page was asked for.
     var hasEvents = false
-    private var since: Instant?
+    /// The start of each slice under way, oldest first.
+    private var starts: [Instant] = []
+    private var readerCount: Int = 1
 
-    var isFree: Bool { since == nil && pausesUntil == nil }
+    var isFree: Bool { starts.count < readerCount && pausesUntil == nil }
 
     mutating func begin(now: Instant) {
-        since = now
+        starts.append(now)
         hasEvents = false
     }
 
-    /// `isScanning`: whether the node is at work on a page.
-    mutating func note(isScanning: Bool, now: Instant) {
-        if let begun = since, !isScanning {
-            since = nil
-            let took = min(now.nanoseconds(since: begun), ClusterLimits.scanPauseNanoseconds)
-            if hasEvents { pausesUntil = now.advanced(byNanoseconds: took) }
+    /// `scanCount`: the slices that the node is working on.
+    mutating func note(scanCount: Int, readerCount: Int, now: Instant) {
+        self.readerCount = readerCount
+        // The newest is taken to have ended, so that quick slices do not pause for a slow one.
+        while starts.count > scanCount, let start = starts.popLast() {
+            guard hasEvents else { continue }
+            let owed = now.nanoseconds(since: start) + (pausesUntil?.nanoseconds(since: now) ?? 0)
+            pausesUntil = now.advanced(byNanoseconds: min(owed, ClusterLimits.scanPauseNanoseconds))
         }
         if let end = pausesUntil, now >= end { pausesUntil = nil }
     }

@@ -26,10 +26,13 @@ extension GatewayServer {
         case .query(let consistency, let request, let anywhere):
             if features.tails.join(connection, self, now: now) { return }
             cluster.query(
-                consistency, .slice(request), anywhere: anywhere, exchange: connection.exchangeID,
+                consistency, .slice(request), anywhere: anywhere, readsAhead: connection.readsAhead,
+                exchange: connection.exchangeID,
                 now: now)
         case .ask(let consistency, let subject):
-            cluster.query(consistency, subject, exchange: connection.exchangeID, now: now)
+            cluster.query(
+                consistency, subject, readsAhead: connection.readsAhead,
+                exchange: connection.exchangeID, now: now)
         case .append(let record, let expected):
             guard hasRoomForEvent(on: .native, connection, now: now) else { return }
             cluster.append(
@@ -42,6 +45,8 @@ extension GatewayServer {
             abandonReads(of: connection)
             begin(connection.exchange, connection)
         case .respond(let response):
+            // A count that ends early may have slices under way.
+            cluster.abandon(connection.exchangeID)
             begin(.none, connection)
             respond(response, on: connection, now: now)
         case .refuse(let refusal):
@@ -92,4 +97,8 @@ extension GatewayServer {
         }
         beginStream(connection, as: head.contentType, headers, now: now)
     }
+}
+
+extension ClientConnection {
+    fileprivate var readsAhead: Bool { read?.reader?.readsAhead ?? false }
 }

@@ -301,6 +301,7 @@ package final class GatewayServer {
     private func timeout() -> UInt64 {
         let now = Self.now
         guard waiting.isEmpty, responded.isEmpty else { return 0 }
+        guard cluster.deliveries.isEmpty || awaitsNewStatus(now: now) else { return 0 }
         var deadline = min(
             nextSweep, drain?.deadline ?? stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
             links.deadline ?? nextSweep)

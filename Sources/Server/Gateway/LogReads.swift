@@ -68,6 +68,10 @@ extension GatewayServer {
         guard let read = connection.read else { return false }
         var context = readerContext(now: now)
         context.requestID = connection.requestID
+        switch input {
+        case .slice, .sliceWhileDrained: context.readerCount = cluster.readerCount
+        default: break
+        }
         var hasActed = false
         perform(on: connection, now: now) { actions in
             read.reader?.step(input, context, core.state, into: &actions)

@@ -87,6 +87,7 @@ extension Replica {
         status.term = log.consensus.term
         status.leader = log.consensus.leader
         status.serves = log.serves
+        if log.serves { status.readerCount = log.settings.readerCount }
         status.commit = log.consensus.commitIndex
         status.applied = log.ledger.applied
         status.lastIndex = log.consensus.lastPosition.index

@@ -22,6 +22,8 @@ package protocol LogReader: Sendable {
     var stream: StreamState? { get }
     /// Its open request, if a `TailReader` can answer it.
     var follower: Follower? { get }
+    /// Whether the slices after its open request may be read early, and end anywhere.
+    var readsAhead: Bool { get }
 
     mutating func step(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
@@ -38,6 +40,7 @@ extension LogReader {
     package var heldBytes: Int { 0 }
     package var stream: StreamState? { nil }
     package var follower: Follower? { nil }
+    package var readsAhead: Bool { false }
     package mutating func compute() {}
 }
 
@@ -83,6 +86,8 @@ package struct ReaderContext: Sendable {
     /// The end of the log by the leader's last status; nil without a leader.
     let leaderEnd: Sequence?
     package var requestID: String = ""
+    /// The slices that the leader can read at once. Set when the input is a slice.
+    package var readerCount: Int = 1
 
     package init(time: Moment, wasPaused: Bool, leaderEnd: Sequence?) {
         self.time = time

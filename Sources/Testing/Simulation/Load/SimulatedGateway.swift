@@ -31,6 +31,8 @@ final class SimulatedGateway {
     var life = 1
     /// Operations that wait, by place in the history.
     var waiting: [Int] = []
+    /// The pages that are read in several slices, by operation: the next request and the rows so far.
+    var replays: [Int: (request: SliceRequest, rows: [UInt8])] = [:]
     /// nil in a run without sinks.
     var sinks: SinkProcess?
 

@@ -105,9 +105,18 @@ extension Simulation {
             let page = PageRequest(
                 from: from, until: nil, filter: slice.filter, byteLimit: slice.byteLimit,
                 waits: slice.waits)
-            gateway.client.query(
-                consistency, workload.random.chance(30) ? .page(page) : .slice(slice),
-                exchange: exchange, now: now)
+            let isPage = workload.random.chance(30)
+            if case .after(let end) = consistency, !isPage, !slice.waits, from < end,
+                gateway.client.readerCount > 1
+            {
+                var replay = slice
+                replay.until = min(end, from.advanced(by: 24))
+                gateway.replays[operation] = (replay, [])
+                continueReplay(operation, at: gateway)
+            } else {
+                gateway.client.query(
+                    consistency, isPage ? .page(page) : .slice(slice), exchange: exchange, now: now)
+            }
         case .newest(let consistency):
             var slice = slice(from: .zero)
             slice.isFalling = true
@@ -129,6 +138,32 @@ extension Simulation {
                 exchange: exchange, now: now)
         }
         planTurn(gateway, at: later(20_000))
+    }
+
+    private func continueReplay(_ operation: Int, at gateway: SimulatedGateway) {
+        guard let request = gateway.replays[operation]?.request,
+            case .page(_, let consistency) = history.operations[operation].request
+        else { return }
+        gateway.client.query(
+            consistency, .slice(request), readsAhead: true, exchange: ExchangeID(UInt64(operation)),
+            now: now)
+        planTurn(gateway, at: later(20_000))
+    }
+
+    /// Joins the slices of a replay, so that they are checked as one page. nil while it goes on.
+    func joined(_ delivery: ClusterResult, at gateway: SimulatedGateway) -> ClusterResult? {
+        let operation = Int(delivery.exchange.value)
+        guard var replay = gateway.replays.removeValue(forKey: operation),
+            case .slice(let exchange, var slice) = delivery, slice.head.outcome == .found
+        else { return delivery }
+        slice.rows = replay.rows + slice.rows
+        guard let until = replay.request.until, slice.head.next < until else {
+            return .slice(exchange, slice)
+        }
+        (replay.request.from, replay.rows) = (slice.head.next, slice.rows)
+        gateway.replays[operation] = replay
+        continueReplay(operation, at: gateway)
+        return nil
     }
 
     private func slice(from: Sequence) -> SliceRequest {

@@ -214,6 +214,7 @@ extension Simulation {
         statistics.cover(.gatewayRestarted)
         let waiting = gateway.waiting
         gateway.waiting = []
+        gateway.replays = [:]
         gateway.restart(members: known, deadline: options.requestDeadline)
         startSinks(of: gateway)
         for place in gateway.links.indices {
@@ -230,7 +231,8 @@ extension Simulation {
         let deliveries = gateway.client.deliveries
         gateway.client.deliveries.removeAll()
         for delivery in deliveries where !giveToSinks(delivery, at: gateway) {
-            let (exchange, answer) = answer(delivery)
+            guard let result = joined(delivery, at: gateway) else { continue }
+            let (exchange, answer) = answer(result)
             let operation = Int(exchange.value)
             gateway.waiting.removeAll { $0 == operation }
             finish(operation, answer)

@@ -84,6 +84,11 @@ package struct Replay: LogReader {
             request: cursor.range, access: access, isStale: isStale, logEnd: cursor.logEnd)
     }
 
+    package var readsAhead: Bool {
+        sliceSize.readsAhead && !cursor.isFinished
+            && mayEnlarge(cursor.request(reach: access.reach))
+    }
+
     /// Whether the first slice shows the true end of the log, and not that of a node that lags.
     private var seesEnd: Bool { !isStale && after == nil }
 
@@ -186,7 +191,9 @@ package struct Replay: LogReader {
                 .log(isError: false, message, fields: [("sequence", "\(cursor.range.from)")]))
             return fail(Refusal(.notReady), &actions)
         }
-        sliceSize.note(logEnd: slice.head.end, isDrained: isDrained, now: context.time.now)
+        sliceSize.note(
+            logEnd: slice.head.end, isDrained: isDrained,
+            readerCount: isStale ? 1 : context.readerCount, now: context.time.now)
         // So that the acknowledgement of this page needs no `PositionCheck`.
         actions.append(.noteLogEnd(slice.head.end))
         switch cursor.take(slice, hasBegun: phase == .streaming) {

@@ -233,6 +233,7 @@ extension SearchRun: BufferedReader {
     ])
 
     package var grant: EventAccess? { access }
+    package var readsAhead: Bool { report is CountSearch }
     package var skipsDamage: Bool { request.skipsDamage || report?.skipsDamage == true }
     /// A cursor at the end of its stretch leaves nothing to read.
     package var firstQuestion: Query.Subject? { isOver ? nil : question }
