@@ -53,8 +53,8 @@ let groups: [String: [String]] = [
         "CZstd", "Linux",
     ],
     "Formats": [
-        "Bytes", "Compression", "Crypto", "EventFiles", "FileMakerLogs", "HTTPWire", "JSON",
-        "Queries", "Records", "Tar", "Times", "Transparency",
+        "Bytes", "Compression", "Crypto", "EventFiles", "FileMakerLogs", "HTTPWire",
+        "ImportSuggestions", "JSON", "Queries", "Records", "Tar", "Times", "Transparency",
     ],
     "Storage": [
         "Columns", "Compaction", "Maintenance", "RevisionTables", "SegmentInspection", "SegmentLog",
@@ -96,8 +96,7 @@ let fuzzProgram: Target = program(
     imports: [
         "Bytes", "Columns", "Compression", "Consensus", "Crypto", "Delivery", "Diagnosis",
         "EventFiles", "ExportFormat", "ExportVerification", "FileMakerLogs", "Gateway", "HTTPWire",
-        "JSON",
-        "Ledger",
+        "ImportSuggestions", "JSON", "Ledger",
         "Maintenance", "Monitoring", "PeerWire", "Queries", "Reading", "Records", "Replica",
         "RevisionTables", "SegmentLog", "Simulation", "Tar", "Times", "Transparency",
     ])
@@ -145,6 +144,7 @@ let package = Package(
         module(
             "EventFiles",
             imports: ["Bytes", "CIconv", "Compression", "Crypto", "JSON", "Records", "Times"]),
+        module("ImportSuggestions", imports: ["Bytes", "EventFiles", "JSON", "Records", "Times"]),
         module("Records", imports: ["Bytes", "Crypto", "HTTPWire", "JSON"]),
         module("Times", imports: ["Bytes", "Records"]),
         module("Queries", imports: ["Bytes", "Records", "Times"]),
@@ -245,9 +245,9 @@ let package = Package(
             "ClientCommands",
             imports: [
                 "Bytes", "CCommit", "CConsole", "Crypto", "Diagnosis", "EventFiles", "ExportFormat",
-                "ExportVerification", "FileMakerLogs", "HTTPWire", "JSON", "Linux", "Maintenance",
-                "Monitoring", "PeerWire", "Queries", "Records", "Replica", "Restoration",
-                "RevisionTables",
+                "ExportVerification", "FileMakerLogs", "HTTPWire", "ImportSuggestions", "JSON",
+                "Linux", "Maintenance", "Monitoring", "PeerWire", "Queries", "Records", "Replica",
+                "Restoration", "RevisionTables",
                 "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
             ]),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
@@ -286,7 +286,9 @@ let package = Package(
         tests(of: "Compression", imports: ["Bytes"]),
         tests(of: "Crypto", imports: ["Bytes"]),
         tests(of: "JSON", imports: ["Bytes"]),
-        tests(of: "EventFiles", imports: ["Bytes", "Compression", "JSON", "Records"]),
+        tests(
+            of: "EventFiles",
+            imports: ["Bytes", "Compression", "ImportSuggestions", "JSON", "Records"]),
         tests(
             of: "Records", imports: ["Bytes", "Crypto", "JSON", "Queries", "Times"],
             resources: [.copy("Golden")]),

@@ -1,4 +1,5 @@
 import Bytes
+import ImportSuggestions
 import JSON
 import Testing
 
@@ -33,7 +34,7 @@ struct ImportedFile {
             default: Issue.record("unknown flag \(flag)")
             }
         }
-        var file = EventFile(options, from: start)
+        var file = EventFile(options, from: start, advisor: .suggestingFlags)
         file.append(Array(text.utf8))
         file.end()
         while let event: FileEvent = try file.next() {

@@ -1,4 +1,5 @@
 import Bytes
+import ImportSuggestions
 import JSON
 import Testing
 
@@ -53,7 +54,8 @@ struct RandomFileTests {
         for round in 0..<200 {
             let rest = damaged(run, &random) + "}".utf8
             let found = [1, 5, 1_000].map { step -> [FileEvent]? in
-                var file = EventFile(EventFile.Options(parameters: parameters))
+                var file = EventFile(
+                    EventFile.Options(parameters: parameters), advisor: .suggestingFlags)
                 var events: [FileEvent] = []
                 do {
                     file.append(head)
@@ -94,7 +96,7 @@ struct RandomFileTests {
         // So much that the file is judged by what is whole.
         let head =
             header + String(repeating: good, count: EventFile.headBytes / good.utf8.count + 1)
-        var judged = EventFile(EventFile.Options(parameters: parameters))
+        var judged = EventFile(EventFile.Options(parameters: parameters), advisor: .suggestingFlags)
         judged.append(Array(head.utf8))
         while try judged.next() != nil {}
         for round in 0..<100 {

@@ -1,4 +1,5 @@
 import Bytes
+import ImportSuggestions
 import Testing
 
 @testable import EventFiles
@@ -28,7 +29,7 @@ struct ReadFile {
     ) throws {
         var options = EventFile.Options(parameters: parameters)
         change(&options)
-        var file = EventFile(options, from: place)
+        var file = EventFile(options, from: place, advisor: .suggestingFlags)
         var rest = bytes[...]
         while !rest.isEmpty {
             file.append(Array(rest.prefix(step)))

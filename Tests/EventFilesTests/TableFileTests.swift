@@ -1,3 +1,4 @@
+import ImportSuggestions
 import Testing
 
 @testable import EventFiles
@@ -140,7 +141,7 @@ struct TableFileTests {
 
     @Test func `a header that does not end in the first bytes is refused with the limit`() {
         let columns = String(repeating: "column,", count: 100_000)
-        var file = EventFile(EventFile.Options(parameters: []))
+        var file = EventFile(EventFile.Options(parameters: []), advisor: .suggestingFlags)
         file.append(Array(columns.utf8.prefix(EventFile.headBytes)))
         let error: UnreadableFile? = #expect(throws: UnreadableFile.self) { try file.next() }
         #expect(error?.description.hasSuffix("first 64 KiB, where the header must end") == true)

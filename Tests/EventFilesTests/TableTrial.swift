@@ -1,5 +1,6 @@
 import Bytes
 import EventFiles
+import ImportSuggestions
 import JSON
 import Records
 
@@ -66,7 +67,7 @@ enum TableTrial {
         _ bytes: [UInt8], _ options: EventFile.Options, step: Int = .max,
         from start: FilePlace? = nil
     ) -> Reading {
-        var file = EventFile(options, from: start)
+        var file = EventFile(options, from: start, advisor: .suggestingFlags)
         var reading = Reading()
         var rest: ArraySlice<UInt8> = bytes[...]
         do {

@@ -3,11 +3,11 @@ import Records
 
 /// Where the text of a column goes.
 package struct ColumnTarget: Equatable, Sendable {
-    let parameter: String
+    package let parameter: String
     /// Its name in the object of notes, as in `notes.error`.
-    var member: String?
+    package var member: String?
     /// Whether the member is the status of a job, as with `outcome=COLUMN`.
-    var isOutcome: Bool = false
+    package var isOutcome: Bool = false
 
     /// nil if `name` means no parameter.
     init?(_ name: String, _ parameters: [EventParameter], column: String = "") {
@@ -36,8 +36,8 @@ package struct ColumnTarget: Equatable, Sendable {
 /// One `PARAMETER=COLUMN` of `--columns`.
 package struct ColumnAssignment: Equatable, Sendable {
     /// nil leaves the column out, also of notes and of a derived id.
-    let target: ColumnTarget?
-    let column: String
+    package let target: ColumnTarget?
+    package let column: String
 
     /// The two columns of `DATE+TIME`, if it has that form.
     var dateAndTime: [ColumnKey]? {
@@ -161,15 +161,17 @@ package enum ColumnNames: Equatable, Sendable {
 
 /// A column's name without what people write in different ways: `Unique ID`, `uniqueId` and
 /// `Events::unique_id` are the same.
-struct ColumnKey: Hashable {
-    let text: String
+package struct ColumnKey: Hashable {
+    package let text: String
 
-    init(_ name: String) {
+    package init(_ name: String) {
         text = String(Self.field(of: name).lowercased().filter { $0.isLetter || $0.isNumber })
     }
 
     /// The name without the table that FileMaker puts in front of a related field.
-    static func field(of name: String) -> String { String(name.split(separator: "::").last ?? "") }
+    package static func field(of name: String) -> String {
+        String(name.split(separator: "::").last ?? "")
+    }
 
     func parameter(among parameters: [EventParameter]) -> EventParameter? {
         parameters.first { ColumnKey($0.name) == self }

@@ -4,7 +4,8 @@ package import Records
 package import Times
 
 // Invariants: what is held never exceeds a few pieces and `endlessBytes`, whatever the file is. Nothing
-// is judged of the form behind the first `headBytes`; what is faulty there is told by its line.
+// is judged of the form behind the first `headBytes`; what is faulty there is told by its line. The same
+// file and options give the same events in every release, so that a repeated import adds no revisions.
 
 /// A file as people have it on its way to events: pieces of bytes go in, JSON objects come out with the
 /// lines where they begin.
@@ -36,7 +37,7 @@ package struct EventFile {
 
         package init(parameters: [EventParameter]) { self.parameters = parameters }
 
-        var assignments: [ColumnAssignment] {
+        package var assignments: [ColumnAssignment] {
             if case .of(let assignments)? = columns { assignments } else { [] }
         }
 
@@ -49,7 +50,7 @@ package struct EventFile {
         }
 
         /// The columns of `=COLUMN`.
-        var omissions: [String] { assignments.filter { $0.target == nil }.map(\.column) }
+        package var omissions: [String] { assignments.filter { $0.target == nil }.map(\.column) }
 
         package func constant(_ name: String) -> String? {
             constants.last { $0.name == name }?.value
@@ -69,7 +70,7 @@ package struct EventFile {
         }
 
         /// The required parameters that no flag supplies.
-        var neededParameters: [String] {
+        package var neededParameters: [String] {
             parameters.filter(\.isRequired).map(\.name).filter {
                 constant($0) == nil && !(derivesID && $0 == EventParameter.uniqueID)
             }
@@ -94,6 +95,7 @@ package struct EventFile {
     private static let pieceBytes = 256 * 1_024
 
     private let options: Options
+    private let advisor: FileAdvisor
     private var packed: [UInt8] = []
     private var packedOffset = 0
     private var isInputOver = false
@@ -116,7 +118,8 @@ package struct EventFile {
     /// Warnings that do not depend on the form's state.
     private var remarks: [String] = []
 
-    package init(_ options: Options, from start: FilePlace? = nil) {
+    package init(_ options: Options, from start: FilePlace? = nil, advisor: FileAdvisor = .silent) {
+        self.advisor = advisor
         self.options = options
         self.start = start
         columnNames = ParameterNames(options.parameters)
@@ -315,7 +318,7 @@ package struct EventFile {
             do throws(UnreadableFile) {
                 columns = try TableColumns.find(sample, options)
             } catch {
-                throw TableColumns.error(sample, options, cause: error)
+                throw advisor.explainTable(sample, options, error)
             }
             if let columns {
                 noteRows(above: columns, sample)
@@ -323,7 +326,7 @@ package struct EventFile {
             }
             // Comments may stand above the first object, or a line that was cut off.
             guard hasObjectLine(sample), !sample.isServerLog else {
-                throw TableColumns.error(sample, options, cause: nil)
+                throw advisor.explainTable(sample, options, nil)
             }
         }
         return .json(try json())
@@ -340,7 +343,7 @@ package struct EventFile {
         }
         let start = keyedStart ?? wrapped?.arrayStart ?? 0
         let sample = JSONSample(text.bytes, from: start, isKeyed: keyedStart != nil)
-        if let error = sample.error(options, under: member) { throw error }
+        if let error = advisor.checkJSON(sample, options, member) { throw error }
         if let member { remarks.append("only the objects under \(member) are read") }
         if case .inOrder? = options.columns {
             remarks.append("--columns is ignored: for JSON, write FIELD=MEMBER")
@@ -355,7 +358,7 @@ package struct EventFile {
         {
             $0.first == UInt8(ascii: "{") || $0.first == UInt8(ascii: "[")
         }
-        guard !lines.isEmpty, ColumnGuess(sample, options) != nil else { return !lines.isEmpty }
+        guard !lines.isEmpty, sample.hasTimes else { return !lines.isEmpty }
         return lines.contains { JSONSample(text.bytes, from: $0.startIndex).hasTimes }
     }
 

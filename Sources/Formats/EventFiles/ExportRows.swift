@@ -9,7 +9,7 @@ package struct AlteredExport: Equatable, Sendable {
 
 /// The rows of Daybook's own CSV export: tells events from other rows, and compares them with the
 /// closing row.
-struct ExportRows {
+package struct ExportRows {
     enum Kind: Equatable {
         case event
         /// A closing row, a repeated header, or a revision without content.
@@ -45,7 +45,7 @@ struct ExportRows {
     private var firstAltered: AlteredExport?
 
     /// nil if `header` is not that of an export.
-    init?(header: [String], isResumed: Bool) {
+    package init?(header: [String], isResumed: Bool) {
         // A spreadsheet may have changed the order of the columns, or how they are written.
         let keys: [ColumnKey] = header.map { ColumnKey($0) }
         func column(_ name: String) -> Int? { keys.firstIndex(of: ColumnKey(name)) }
@@ -60,7 +60,7 @@ struct ExportRows {
         self.isResumed = isResumed
     }
 
-    static func isAdministrative(_ header: [String]) -> Bool {
+    package static func isAdministrative(_ header: [String]) -> Bool {
         header.starts(with: ["sequence", "recorded_at_utc", "action", "subject", "details"])
     }
 

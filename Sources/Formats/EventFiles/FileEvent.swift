@@ -10,11 +10,11 @@ package struct EventParameter: Equatable, Sendable {
         case values
     }
 
-    static let uniqueID: String = "unique_id"
+    package static let uniqueID: String = "unique_id"
     package static let derivedIDPrefix: String = "row-"
-    static let notes: String = "notes"
-    static let token: String = "token"
-    static let times: [String] = ["start_time", "stop_time"]
+    package static let notes: String = "notes"
+    package static let token: String = "token"
+    package static let times: [String] = ["start_time", "stop_time"]
 
     package let name: String
     package let form: Form

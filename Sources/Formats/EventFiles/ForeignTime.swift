@@ -1,10 +1,10 @@
 import Records
-import Times
+package import Times
 
 // Invariant: a time that gateways read is never rewritten, because a repeated import must be a duplicate.
 
 /// Times as logs write them and no gateway reads them: Unix times, `20261124T080000Z`, names of months and zones.
-enum ForeignTime {
+package enum ForeignTime {
     /// What databases and programs write for no value.
     private static let blanks: Set<String> = [
         "", "null", "(null)", "\\n", "n/a", "#n/a", "na", "nan", "nat", "nil", "none", "unknown",
@@ -27,7 +27,7 @@ enum ForeignTime {
         "PT": "America/Los_Angeles",
     ]
 
-    static func isBlank(_ text: String) -> Bool {
+    package static func isBlank(_ text: String) -> Bool {
         text.utf8.count <= 19 && blanks.contains(text.lowercased())
     }
 
@@ -42,7 +42,7 @@ enum ForeignTime {
 
     /// The time as gateways read it; the text itself if it is none, or needs no change.
     /// `isYearFirst`: `26-Nov-24` is in 2026.
-    static func native(
+    package static func native(
         _ text: String, isYearFirst: Bool = false, zones: (String) -> ZoneRules? = { _ in nil }
     ) -> String {
         guard text.utf8.count <= 128, !isNative(text) else { return text }

@@ -12,6 +12,12 @@ extension JSONDocument {
         return found
     }
 
+    /// A string without its escapes, or the first 1,000 bytes of any other value.
+    package func sampleText(of value: Int, in bytes: [UInt8]) -> String {
+        string(value, from: bytes.span)
+            ?? String(decoding: bytes[self[value].range].prefix(1_000), as: UTF8.self)
+    }
+
     /// The value that a path such as `stats.duration` or `steps.0.start` names. Its parts count as names of columns do.
     func nestedValue(at path: String, in bytes: [UInt8]) -> Int? {
         guard path.contains(".") else { return nil }

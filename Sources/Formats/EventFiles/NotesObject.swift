@@ -6,17 +6,17 @@ import Records
 ///
 /// Outcome rules take any text in `error` for a failure, and alert rules look for that word anywhere
 /// in notes. So a column about errors is written only in rows that have one.
-struct NotesObject {
+package struct NotesObject {
     /// One column, prepared once.
-    struct Member {
+    package struct Member {
         fileprivate let name: String
         fileprivate let isAboutErrors: Bool
-        let isSuccess: Bool
+        package let isSuccess: Bool
         fileprivate let isStatus: Bool
         fileprivate let isOutcome: Bool
         fileprivate let statesOutcome: Bool
 
-        init(_ name: String, isOutcome: Bool = false) {
+        package init(_ name: String, isOutcome: Bool = false) {
             (self.name, self.isOutcome) = (name, isOutcome)
             let key: String = ColumnKey(name).text
             isAboutErrors = key.contains("error")
@@ -59,7 +59,7 @@ struct NotesObject {
         return field.split { !$0.isLetter && !$0.isNumber }.joined(separator: "_")
     }
 
-    static func decidesOutcome(_ name: String) -> Bool {
+    package static func decidesOutcome(_ name: String) -> Bool {
         outcomeKeys.contains(ColumnKey(name).text)
     }
 
@@ -68,7 +68,7 @@ struct NotesObject {
         guard !text.isEmpty, !(member.isAboutErrors && Self.isNoError(text)) else { return }
         judge(member, text)
         begin(member)
-        if member.isStatus, StatusWords.isUnfinished(Self.word(text)) { isUnfinished = true }
+        if member.isStatus, JobStatus.isUnfinished(Self.word(text)) { isUnfinished = true }
         if member.isSuccess, Self.negatives.contains(Self.word(text)) {
             JSONWriter.append(false, to: &bytes)
         } else {
@@ -87,7 +87,7 @@ struct NotesObject {
     private mutating func judge(_ member: Member, _ text: [UInt8]) {
         guard member.isOutcome, outcome != .failed,
             case let status = String(decoding: text, as: UTF8.self),
-            let found = StatusWords.outcome(ofJob: status) ?? StatusWords.outcome(ofHTTP: status),
+            let found = JobStatus.outcome(ofJob: status) ?? JobStatus.outcome(ofHTTP: status),
             found != .ok
         else { return }
         outcome = found

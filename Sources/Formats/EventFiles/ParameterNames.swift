@@ -11,7 +11,7 @@ extension String {
     private static let quotedCharacters = 64
 
     /// Its beginning, if it is too long for a message.
-    var abbreviated: String {
+    package var abbreviated: String {
         let head = unicodeScalars.prefix(Self.quotedCharacters)
         return head.endIndex == unicodeScalars.endIndex ? self : String(head) + "…"
     }

@@ -2,7 +2,7 @@ import Bytes
 import JSON
 
 /// Makes an event of a row: a JSON object of the cells that have a parameter and are not empty.
-struct RowConversion {
+package struct RowConversion {
     private struct Field {
         let columns: [Int]
         let form: EventParameter.Form
@@ -223,12 +223,12 @@ struct RowConversion {
     }
 
     /// Whether it is a number that other tables are likely to have too.
-    static func isSerial(_ text: [UInt8]) -> Bool {
+    package static func isSerial(_ text: [UInt8]) -> Bool {
         text.count < 10 && text.allSatisfy { (0x30...0x39).contains($0) }
     }
 
     /// Whether a spreadsheet wrote a long number as `1.23457E+11`, in which many are the same.
-    static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
+    package static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
         func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
         guard text.first.map(isDigit) == true else { return false }
         let exponent: ArraySlice<UInt8> = text.drop { isDigit($0) || $0 == 0x2E || $0 == 0x2C }

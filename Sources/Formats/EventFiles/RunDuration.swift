@@ -4,7 +4,7 @@ package import Times
 /// A column that says how long a run took, from which its stop is computed.
 package enum RunDuration {
     /// The names that `--columns` has for it. The first reads a number alone as seconds, with a warning.
-    static let units: [(name: String, microseconds: Double)] = [
+    package static let units: [(name: String, microseconds: Double)] = [
         ("duration", 1e6), ("duration_s", 1e6), ("duration_us", 1), ("duration_ms", 1e3),
         ("duration_min", 60e6),
         ("duration_h", 3_600e6),
@@ -12,7 +12,7 @@ package enum RunDuration {
     /// Ten years.
     private static let longest: Double = 3_660 * 86_400e6
 
-    static func isTarget(_ name: String) -> Bool { units.contains { $0.name == name } }
+    package static func isTarget(_ name: String) -> Bool { units.contains { $0.name == name } }
 
     /// Whether the text leaves its unit open, as `90` and `1:30` do.
     static func lacksUnit(_ text: String) -> Bool {
@@ -42,7 +42,7 @@ package enum RunDuration {
     }
 
     /// Of `90`, `1,5`, `1:30:00`, Slurm's `2-01:30:00`, `1m 15s` or `PT1M15S`; nil if it is none.
-    static func microseconds(_ text: String, as target: String) -> Int? {
+    package static func microseconds(_ text: String, as target: String) -> Int? {
         guard text.utf8.count <= 64,
             let unit = units.first(where: { $0.name == target })?.microseconds
         else { return nil }

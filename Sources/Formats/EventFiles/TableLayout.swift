@@ -1,11 +1,11 @@
 import Bytes
 
 /// What becomes of each column of a table.
-struct TableLayout {
+package struct TableLayout {
     /// A parameter and its column, or its two columns for date and time of day.
-    struct Field {
-        let parameter: EventParameter
-        var columns: [Int]
+    package struct Field {
+        package let parameter: EventParameter
+        package var columns: [Int]
     }
 
     /// A column with a name of its own.
@@ -16,11 +16,11 @@ struct TableLayout {
         var isOutcome: Bool = false
     }
 
-    let width: Int
+    package let width: Int
     /// Whether `--columns` has made a column the unique_id.
     private(set) var hasChosenID: Bool = false
     /// In the order of their columns.
-    private(set) var fields: [Field] = []
+    package private(set) var fields: [Field] = []
     /// The column with the length of a run, named as in `--columns`.
     private(set) var duration: Named?
     /// The members of the object that is added to notes. Their names differ.
@@ -31,7 +31,7 @@ struct TableLayout {
     private(set) var unknown: [String] = []
 
     /// By the names in a header.
-    init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
+    package init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
         let header: [String] = FurtherColumns.header(header, for: options.assignments)
         width = header.count
         let keys: [ColumnKey] = header.map { ColumnKey($0) }

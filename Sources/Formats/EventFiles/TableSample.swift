@@ -1,21 +1,23 @@
 import Bytes
 
 /// The first rows of a text that may be a table.
-struct TableSample {
-    struct Row {
-        let cells: [String]
+package struct TableSample {
+    package struct Row {
+        package let cells: [String]
         /// The offset after it.
-        let end: Int
+        package let end: Int
+
+        package init(cells: [String], end: Int) { (self.cells, self.end) = (cells, end) }
     }
 
     /// Rows among which the header is looked for: titles may stand above it.
-    static let headerRows: Int = 20
+    package static let headerRows: Int = 20
 
-    let text: TextWindow
+    private let text: TextWindow
     /// Those that the text may have.
-    let separators: [UInt8]
+    package let separators: [UInt8]
     /// The offset after Excel's first line `sep=;`, or 0.
-    let start: Int
+    package let start: Int
 
     init(_ text: TextWindow) {
         self.text = text
@@ -28,13 +30,34 @@ struct TableSample {
         }
     }
 
+    /// Samples a complete text whose lines end with LF.
+    package init(whole bytes: [UInt8]) {
+        var text = TextWindow()
+        text.bytes = bytes
+        text.isAtEnd = true
+        self.init(text)
+    }
+
+    package var byteCount: Int { text.bytes.count }
+
+    package func line(at offset: Int) -> UInt64 { text.line(at: offset) }
+
+    /// Whether any separator gives a time in the first 200 rows and 256 columns.
+    var hasTimes: Bool {
+        separators.contains { separator in
+            rows(separator, limit: 200).contains { row in
+                row.cells.prefix(256).contains { CellTime.time($0) != nil }
+            }
+        }
+    }
+
     /// The rows that are complete and not blank.
-    func rows(_ separator: UInt8, limit: Int = headerRows) -> [Row] {
+    package func rows(_ separator: UInt8, limit: Int = headerRows) -> [Row] {
         read(separator, limit: limit).rows
     }
 
     /// Why a line below the first row cannot be read, if any cannot.
-    var firstFault: String? {
+    package var firstFault: String? {
         let widest = separators.max { width(by: $0) < width(by: $1) } ?? separators[0]
         return read(widest, limit: Self.headerRows).fault
     }
@@ -70,7 +93,7 @@ struct TableSample {
     }
 
     /// Whether it is Event.log, Access.log or scriptEvent.log of FileMaker Server.
-    var isServerLog: Bool {
+    package var isServerLog: Bool {
         func isNumber(_ cell: String) -> Bool { Int32(cell) != nil }
         // The first line may be the end of one that was cut.
         return rows(0x09, limit: 2).map(\.cells).contains { cells in

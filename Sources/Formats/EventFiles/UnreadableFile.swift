@@ -9,7 +9,7 @@ package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertib
     /// What the file leaves open about the suggestion, as sentences.
     package let doubts: [String]
 
-    init(_ description: String, suggestion: [String] = [], doubts: [String] = []) {
+    package init(_ description: String, suggestion: [String] = [], doubts: [String] = []) {
         self.doubts = doubts
         self.description = description
         self.suggestion = suggestion

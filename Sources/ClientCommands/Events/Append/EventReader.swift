@@ -1,4 +1,5 @@
 import EventFiles
+import ImportSuggestions
 import Linux
 
 /// The events of a file or of standard input, in order.
@@ -37,7 +38,7 @@ struct EventReader: ~Copyable {
         self.options = options
         self.input = input
         name = path == "-" ? "standard input" : path
-        file = EventFile(options, from: place)
+        file = EventFile(options, from: place, advisor: .suggestingFlags)
     }
 
     /// The next event; nil at the end, or where it `mayWait` not and none has come.
@@ -62,7 +63,7 @@ struct EventReader: ~Copyable {
     mutating func scan(_ visit: (FileEvent) -> Void) throws {
         let saved = (file, isAtEnd, consumedBytes)
         try input.rewind()
-        (file, isAtEnd, consumedBytes) = (EventFile(options), false, 0)
+        (file, isAtEnd, consumedBytes) = (EventFile(options, advisor: .suggestingFlags), false, 0)
         do {
             while let event = try next(mayWait: true) { visit(event) }
         } catch is UnreadableFile {
@@ -99,7 +100,7 @@ struct EventReader: ~Copyable {
                     + "beginning")
         }
         try input.rewind()
-        file = EventFile(options)
+        file = EventFile(options, advisor: .suggestingFlags)
         (isAtEnd, consumedBytes, hasChanged) = (false, 0, true)
     }
 }

@@ -1,5 +1,6 @@
 import Bytes
 import EventFiles
+import ImportSuggestions
 import JSON
 import Linux
 import Records
@@ -170,7 +171,7 @@ struct RowTally {
     }
 
     private mutating func isGood(_ status: Member) -> Bool {
-        StatusWords.isGood(status.text) || StatusWords.outcome(ofHTTP: status.text) == .ok
+        JobStatus.isGood(status.text) || JobStatus.outcome(ofHTTP: status.text) == .ok
             || kind(of: Self.lastName(of: status.name)) == .success
                 && ["1", "yes", "y", "t"].contains(status.text.lowercased())
     }
@@ -184,7 +185,7 @@ struct RowTally {
         if outcome == .failed {
             // An error has failed the run, although no status says so.
             all = all.filter { kind(of: $0.name) == .status }
-            guard !all.contains(where: { StatusWords.outcome(ofJob: $0.text) == .failed }) else {
+            guard !all.contains(where: { JobStatus.outcome(ofJob: $0.text) == .failed }) else {
                 return
             }
         }
@@ -193,8 +194,8 @@ struct RowTally {
             // `rows_ok` is a count.
             if kind == .success, Int(text) ?? 0 > 1 { continue }
             if kind == .status || kind == .success {
-                hasHTTPSuccess = hasHTTPSuccess || StatusWords.outcome(ofHTTP: text) == .ok
-                let agrees = outcome == .ok ? isGood(member) : StatusWords.isUnfinished(text)
+                hasHTTPSuccess = hasHTTPSuccess || JobStatus.outcome(ofHTTP: text) == .ok
+                let agrees = outcome == .ok ? isGood(member) : JobStatus.isUnfinished(text)
                 isVouched = isVouched || agrees
                 guard !agrees else { continue }
                 noteAdvice(on: name, text, countedAs: outcome)
@@ -232,7 +233,7 @@ struct RowTally {
     ) {
         // As an exit code, the 1 of a success would be a failure.
         let isFlag = kind(of: name) == .success || kind(of: options.column(of: name)) == .success
-        let http: EventOutcome? = StatusWords.outcome(ofHTTP: text)
+        let http: EventOutcome? = JobStatus.outcome(ofHTTP: text)
         if !isFlag, http == nil, Int(text) != nil {
             exitCodeAdvice =
                 ". For exit codes, " + options.advice(toUse: name, as: "notes.exit_code")
@@ -240,7 +241,7 @@ struct RowTally {
             statusAdvice =
                 ". If it says whether a run worked, "
                 + options.advice(toUse: name, as: "notes.success")
-        } else if let meant = StatusWords.outcome(ofJob: text) ?? http, meant != outcome {
+        } else if let meant = JobStatus.outcome(ofJob: text) ?? http, meant != outcome {
             statusAdvice =
                 ". If it is a job's status, " + options.advice(toUse: name, as: "outcome")
         }
@@ -248,7 +249,7 @@ struct RowTally {
 
     private mutating func reportsFailure(_ text: String, asPart path: String) -> Bool {
         switch kind(of: Self.lastName(of: path)) {
-        case .status: StatusWords.outcome(ofJob: text) == .failed
+        case .status: JobStatus.outcome(ofJob: text) == .failed
         case .success: text == "false"
         case .error: OutcomeDecision.reportsFailure(status: text, isError: true)
         case .other: false

@@ -1,3 +1,4 @@
+import EventFiles
 import Records
 
 // Invariant: `hints` has two entries more than `columns`, unless the rows end before.
@@ -71,7 +72,7 @@ struct TimeColumnGuess {
     }
 
     /// What is open about the chosen times. `shown` names a column.
-    func doubts(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
+    func warnings(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
         guard let start = sources["start_time"] else { return [] }
         let stop = sources["stop_time"]
         let others = all.filter { $0 != start && $0 != stop }.prefix(3).map { shown($0[0]) }

@@ -1,4 +1,5 @@
 import Bytes
+import EventFiles
 import Records
 
 // Invariants: suggested flags were tried on the first rows. They name only parameters of an event's
@@ -43,18 +44,22 @@ struct ColumnGuess {
         }
     }
 
-    /// The words of a command line; nil if no guess works.
-    func flags() -> [String]? {
+    /// nil if no guess works.
+    func suggestion() -> Suggestion? {
+        guard let sources = sources(), let mapping = mapping(sources) else { return nil }
+        let all = warnings(sources, mapping) + cautions(sources, mapping)
+        return Suggestion(mapping: mapping, warnings: all)
+    }
+
+    private func mapping(_ sources: [String: [Int]]) -> SuggestedMapping? {
         // The columns of an export have their meanings; a missing one cannot be guessed.
         func isExport(_ names: [String]) -> Bool {
             ExportRows(header: names, isResumed: false) != nil
         }
-        guard !isExport(header?.cells ?? []), let sources: [String: [Int]] = sources() else {
-            return nil
-        }
+        guard !isExport(header?.cells ?? []) else { return nil }
         var trial: EventFile.Options = completed(sources)
-        func found(_ names: String) -> TableColumns? {
-            trial.columns = try? ColumnNames(names, options.parameters)
+        func found(_ names: SuggestedMapping.Columns) -> TableColumns? {
+            trial.columns = try? ColumnNames(names.text, options.parameters)
             guard trial.columns != nil,
                 let columns: TableColumns = try? TableColumns.find(sample, trial),
                 columns.separator == separator, columns.layout.width == width,
@@ -67,21 +72,21 @@ struct ColumnGuess {
             }
             return isUsable ? columns : nil
         }
-        if let header, let names: String = byName(sources, header),
+        if let header, let names = byName(sources, header),
             found(names)?.start == header.end
         {
-            return Self.words(names, trial)
+            return SuggestedMapping(names, trial)
         }
         // Without its name, a token or a column to leave out would be recorded like any other.
         if keys.contains(EventParameter.token) || !omissions.isEmpty {
             trial.keepsOtherColumns = false
         }
-        let names: String = inOrder(sources)
+        let names = inOrder(sources)
         guard let start: Int = found(names)?.start else { return nil }
         guard let bodyStart = table.bodyStart, start < bodyStart else {
-            return Self.words(names, trial)
+            return SuggestedMapping(names, trial)
         }
-        return Self.words(names, trial) + ["--from-line", "\(sample.text.line(at: bodyStart))"]
+        return SuggestedMapping(names, trial, fromLine: sample.line(at: bodyStart))
     }
 
     /// The columns that the user has left out, and those that are named like a secret.
@@ -134,18 +139,11 @@ struct ColumnGuess {
 
     // MARK: Writing
 
-    static func words(_ columns: String, _ options: EventFile.Options) -> [String] {
-        var words: [String] = ["--columns", columns]
-        words += options.constants.flatMap { ["--set", "\($0.name)=\($0.value)"] }
-        if options.derivesID { words.append("--derive-id") }
-        if options.keepsRepeats { words.append("--keep-repeats") }
-        if options.keepsOtherColumns { words.append("--other-to-notes") }
-        return words
-    }
-
     /// nil if a column cannot be named.
-    private func byName(_ sources: [String: [Int]], _ header: TableSample.Row) -> String? {
-        var parts: [String] = []
+    private func byName(_ sources: [String: [Int]], _ header: TableSample.Row) -> SuggestedMapping
+        .Columns?
+    {
+        var parts: [SuggestedMapping.Use] = []
         for parameter in Self.parameters {
             guard let columns: [Int] = sources[parameter] else { continue }
             let names: [String] = columns.compactMap { name(of: $0, header) }
@@ -153,12 +151,12 @@ struct ColumnGuess {
             guard names.count == columns.count,
                 columns.count == 1 || !keys.contains(ColumnKey(joined).text)
             else { return nil }
-            parts.append("\(parameter)=\(joined)")
+            parts.append((parameter, joined))
         }
         for (target, column) in otherUses(besides: Set(sources.values.joined())) {
-            if let name: String = name(of: column, header) { parts.append("\(target)=\(name)") }
+            if let name: String = name(of: column, header) { parts.append((target, name)) }
         }
-        return (parts + omissions.map { "=\($0)" }).joined(separator: ",")
+        return .named(parts + omissions.map { (target: "", column: $0) })
     }
 
     /// As `--columns` takes it; nil if it cannot be written there.
@@ -213,7 +211,7 @@ struct ColumnGuess {
     }
 
     /// A column has one name here. A stop in one column takes the date of its start by itself.
-    private func inOrder(_ sources: [String: [Int]]) -> String {
+    private func inOrder(_ sources: [String: [Int]]) -> SuggestedMapping.Columns {
         var names: [String] = Array(repeating: "", count: width)
         for parameter in Self.parameters {
             for column in sources[parameter] ?? [] where names[column].isEmpty {
@@ -224,7 +222,7 @@ struct ColumnGuess {
         where header == nil {
             names[column] = target
         }
-        return names.joined(separator: ",")
+        return .inOrder(names)
     }
 
     // MARK: Guessing
@@ -250,10 +248,10 @@ struct ColumnGuess {
     }
 
     /// What the rows leave open about the flags, as sentences.
-    func doubts() -> [String] {
-        guard var sources = sources() else { return [] }
+    private func warnings(_ sources: [String: [Int]], _ mapping: SuggestedMapping) -> [String] {
+        var sources = sources
         // A list of all columns gives each only one use.
-        if sources["stop_time"] == sources["start_time"], flags()?[1].contains("=") != true {
+        if sources["stop_time"] == sources["start_time"], case .inOrder = mapping.columns {
             sources["stop_time"] = nil
         }
         func shown(_ column: Int) -> String {
@@ -276,27 +274,27 @@ struct ColumnGuess {
         let others = jobs.columns.filter { $0 != name }
         let choice =
             others.isEmpty ? "" : " Others: \(others.prefix(3).map(shown).joined(separator: ", "))."
-        var doubts: [String] = []
+        var warnings: [String] = []
         if let name {
             if rows.count > 3, isNumbered(name) {
-                doubts.append(
+                warnings.append(
                     "\(shown(name)) differs in almost every row, so each run becomes a job of its own.\(choice)"
                 )
             } else if name != stated("script_name") {
                 let count: Int = Set(rows.map { $0[name] }).count
                 let spread = count > 1 ? " The first \(rows.count) rows have \(count) names." : ""
-                doubts.append(
+                warnings.append(
                     "\(shown(name)) is taken as the job's name.\(choice)\(spread) If all rows are one job, take script_name out of --columns and add --set script_name=NAME, before the first import."
                 )
             }
             let blanks: Int = rows.count { $0[name].isEmpty }
             if blanks > 0, options.constant("script_name") == nil {
-                doubts.append(
+                warnings.append(
                     "\(shown(name)) is empty in \(blanks) of the first \(rows.count) rows. Such rows get script_name=\(logName ?? "unknown")."
                 )
             }
         } else if options.constant("script_name") == nil {
-            doubts.append(
+            warnings.append(
                 "No column seems to name the job, so all rows get script_name=\(logName ?? "unknown").\(choice)"
             )
         }
@@ -305,63 +303,64 @@ struct ColumnGuess {
             guard let column = sources[parameter]?.first, column != stated(parameter) else {
                 continue
             }
-            doubts.append("\(shown(column)) is taken as the \(noun).")
+            warnings.append("\(shown(column)) is taken as the \(noun).")
         }
         if Self.end(in: sources) == nil, let column = times.unusedEnd(besides: sources) {
             let effect =
                 completed(sources).constant("duration") == nil
                 ? "count as running. If they have finished, add --set duration=0s"
                 : "all get the same duration"
-            doubts.append(
+            warnings.append(
                 "\(shown(column)) looks like an end or duration, but cannot be used, so runs \(effect)."
             )
         }
-        return doubts + times.doubts(sources, shown) + times.lostDurations(sources, shown)
-            + outcomes.doubts(among: free, shown) + cautions(start: sources["start_time"])
+        return warnings + times.warnings(sources, shown) + times.lostDurations(sources, shown)
+            + outcomes.warnings(among: free, shown)
     }
 
     /// What is hard to correct once the rows are recorded.
-    private func cautions(start: [Int]?) -> [String] {
-        var doubts: [String] = []
-        let written: String = (start ?? []).map { rows[0][$0] }.joined(separator: " ")
+    private func cautions(_ sources: [String: [Int]], _ mapping: SuggestedMapping) -> [String] {
+        let start = sources["start_time"] ?? []
+        var warnings: [String] = []
+        let written: String = start.map { rows[0][$0] }.joined(separator: " ")
         let time: String = ForeignTime.native(written, zones: options.zones)
         if let zone = CellTime.unknownZone(of: time) {
-            doubts.append(
+            warnings.append(
                 "Daybook cannot tell which zone \(zone) is, so it will refuse these rows. Replace it in the file with an offset such as +05:30."
             )
         } else if CellTime.time(time)?.namesZone == false {
-            doubts.append(
+            warnings.append(
                 "The times name no zone, so they are read in the application's, which is UTC unless you have set one."
             )
         }
         if options.dateOrder == nil,
             let date = CellTime.ambiguous(
-                among: rows.map { row in (start ?? []).map { row[$0] }.joined(separator: " ") })
+                among: rows.map { row in start.map { row[$0] }.joined(separator: " ") })
         {
-            doubts.append(
+            warnings.append(
                 "The first rows do not show the order of dates such as \(date.abbreviated). State it with --date-order dmy or --date-order mdy."
             )
         }
-        doubts += table.doubts
-        let flags: [String] = flags() ?? []
-        if flags.dropLast().last == "--from-line", let line = flags.last {
-            doubts.append(
+        warnings += table.warnings
+        if let line = mapping.fromLine {
+            warnings.append(
                 "The lines above line \(line) are not imported. Check that they have no runs.")
         }
-        if flags.contains("duration=0s"), let sources = sources(), Self.end(in: sources) != nil {
-            doubts.append("Finished runs without an end or a duration are recorded as taking 0 s.")
+        if mapping.setsZeroDuration, Self.end(in: sources) != nil {
+            warnings.append(
+                "Finished runs without an end or a duration are recorded as taking 0 s.")
         }
-        if flags.contains("--keep-repeats"), !options.keepsRepeats {
-            doubts.append(
+        if mapping.keepsRepeats, !options.keepsRepeats {
+            warnings.append(
                 "Some rows seem identical, and count as runs of their own. If they were logged twice, leave out --keep-repeats."
             )
         }
-        if flags.contains("--derive-id"), flags.contains("--set") {
-            doubts.append(
+        if mapping.derivesID, !mapping.constants.isEmpty {
+            warnings.append(
                 "Check the names of job, host and file below. If you change them after an import, the rows may be recorded twice. Another log with the same three names counts as the same job."
             )
         }
-        return doubts
+        return warnings
     }
 
     /// The columns of each parameter that has any.
@@ -476,7 +475,7 @@ struct ColumnGuess {
         let isID =
             keys[column].hasSuffix("id") && isNumbered(column)
             || cells.allSatisfy { $0.count >= 16 && $0.allSatisfy { $0.isHexDigit || $0 == "-" } }
-        return isName(column) && !isID && !cells.allSatisfy(StatusWords.isAboutReach)
+        return isName(column) && !isID && !cells.allSatisfy(JobStatus.isAboutReach)
             && !outcomes.isStatus(column) && !outcomes.isFlag(column)
     }
 

@@ -1,3 +1,4 @@
+import EventFiles
 import Records
 
 /// Guesses which columns of a table tell how a run ended.
@@ -18,7 +19,7 @@ struct OutcomeColumnGuess {
         let deciding = deciding
         let hasStatus = deciding.contains { column in
             ["success", "ok"].contains(hints[column].key) && !rows.contains { $0[column].isEmpty }
-                || rows.contains { StatusWords.isGood($0[column]) }
+                || rows.contains { JobStatus.isGood($0[column]) }
                     && 2 * rows.count { $0[column].isEmpty } <= rows.count
         }
         let others = hasStatus ? [] : free.filter { !deciding.contains($0) }
@@ -27,7 +28,7 @@ struct OutcomeColumnGuess {
             (isStatus(column) || isResultOfPart(column))
                 && !(deciding.contains(where: hasJobStatus)
                     && rows.allSatisfy {
-                        $0[column].isEmpty || StatusWords.isUnfinished($0[column])
+                        $0[column].isEmpty || JobStatus.isUnfinished($0[column])
                     })
         }
         var statuses = deciding.filter { free.contains($0) && hasJobStatus($0) } + unnamed
@@ -57,11 +58,11 @@ struct OutcomeColumnGuess {
         func has(_ row: [String], _ test: (String) -> Bool) -> Bool {
             statuses.contains { test(row[$0]) }
         }
-        func isFailure(_ status: String) -> Bool { StatusWords.outcome(ofJob: status) == .failed }
+        func isFailure(_ status: String) -> Bool { JobStatus.outcome(ofJob: status) == .failed }
         // `Completed` calls a run a success only in a log that has another word for a failure.
         let isSuccess =
             isText || rows.contains { has($0, isFailure) }
-            ? StatusWords.isGood : StatusWords.isSuccess
+            ? JobStatus.isGood : StatusWords.isSuccess
         let reports = rows.filter {
             OutcomeDecision.reportsFailure(status: $0[column], isError: !isText)
         }
@@ -74,22 +75,22 @@ struct OutcomeColumnGuess {
     }
 
     /// What is open about the outcomes. `shown` names a column.
-    func doubts(among free: [Int], _ shown: (Int) -> String) -> [String] {
-        var doubts: [String] = []
+    func warnings(among free: [Int], _ shown: (Int) -> String) -> [String] {
+        var warnings: [String] = []
         let uses = uses(among: free)
         if let status = announcement {
-            doubts.append(
+            warnings.append(
                 "Rows with “\(status.abbreviated)” become runs of their own. If other rows end them, remove them first."
             )
         } else if deciding.isEmpty, uses.isEmpty {
-            doubts.append(
+            warnings.append(
                 "No column seems to say how a run ended, so none counts as failed. If one does, add outcome=COLUMN to --columns, or notes.error=COLUMN for exit codes and errors."
             )
         }
         let used = uses.map(\.column)
         for column in deciding where hints[column].key == "errors" && !used.contains(column) {
             guard rows.contains(where: { reportsError($0[column]) }) else { continue }
-            doubts.append(
+            warnings.append(
                 "\(shown(column)) fails a run unless it is empty or zero. If it should not, add notes.problems=errors to --columns."
             )
         }
@@ -97,18 +98,18 @@ struct OutcomeColumnGuess {
         {
             let count = rows.count { OutcomeDecision.reportsFailure(status: $0[column]) }
             guard count > 0 else { continue }
-            doubts.append(
+            warnings.append(
                 "\(shown(column)) fails a run if its text reports an error, as in \(count) of the first \(rows.count) rows. If it should not, add \(Self.remark)=notes to --columns."
             )
         }
         for (target, column) in uses {
             if ["notes.error", "notes.errors"].contains(target), !hints[column].isExitCodeOrError {
-                doubts.append(
+                warnings.append(
                     "\(shown(column)) fails a run unless it is empty, zero or false. If it only counts items, leave out \(target)."
                 )
             }
             if [Self.problem, Self.remark].contains(target) {
-                doubts.append(
+                warnings.append(
                     "\(shown(column)) also reports errors beside successes, so only the status decides. To fail those runs, leave out \(target)."
                 )
             }
@@ -116,15 +117,15 @@ struct OutcomeColumnGuess {
             let errors = deciding.filter { hints[$0].isError }
             let plain = rows.filter { row in !errors.contains { reportsError(row[$0]) } }
             let stopped: String? = plain.map { $0[column] }.first {
-                target == "outcome" && StatusWords.outcome(ofJob: $0) == .failed
+                target == "outcome" && JobStatus.outcome(ofJob: $0) == .failed
                     && !OutcomeDecision.reportsFailure(status: $0)
             }
             guard let stopped else { continue }
-            let doubt =
+            let warning =
                 "Runs with “\(stopped.abbreviated)” count as failed. If they should not, leave out outcome=."
-            if !doubts.contains(doubt) { doubts.append(doubt) }
+            if !warnings.contains(warning) { warnings.append(warning) }
         }
-        return doubts + unknownStatuses(in: uses.filter { $0.target == "outcome" }.map(\.column))
+        return warnings + unknownStatuses(in: uses.filter { $0.target == "outcome" }.map(\.column))
     }
 
     /// Only the file can say that such runs have failed, and to change it later changes derived ids.
@@ -155,7 +156,7 @@ struct OutcomeColumnGuess {
             (others + free.filter(explainsStatus)).filter { column in
                 hints[column].isError
                     && (!hints[column].countsItems || isRunFlag(column))
-                    && !rows.contains { StatusWords.isGood($0[column]) && !isFlag(column) }
+                    && !rows.contains { JobStatus.isGood($0[column]) && !isFlag(column) }
             } + others.filter(isSignal)
         if !errors.isEmpty, !hints.contains(where: { $0.key == "error" }) {
             let filled = errors.filter { column in rows.contains { reportsError($0[column]) } }
@@ -184,7 +185,7 @@ struct OutcomeColumnGuess {
         let statuses = rows.filter { reportsError($0[column]) }.map { $0[status].lowercased() }
         return statuses.contains { !StatusWords.isStatus($0) }
             && !statuses.contains {
-                StatusWords.isGood($0) || $0.contains("skip") || $0.contains("warn")
+                JobStatus.isGood($0) || $0.contains("skip") || $0.contains("warn")
             }
     }
 
@@ -201,7 +202,7 @@ struct OutcomeColumnGuess {
         }
         let (open, ended) = (words(hasEnd: false), words(hasEnd: true))
         func isGood(_ word: String) -> Bool {
-            StatusWords.isGood(word)
+            JobStatus.isGood(word)
                 || !StatusWords.isStatus(word)
                     && ended.count { $0.contains(word) } > open.count { $0.contains(word) }
         }
@@ -221,7 +222,7 @@ struct OutcomeColumnGuess {
             hints[column].words.last ?? "")
         let cells = rows.map { $0[column] }.filter {
             !["", "true", "false", "no"].contains($0.lowercased())
-                && (mayBeState || !StatusWords.isAboutReach($0))
+                && (mayBeState || !JobStatus.isAboutReach($0))
         }
         return 2 * cells.count { StatusWords.isShort($0) && StatusWords.isStatus($0) } > rows.count
     }
@@ -256,7 +257,7 @@ struct OutcomeColumnGuess {
         return columns.lazy.compactMap { column in
             // `Start of day` is a job, and `Failed to start` has ended.
             let begun = cells(column, with: ["start", "started", "starting"]).filter {
-                StatusWords.outcome(ofJob: $0) != .failed && !$0.lowercased().hasPrefix("start ")
+                JobStatus.outcome(ofJob: $0) != .failed && !$0.lowercased().hasPrefix("start ")
             }
             guard 4 * begun.count > rows.count, begun.count < rows.count else { return nil }
             let ends: Set<Substring> = [

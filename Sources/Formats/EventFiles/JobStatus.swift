@@ -1,7 +1,10 @@
 package import Records
 
-/// What the values of a status column say, beyond the failures that the outcome's rules know.
-package enum StatusWords {
+// Invariant: these lists never change. They decide the bytes of events, so another word would make a
+// repeated import add revisions.
+
+/// Reads the values of a status column, beyond the failures that the outcome's rules know.
+package enum JobStatus {
     private static let good: Set<String> = [
         "ok", "okay", "success", "successful", "succeeded", "completed", "complete", "done",
         "finished",
@@ -23,8 +26,7 @@ package enum StatusWords {
         "ko", "false", "partial", "partially", "parcial", "incomplete",
     ]
 
-    /// `failed` or `running`, if the status of a job says so. With `outcome=` this decides the bytes of an
-    /// event, so other words would make a repeated import add revisions.
+    /// `failed` or `running`, if the status of a job says so.
     package static func outcome(ofJob text: String) -> EventOutcome? {
         let words = text.prefix(32).lowercased().split { !$0.isLetter }.prefix(2)
         // `0 rejected` and `not cancelled` are no failures.
@@ -43,7 +45,7 @@ package enum StatusWords {
     }
 
     /// Whether it is a word such as `down`, which may also be a direction or a mode.
-    static func isAboutReach(_ text: String) -> Bool {
+    package static func isAboutReach(_ text: String) -> Bool {
         reachable.union(unreachable).contains(text.prefix(32).lowercased())
     }
 
@@ -54,25 +56,11 @@ package enum StatusWords {
         return (200...206).contains(code) || code == 304 ? .ok : nil
     }
 
-    /// Whether it says more than that a run has ended, as `Completed` does.
-    static func isSuccess(_ text: String) -> Bool {
-        isGood(text) && ["ok", "suc", "pass"].contains(where: firstWord(text).hasPrefix)
-    }
-
     package static func isUnfinished(_ text: String) -> Bool {
         unfinished.contains(firstWord(text))
     }
 
-    static func isStatus(_ text: String) -> Bool {
-        isGood(text) || outcome(ofJob: text) != nil
-    }
-
-    /// Whether it is a word or two, and no message.
-    package static func isShort(_ text: String) -> Bool {
-        text.utf8.count <= 24 && text.split { !$0.isLetter }.count <= 2
-    }
-
-    private static func firstWord(_ text: String) -> String {
+    package static func firstWord(_ text: String) -> String {
         text.prefix(32).drop { !$0.isLetter && !$0.isNumber }.prefix(while: \.isLetter).lowercased()
     }
 }

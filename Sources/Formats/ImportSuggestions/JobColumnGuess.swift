@@ -1,3 +1,5 @@
+import EventFiles
+
 /// Ranks the columns of a table as the name of the job, by points for their headers and their cells.
 struct JobColumnGuess {
     /// Points for the word that a header is about, by its beginning.

@@ -1,3 +1,5 @@
+import EventFiles
+
 /// Guesses the separator of a table, its header and its first rows of runs, by where the dates are.
 struct TableShape {
     /// Rows that are looked at.
@@ -17,7 +19,7 @@ struct TableShape {
     /// The columns that later rows have beyond those in the file's header.
     let further: Range<Int>
     /// What to know about rows with more cells than the header, as sentences.
-    private(set) var doubts: [String] = []
+    private(set) var warnings: [String] = []
 
     /// nil if no rows have a date.
     init?(_ sample: TableSample) {
@@ -58,7 +60,7 @@ struct TableShape {
         let body: [[String]] = best.all.indices[best.dated[0]...].filter {
             best.dated.contains($0) || best.all[$0].cells.count > best.width
         }.map { best.all[$0].cells }
-        let width: Int = FurtherColumns.width(of: body, under: above.cells)
+        let width: Int = Self.width(of: body, under: above.cells)
         further = best.width..<width
         header = TableSample.Row(
             cells: above.cells + further.map(FurtherColumns.name), end: above.end)
@@ -68,17 +70,50 @@ struct TableShape {
         let below = best.all[best.dated[0]...]
         let later = below.drop { $0.cells.count <= width }
         if let first = further.first {
-            doubts = [
+            warnings = [
                 "Later rows have more cells than the header has names. These are taken as new columns at the end, from \(FurtherColumns.name(at: first)) on."
             ]
         } else if later.count > 1, later.allSatisfy({ $0.cells.count > width }),
             let first = later.first, first.cells.dropFirst(width).contains(where: { !$0.isEmpty })
         {
-            let line = sample.text.line(at: best.all[later.startIndex - 1].end)
-            doubts = [
+            let line = sample.line(at: best.all[later.startIndex - 1].end)
+            warnings = [
                 "From line \(line) on, rows have \(first.cells.count) cells instead of \(width), and are refused because cells may have moved. If the log's columns changed there, copy these rows into a second file, under a header that names their cells, and import it with the same job's name."
             ]
         }
+    }
+
+    /// The width of the widest row, if no name, time or outcome of the longer rows can have moved; otherwise that of the header.
+    /// A separator in a text, or a new column in the middle, would have moved the cells after it.
+    private static func width(of rows: [[String]], under header: [String]) -> Int {
+        let width: Int = header.count
+        let fitting: [[String]] = rows.filter { $0.count == width }
+        let longer: [[String]] = rows.filter { $0.dropFirst(width).contains { !$0.isEmpty } }
+        // Once a log has gained a column, it keeps it.
+        let later = rows.drop { $0.count <= width }
+        guard let widest: Int = longer.map(\.count).max(), widest <= width + FurtherColumns.limit,
+            longer.count > 1, !later.contains(where: { $0.count == width })
+        else { return width }
+        func isInPlace(_ column: Int) -> Bool {
+            let usual = Set(fitting.map { $0[column] })
+            return longer.map { $0[column] }.allSatisfy { cell in
+                !cell.isEmpty && Double(cell) == nil && Bool(cell.lowercased()) == nil
+                    && (usual.contains(cell)
+                        || CellTime.time(cell) != nil && usual.contains { CellTime.time($0) != nil }
+                        || StatusWords.isStatus(cell)
+                            && usual.contains(where: StatusWords.isStatus))
+            }
+        }
+        // Only figures that go into the notes may stand after the last cell that is known to be in place.
+        let doubtful = (0..<width).reversed().prefix { !isInPlace($0) }
+        let areFigures: Bool = doubtful.allSatisfy { column in
+            let hints = ColumnHints(header[column])
+            // A number that identifies something is in place only if it never changes.
+            let identifies: Bool = hints.key.hasSuffix("id") || hints.key.hasSuffix("name")
+            return !hints.isKnown && (!identifies || Set(rows.map { $0[column] }).count == 1)
+                && rows.allSatisfy { $0[column].isEmpty || Double($0[column]) != nil }
+        }
+        return areFigures ? widest : width
     }
 
     /// Whether a row has a value of the rows below. A name such as `error` can be a later value by chance.

@@ -1,3 +1,4 @@
+import EventFiles
 import Records
 
 /// What the name of a column suggests, by its words: `jobStartTime` has job, start and time.
