@@ -1,5 +1,4 @@
 import Bytes
-import Compression
 package import Records
 package import RevisionTables
 package import SegmentLog
@@ -13,7 +12,7 @@ package struct ColumnSize {
 
     package init(first: Sequence, tables: IndexTables, recipe: ColumnRecipe) {
         self.tables = tables
-        encoder = SegmentEncoder(first: first, rowLimit: recipe.blockRows, zstd: Zstandard())
+        encoder = SegmentEncoder(first: first, rowLimit: recipe.blockRows)
     }
 
     /// Takes the entry at `start` of `bytes`. A link that the index cannot give is left out.
