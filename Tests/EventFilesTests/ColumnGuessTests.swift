@@ -133,7 +133,7 @@ struct ColumnGuessTests {
     func `every suggestion reads every row`(hasHeader: Bool) throws {
         var random = RandomSource(seed: 6)
         var suggestionCount: Int = 0
-        for round in 0..<150 {
+        for round in 0..<sampleSize(150) {
             let width: Int = 1 + round % 30
             let kinds: [Int] = random.shuffle(
                 [random.below(2)] + (1..<width).map { _ in random.below(8) })
@@ -164,7 +164,7 @@ struct ColumnGuessTests {
                 #expect(isTime(event["start_time"]) && !isTime(event["unique_id"]), comment)
             }
         }
-        #expect(suggestionCount > 140)
+        #expect(suggestionCount > sampleSize(150) - 10)
     }
 
     private func isTime(_ text: String?) -> Bool {

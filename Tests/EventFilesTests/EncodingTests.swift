@@ -93,8 +93,8 @@ struct EncodingTests {
         for step in [1, 1_000] {
             #expect(try ReadFile(packed, step: step).lines == [line, "2 \(text.dropLast())"])
         }
-        let long = pack(Array(String(repeating: text, count: 50_000).utf8))
-        #expect(try ReadFile(long, step: 4_096).events.count == 50_000)
+        let long = pack(Array(String(repeating: text, count: sampleSize(50_000)).utf8))
+        #expect(try ReadFile(long, step: 4_096).events.count == sampleSize(50_000))
         #expect(refusal(Array(packed.dropLast(3)))?.hasPrefix("is truncated") == true)
         #expect(refusal(Array(packed.prefix(20)) + [1, 2, 3])?.hasPrefix("is ") == true)
     }

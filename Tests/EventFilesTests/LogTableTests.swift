@@ -166,7 +166,7 @@ struct LogTableTests {
         let texts: [String] = ["", "1", "11", "1:1", "a", "b", "1:a1:1", ",", "\""]
         let names: [String] = ["start_time", "a", "b", "Error"]
         var ids: [[String]: String] = [:]
-        for _ in 0..<20 {
+        for _ in 0..<sampleSize(20) {
             let rows: [[String]] = (0..<60).map { _ in
                 ["t"] + (0..<3).map { _ in random.choose(texts) }
             }

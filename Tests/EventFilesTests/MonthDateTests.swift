@@ -90,7 +90,7 @@ struct MonthDateTests {
             " ", " ", "-", ":", ".", ",", "\u{301}", "İ", "漢", "\0", "T",
         ]
         var dateCount: Int = 0
-        for _ in 0..<20_000 {
+        for _ in 0..<sampleSize(20_000) {
             let text: String =
                 random.choose(["", "24 Nov", "Nov 24 ", "Nov 24 15:"])
                 + (0..<random.below(7)).map { _ in random.choose(pieces) }.joined()
@@ -99,6 +99,6 @@ struct MonthDateTests {
             #expect(["-11-", "-03-"].contains(String(date.dropFirst(4).prefix(4))), "\(text)")
             #expect(MonthDate.numeric(date) == nil, "\(text)")
         }
-        #expect(dateCount > 500)
+        #expect(dateCount > sampleSize(500))
     }
 }

@@ -11,7 +11,7 @@ struct RandomFileTests {
 
     @Test func `any table comes back as it was written`() throws {
         var random = RandomSource(seed: 1)
-        for round in 0..<100 {
+        for round in 0..<sampleSize(100) {
             let separator = [",", ";", "\t"][random.below(3)]
             let end = ["\n", "\r\n", "\r"][random.below(3)]
             var text = Self.names.joined(separator: separator) + end
@@ -51,7 +51,7 @@ struct RandomFileTests {
         let run =
             #""é\"1": {"script_name":"s","host_name":"h","file_name":"f","start_time":"2026-11-24"},"#
         let head = Array(("{" + String(repeating: run, count: 3)).utf8)
-        for round in 0..<200 {
+        for round in 0..<sampleSize(200) {
             let rest = damaged(run, &random) + "}".utf8
             let found = [1, 5, 1_000].map { step -> [FileEvent]? in
                 var file = EventFile(
@@ -99,7 +99,7 @@ struct RandomFileTests {
         var judged = EventFile(EventFile.Options(parameters: parameters), advisor: .suggestingFlags)
         judged.append(Array(head.utf8))
         while try judged.next() != nil {}
-        for round in 0..<100 {
+        for round in 0..<sampleSize(100) {
             let bytes = damaged(good, &random)
             var found: [[FileEvent]] = []
             for step in [1, 5, 1_000] {

@@ -35,13 +35,14 @@ struct RecoveryTests {
         }
     }
 
+    /// The most common layouts come first, because a small sample takes only those.
     private static let layouts = [
-        Layout("lines", "", "\n", "\n"), Layout("CRLF", "", "\r\n", ""),
-        Layout("CR", "", ",\r", "\r"), Layout("one line", "[", ",", "]"),
+        Layout("lines", "", "\n", "\n"), Layout("one line", "[", ",", "]"),
+        Layout("indented", "[\n  ", ",\n  ", "\n]").indented("\n    ", "\n      ", "\n  "),
+        Layout("CRLF", "", "\r\n", ""), Layout("CR", "", ",\r", "\r"),
         Layout("one line with spaces", "[ ", ", ", " ]\n"),
         Layout("no separators", "", "", ""), Layout("array of lines", "[\n  ", ",\n  ", "\n]"),
         Layout("leading commas", "[ ", "\n, ", "\n]"),
-        Layout("indented", "[\n  ", ",\n  ", "\n]").indented("\n    ", "\n      ", "\n  "),
         Layout("shared lines", "[", ", ", "]").indented("\n\t", "\n\t\t", "\n"),
         Layout("not indented", "[\n", ",\n", "\n]").indented("\n", "\n", "\n"),
     ]
@@ -63,7 +64,8 @@ struct RecoveryTests {
         }
     }
 
-    @Test(arguments: layouts) func `an oversized event loses no other`(_ layout: Layout) throws {
+    @Test(arguments: layouts.prefix(sampleSize(layouts.count)))
+    func `an oversized event loses no other`(_ layout: Layout) throws {
         var random = RandomSource(
             seed: UInt64(layout.testDescription.utf8.reduce(0) { $0 + Int($1) }))
         let length = EventFile.eventBytes + 1 + random.below(400_000)
@@ -80,7 +82,7 @@ struct RecoveryTests {
 
     @Test(arguments: layouts) func `a broken event loses no other`(_ layout: Layout) throws {
         var random = RandomSource(seed: 3)
-        for _ in 0..<150 {
+        for _ in 0..<sampleSize(150) {
             var bytes = Array(layout.event(9, text: "plain").utf8)
             let syntax = bytes.indices.filter { "{}[]\":,".utf8.contains(bytes[$0]) }
             let offset = syntax[random.below(syntax.count)]
@@ -130,7 +132,7 @@ struct RecoveryTests {
         file.lines.map { $0.contains(" ! ") ? "!" : String($0.split(separator: "\"")[3]) }
     }
 
-    @Test(arguments: [",", ";", "\t"])
+    @Test(arguments: [",", ";", "\t"].prefix(sampleSize(3)))
     func `the lines of an oversized cell are no rows`(_ separator: String) throws {
         var random = RandomSource(seed: UInt64(separator.utf8.first ?? 0))
         func row(_ id: String, _ last: String = "t") -> String {
@@ -164,7 +166,7 @@ struct RecoveryTests {
 
     @Test func `each row may end in its own way`() throws {
         var random = RandomSource(seed: 4)
-        for round in 0..<200 {
+        for round in 0..<sampleSize(200) {
             let quote = ["", "\""][random.below(2)]
             let expected = (0..<1 + random.below(6)).map { "r\($0)" }
             let text = ([Self.names] + expected.map { [$0, "s", "h", "f", "t"] }).map { cells in

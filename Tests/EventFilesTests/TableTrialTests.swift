@@ -20,14 +20,14 @@ struct TableTrialTests {
         for text in Self.inputs {
             #expect(TableTrial.run(Array(text.utf8), &random) == 2, "\(text)")
             var eventCount: Int = 0
-            for _ in 0..<100 {
+            for _ in 0..<sampleSize(100) {
                 var input: [UInt8] = Array(text.utf8)
                 for _ in 0...random.below(3) {
                     input[random.below(input.count)] = Self.marks[random.below(Self.marks.count)]
                 }
                 eventCount += TableTrial.run(input, &random)
             }
-            #expect(eventCount > 20, "\(text)")
+            #expect(eventCount > sampleSize(20), "\(text)")
         }
     }
 }

@@ -38,6 +38,17 @@ def test_targets_know_the_state_of_jobs_in_10000_histories(test_build):
 
 @pytest.mark.long
 @pytest.mark.long_only
+def test_files_are_read_in_full_samples(test_build):
+    program = str(test_build / "daybookPackageTests.xctest")
+    output = run_tool(
+        *(program, "--testing-library", "swift-testing", "--filter", "^EventFilesTests\\."),
+        environment={"DAYBOOK_TEST_FULL_SAMPLES": "1"},
+    )
+    assert passed_tests(output) > 0
+
+
+@pytest.mark.long
+@pytest.mark.long_only
 @pytest.mark.parametrize(
     ("sanitizer", "targets"),
     # The address sanitizer goes where the unsafe code is; the fuzzers' build has it too.
