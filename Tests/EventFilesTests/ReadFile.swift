@@ -4,7 +4,7 @@ import Testing
 
 @testable import EventFiles
 
-/// What an event may have, as the gateway's table says it.
+/// The parameters that an event may have, as in the gateway's route table.
 let parameters = [
     EventParameter("unique_id", isRequired: true), EventParameter("script_name", isRequired: true),
     EventParameter("host_name", isRequired: true), EventParameter("file_name", isRequired: true),
@@ -13,7 +13,7 @@ let parameters = [
     EventParameter("expected_revision", .number), EventParameter("token"),
 ]
 
-/// What was read of a file.
+/// Reads a file, and keeps its events, faults and unknown names.
 struct ReadFile {
     /// `LINE CONTENT`; of faults `LINE ! REASON`.
     var lines: [String] = []

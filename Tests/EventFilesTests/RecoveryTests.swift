@@ -11,7 +11,7 @@ struct RecoveryTests {
         let open: String
         let between: String
         let close: String
-        /// What precedes a member, an object in its notes, and the closing brace.
+        /// The white space before a member, before an object in notes, and before the last brace.
         var breaks = (member: "", note: "", last: "")
 
         init(_ name: String, _ open: String, _ between: String, _ close: String) {

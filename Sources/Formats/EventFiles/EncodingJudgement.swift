@@ -59,7 +59,7 @@ enum EncodingJudgement {
     }
 }
 
-/// What stands in the first bytes of a text without a mark.
+/// Counts the kinds of bytes at the start of a text that has no byte order mark.
 private struct CharacterCounts {
     /// Zero bytes at even and at odd places.
     private var evenZeros = 0

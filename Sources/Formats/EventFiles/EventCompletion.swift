@@ -53,29 +53,29 @@ struct EventCompletion {
 
     private let options: EventFile.Options
     private let countsBack: Bool
-    /// Of `--set`; may be empty.
+    /// The value of `--set duration=`, or empty.
     private let statedDuration: String
     private let known: Set<String>
     private var constants: [Constant] = []
     /// The names of `=COLUMN`.
     private let omitted: Set<ColumnKey>
-    /// Those of all names in `--columns`, in order.
+    /// The keys of all columns in `--columns`, in order.
     private let assignedKeys: [ColumnKey]
     /// The members in `--columns` that no event has had; nil unless JSON is read.
     private var unseen: [String]?
-    /// Of the last event, in microseconds, or why it has none. It is negative if it counts back from the stop.
+    /// The last event's duration in microseconds; negative if it counts back from the stop.
     private(set) var duration: Int?
     private(set) var durationFault: String?
-    /// Of the last event; nil unless flags have shaped it.
+    /// The source row of the last event; nil unless flags have shaped the event.
     private(set) var row: RowIdentity?
     /// The first duration whose unit was assumed.
     private var durationWithoutUnit: String?
     private var points: RunDuration.Points = .init()
     private let hash: SHA256 = .init()
     private var document: JSONDocument = .init()
-    /// By the hash of the first row's id.
+    /// Occurrences of each distinct row so far, keyed by the hash of its first derived id.
     private var rowCounts: [Int: Int] = [:]
-    /// Of events with a derived id.
+    /// Whether any event with a derived id has had a stop or a duration.
     private var hasStopped: Bool = false
     private var firstRunningLine: UInt64?
 
@@ -150,7 +150,7 @@ struct EventCompletion {
     mutating func complete(
         _ event: [UInt8], line: UInt64, row: [UInt8]? = nil, notes: NotesObject = NotesObject()
     ) -> [UInt8] {
-        // What cannot be parsed here is refused by the gateway too.
+        // Invalid JSON is passed on unchanged, for the gateway to refuse.
         guard (try? document.parse(event.span)) != nil else { return event }
         let identity: RowIdentity = row.map { .cells($0) } ?? .object(event)
         self.row = isRequested || options.columns != nil ? identity : nil

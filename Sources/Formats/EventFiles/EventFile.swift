@@ -13,7 +13,7 @@ package import Times
 /// Bytes are unpacked, decoded to UTF-8, and cut into events of the form that the beginning shows.
 package struct EventFile {
     package struct Options: Sendable {
-        /// What events may have.
+        /// The parameters that an event may have.
         package var parameters: [EventParameter]
         /// The absolute one of a regular file. It names the job if no column does.
         package var path: String?
@@ -22,7 +22,7 @@ package struct EventFile {
         package var columns: ColumnNames?
         /// Whether somebody may still write the file.
         package var mayGrow = false
-        /// For events without a value. The last one of a parameter counts.
+        /// Default values from `--set`. If a parameter has several, the last one counts.
         package var constants: [EventConstant] = []
         /// Whether an event without a unique_id gets one that is derived from its row.
         package var derivesID: Bool = false
@@ -30,7 +30,7 @@ package struct EventFile {
         package var keepsRepeats: Bool = false
         /// Whether columns and members that are no parameter go into notes.
         package var keepsOtherColumns: Bool = false
-        /// That of `--date-order`. It also says whether `26-Nov-24` begins with its year.
+        /// The value of `--date-order`. It also says whether `26-Nov-24` begins with its year.
         package var dateOrder: TimeConventions.DateOrder?
         /// The rules of a zone that a time names, such as `Europe/Vienna`.
         package var zones: @Sendable (String) -> ZoneRules? = { _ in nil }
@@ -84,7 +84,7 @@ package struct EventFile {
 
     /// The bytes by which encoding, form and header are judged.
     package static let headBytes = 64 * 1_024
-    /// Of an event, as it is sent. A longer one is refused: no gateway takes it.
+    /// Maximum size of an event as it is sent. A longer one is refused: no gateway takes it.
     package static let eventBytes = 1_024 * 1_024
     static let tooLong = "longer than \(eventBytes) bytes"
     /// How far the end of an event or row is looked for. Beyond it, reading stops with an error.
@@ -99,7 +99,7 @@ package struct EventFile {
     private var packed: [UInt8] = []
     private var packedOffset = 0
     private var isInputOver = false
-    /// Of gzip; nil for files that are not packed.
+    /// The gzip decompressor; nil if the file is not compressed.
     private var inflation: Inflation?
     private var isPackingKnown = false
     /// Unpacked, and not decoded yet.
@@ -165,7 +165,7 @@ package struct EventFile {
         return events.takeUnknownNames()
     }
 
-    /// What the user should know of the text so far, besides refused events and unknown names.
+    /// Warnings about the text so far, other than refused events and unknown names.
     package var warnings: [String] {
         var warnings: [String] = []
         var hasUnlistedNames = columnNames.hasUnlisted

@@ -2,7 +2,7 @@ import Bytes
 
 /// A complete export of Daybook whose table does not have every text as it was recorded.
 package struct AlteredExport: Equatable, Sendable {
-    /// Of its newest event. A log that has this one has all before it.
+    /// The sequence of the export's newest event. A log that has this event has all before it.
     package let sequence: UInt64
     package let leafHash: String
 }

@@ -58,7 +58,7 @@ package struct FilePlace: Equatable, Sendable {
     }
 }
 
-/// What stands in a file where an event should be.
+/// An event read from a file, or the reason why the text in its place is not one.
 package struct FileEvent: Equatable, Sendable {
     package enum Content: Equatable, Sendable {
         /// A JSON object without line breaks.
@@ -75,9 +75,10 @@ package struct FileEvent: Equatable, Sendable {
     package let next: FilePlace
     /// The line of the event behind it, or the one where that can begin.
     package let nextLine: UInt64
-    /// In microseconds, and negative if it counts back from the stop. The other time can be computed only once the order of dates is known.
+    /// The run's duration in microseconds; negative if it counts back from the stop.
+    /// The missing time can be computed only once the order of dates is known.
     package var duration: Int?
-    /// What it was made of; nil unless flags have shaped it.
+    /// The row that the event was made from; nil unless flags have shaped the event.
     package var row: RowIdentity?
 
     package init(
@@ -102,7 +103,7 @@ package struct FileEvent: Equatable, Sendable {
     }
 }
 
-/// What precedes a byte in its line.
+/// A position in a line: the number of characters before it, and the line's indentation.
 struct LinePosition {
     /// Deeper indentation counts as this.
     private static let indentationLimit = 4_096
@@ -129,7 +130,7 @@ struct LinePosition {
 
 /// Text between decoding and events. It holds what is not read yet.
 struct TextWindow {
-    /// What follows is appended here.
+    /// The buffered UTF-8. Newly decoded text is appended here.
     var bytes: [UInt8] = []
     /// The next byte to read.
     private(set) var offset = 0

@@ -5,13 +5,13 @@ package import Times
 
 /// Times as logs write them and no gateway reads them: Unix times, `20261124T080000Z`, names of months and zones.
 package enum ForeignTime {
-    /// What databases and programs write for no value.
+    /// Placeholders that databases and programs write for a missing value.
     private static let blanks: Set<String> = [
         "", "null", "(null)", "\\n", "n/a", "#n/a", "na", "nan", "nat", "nil", "none", "unknown",
         "?",
         "-", "--", "0000-00-00 00:00:00",
     ]
-    /// Without the names that stand for several zones, such as CST and IST.
+    /// UTC offsets by zone abbreviation. Ambiguous ones, such as CST and IST, are left out.
     private static let offsets: [String: String] = [
         "WET": "+00", "WEST": "+01", "CET": "+01", "CEST": "+02", "MEZ": "+01", "MESZ": "+02",
         "EET": "+02", "EEST": "+03", "MSK": "+03", "WIB": "+07", "SGT": "+08", "HKT": "+08",
@@ -54,7 +54,7 @@ package enum ForeignTime {
         return candidates.first(where: isNative) ?? numeric
     }
 
-    /// Without a dash between date and time, `Uhr`, and the name of a zone, which may become an offset.
+    /// Removes a dash between date and time, and words like `Uhr`. A zone may become an offset.
     private static func withoutWords(_ text: String) -> String {
         // Java writes `+01:00[Europe/Vienna]`, and Go `+0100 CET`.
         var words = text.prefix { $0 != "[" }.split(separator: " ").map(String.init)

@@ -6,7 +6,7 @@ package struct JSONSample {
     private static let objectLimit: Int = 200
     package static let nameLimit: Int = 256
 
-    /// In the order in which they first occur.
+    /// The names of the objects' members, in the order in which they first occur.
     package private(set) var names: [String] = []
     private var objects: [[String: String]] = []
     /// The offset after the last of them.
@@ -38,7 +38,7 @@ package struct JSONSample {
             shared.contains { CellTime.time(object[$0] ?? "") != nil }
         }
         guard dated > 2, shared.count > 1 else { return nil }
-        // What follows is another run, the closing brace, or a key at which the sample is cut off.
+        // The rest must be another run, the closing brace, or a key at which the sample ends.
         let rest = bytes[sample.end...].filter { $0 > 0x20 && $0 != UInt8(ascii: ",") }
         let isOver: Bool = rest == [UInt8(ascii: "}")] || !rest.contains(where: "{}[".utf8.contains)
         return isOver || KeyedRun(rest, at: 0) != nil ? brace + 1 : nil

@@ -12,7 +12,7 @@ package enum JobStatus {
         "succès", "réussi", "sucesso", "concluído", "concluido", "éxito", "exito", "exitoso",
         "completado", "successo", "geslaagd", "成功", "성공",
     ]
-    /// What a check finds. These count only alone, as `Down for repairs` and `Up to date` show.
+    /// Results of a health check. They must be the whole status: `Up to date` is not one.
     private static let reachable: Set<String> = ["up", "online", "healthy"]
     private static let unreachable: Set<String> = ["down", "offline", "unhealthy", "unreachable"]
     private static let unfinished: Set<String> = [
@@ -49,7 +49,8 @@ package enum JobStatus {
         reachable.union(unreachable).contains(text.prefix(32).lowercased())
     }
 
-    /// What a status of HTTP says; nil if the text is none, or as likely an error's number, as 255 and 301 are.
+    /// The outcome for an HTTP status; nil for other text, and for numbers such as 255 and 301,
+    /// which are as likely to be error codes.
     package static func outcome(ofHTTP text: String) -> EventOutcome? {
         guard text.utf8.count == 3, let code = Int(text) else { return nil }
         if (400..<600).contains(code) { return .failed }

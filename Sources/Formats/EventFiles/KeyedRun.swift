@@ -5,7 +5,7 @@ struct KeyedRun {
     /// How far the brace may be from the key's first quote.
     static let limit: Int = 4_096
 
-    /// As JSON, with its quotes.
+    /// The byte range of the key, including its quotes.
     let key: Range<Int>
     /// The offset of the run's opening brace.
     let start: Int

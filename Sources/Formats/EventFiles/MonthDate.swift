@@ -6,7 +6,7 @@ import Bytes
 /// an offset is still read in its application's zone.
 enum MonthDate {
     private struct Token {
-        /// In lower case and without accents; empty for a number.
+        /// The token's letters in lower case and without accents; empty for a number.
         var word: String = ""
         var number: Int = 0
         var digits: Int = 0
@@ -104,14 +104,14 @@ enum MonthDate {
             swap(&day, &year)
         }
         guard (1...2).contains(day.digits), year.digits == 2 || year.digits == 4 else { return nil }
-        // As POSIX reads the years of strptime, and so do gateways.
+        // Two-digit years are read as by POSIX strptime, and by gateways.
         let fullYear: Int = year.number + (year.digits == 4 ? 0 : year.number < 69 ? 2_000 : 1_900)
         let date: String = "\(padded(fullYear, 4))-\(padded(month, 2))-\(padded(day.number, 2))"
         let time: String = timeOfDay(Array(rest))
         return time.isEmpty ? date : "\(date) \(time)"
     }
 
-    /// What follows a date, without the words and signs around the time of day.
+    /// Extracts the time of day from the text after a date, dropping words and signs around it.
     private static func timeOfDay(_ scalars: [Unicode.Scalar]) -> String {
         let tokens: [Token] = tokens(scalars)
         let start: Int = tokens.prefix { connectors.contains($0.word) }.last?.end ?? 0

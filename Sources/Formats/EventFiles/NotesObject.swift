@@ -47,7 +47,7 @@ package struct NotesObject {
     private var names: Set<String> = []
     /// Whether a status says that the run goes on.
     private(set) var isUnfinished: Bool = false
-    /// What the columns of `outcome=` say against a finished, good run.
+    /// `failed` or `running` if a column of `outcome=` says so; otherwise nil.
     private(set) var outcome: EventOutcome?
 
     /// The name of a member for the column at `index`.

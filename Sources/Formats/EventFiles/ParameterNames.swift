@@ -22,7 +22,7 @@ struct ParameterNames {
     /// Further ones are not told.
     static let limit = 20
 
-    /// What Daybook adds to the events that it exports.
+    /// The members that Daybook adds to the events that it exports.
     private static let exportedNames: Set<String> = [
         "start_time_utc", "stop_time_utc", "duration_seconds", "outcome", "outcome_note",
         "outcome_rule", "alerts_suppressed", "sequence", "revision", "recorded_at", "leaf_hash",
@@ -48,7 +48,7 @@ struct ParameterNames {
             })
     }
 
-    /// Those that were found since the last call.
+    /// Returns the unknown names that were found since the last call.
     mutating func take() -> [UnknownName] {
         defer { found.removeAll() }
         return found

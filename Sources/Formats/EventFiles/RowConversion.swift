@@ -7,11 +7,11 @@ package struct RowConversion {
         let columns: [Int]
         let form: EventParameter.Form
         let isTime: Bool
-        /// For a stop in one column: the column with the date of its start, if that has its own.
+        /// The start's date column, if this is a stop in one column and the start has two.
         let dateColumn: Int?
         /// Whether `--columns` has made it the unique_id.
         let isChosenID: Bool
-        /// As JSON, with the colon.
+        /// The parameter's name as a JSON key, with quotes and colon.
         let name: [UInt8]
     }
 
@@ -142,7 +142,7 @@ package struct RowConversion {
         return ForeignTime.isNative(text.span, 0..<text.count)
     }
 
-    /// As an export in JSON has them. They show in which order its dates were read.
+    /// Adds the UTC times that a JSON export has too. They show in which order dates were read.
     private mutating func appendRecordedTimes(
         _ cells: [TableRows.Cell], _ bytes: [UInt8], to content: inout [UInt8]
     ) {

@@ -12,7 +12,7 @@ package enum RowIdentity: Equatable, Sendable {
     /// A JSON object as it stands in the file.
     case object([UInt8])
 
-    /// Of SHA-256, in a derived id.
+    /// The number of bytes of the SHA-256 digest that a derived id keeps.
     private static let idBytes: Int = 16
 
     /// `constants`: those that fill required parameters, in the order of their names.

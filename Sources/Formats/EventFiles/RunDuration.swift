@@ -41,7 +41,7 @@ package enum RunDuration {
         }
     }
 
-    /// Of `90`, `1,5`, `1:30:00`, Slurm's `2-01:30:00`, `1m 15s` or `PT1M15S`; nil if it is none.
+    /// Parses `90`, `1,5`, `1:30:00`, Slurm's `2-01:30:00`, `1m 15s` or `PT1M15S`; nil if invalid.
     package static func microseconds(_ text: String, as target: String) -> Int? {
         guard text.utf8.count <= 64,
             let unit = units.first(where: { $0.name == target })?.microseconds

@@ -9,7 +9,7 @@ struct SkippedText {
     enum Kind { case object, comment, other }
 
     private enum Step { case next, wait, endBefore, endAfter }
-    /// What the current line has had so far.
+    /// The kind of text seen so far on the current line.
     private enum LinePrefix { case indentation, punctuation, content }
 
     /// How far to look for the first member's name after an opening brace.
@@ -18,7 +18,7 @@ struct SkippedText {
     private static let marker = Array("unique_id".utf8)
 
     let kind: Kind
-    /// Of the line where it begins.
+    /// The indentation of the line where the skipped text begins.
     private let indentation: Int
     /// Whether a comma can separate it from an event on the same line.
     private let isInList: Bool

@@ -16,7 +16,7 @@ struct TableEvents {
     private var retryBytes = 0
     /// Whether rows have ended with both CR and LF.
     private var hasMixedLineEnds = false
-    /// Of the last quote that was taken as text because nothing closed it within the limit.
+    /// The line of the last quote that was read as text because nothing closed it within the limit.
     private var unclosedQuoteLine: UInt64?
     /// The first row that may be several, and a last row that may be cut off.
     private var joinedLine: UInt64?
@@ -170,7 +170,7 @@ struct TableEvents {
             return fault(&text, EventFile.noCharacter, to: end)
         }
         if let reason = misfit(text, end) {
-            // What a quote opened may be rows, unless it is a long cell that was closed properly.
+            // The lines after a quote may be rows, unless they are a long, properly closed cell.
             let isOne = range.count > EventFile.eventBytes || !mayJoinRows(text, end)
             return fault(&text, reason, to: isOne ? end : text.endOfLine(from: text.offset) ?? end)
         }

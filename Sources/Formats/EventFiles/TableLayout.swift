@@ -1,6 +1,6 @@
 import Bytes
 
-/// What becomes of each column of a table.
+/// Maps each column of a table to a parameter, a member of the notes, or nothing.
 package struct TableLayout {
     /// A parameter and its column, or its two columns for date and time of day.
     package struct Field {
@@ -12,25 +12,25 @@ package struct TableLayout {
     struct Named {
         let column: Int
         let name: String
-        /// Of a member of the notes: see `ColumnTarget`.
+        /// Whether this member of the notes is the job's status, as with `outcome=COLUMN`.
         var isOutcome: Bool = false
     }
 
     package let width: Int
     /// Whether `--columns` has made a column the unique_id.
     private(set) var hasChosenID: Bool = false
-    /// In the order of their columns.
+    /// The parameters that have columns, in the order of those columns.
     package private(set) var fields: [Field] = []
     /// The column with the length of a run, named as in `--columns`.
     private(set) var duration: Named?
     /// The members of the object that is added to notes. Their names differ.
     private(set) var members: [Named] = []
-    /// What a derived id covers, sorted by name. The names differ.
+    /// The columns that a derived id covers, sorted by name. The names differ.
     private(set) var identity: [Named] = []
     /// Names of columns that are not imported, although nobody said so.
     private(set) var unknown: [String] = []
 
-    /// By the names in a header.
+    /// Maps columns by their names in the header.
     package init(header: [String], _ options: EventFile.Options) throws(UnreadableFile) {
         let header: [String] = FurtherColumns.header(header, for: options.assignments)
         width = header.count
@@ -73,7 +73,7 @@ package struct TableLayout {
         unknown = unused.map { header[$0] }.filter { !$0.isEmpty }
     }
 
-    /// By position. A `header`, which may be empty, only names the members of notes.
+    /// Maps columns by position. A `header`, which may be empty, only supplies their names.
     init(
         inOrder targets: [ColumnTarget?], header: [String], _ options: EventFile.Options
     ) throws(UnreadableFile) {
@@ -155,7 +155,8 @@ package struct TableLayout {
         }
     }
 
-    /// Of columns with one key, those that have the very name. `=Password` leaves out that of every table.
+    /// Narrows columns with the same key to those with the exact name, if there are any.
+    /// `=Password` is not narrowed: it leaves out that column of every related table.
     private static func closest(
         _ columns: [Int], to assignment: ColumnAssignment, _ header: [String]
     ) -> [Int] {

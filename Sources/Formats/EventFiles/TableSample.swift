@@ -14,7 +14,7 @@ package struct TableSample {
     package static let headerRows: Int = 20
 
     private let text: TextWindow
-    /// Those that the text may have.
+    /// The candidates for the byte that separates cells.
     package let separators: [UInt8]
     /// The offset after Excel's first line `sep=;`, or 0.
     package let start: Int

@@ -6,7 +6,7 @@ package struct UnreadableFile: Error, Equatable, Sendable, CustomStringConvertib
     package let description: String
     /// Flags that would read the file, as the words of a command line. They are a guess.
     package let suggestion: [String]
-    /// What the file leaves open about the suggestion, as sentences.
+    /// Warnings about the suggestion, as sentences.
     package let doubts: [String]
 
     package init(_ description: String, suggestion: [String] = [], doubts: [String] = []) {
@@ -38,7 +38,7 @@ enum ForeignFormat {
     ]
     private static let csv = "save it as CSV UTF-8"
 
-    /// What the file is whose first bytes are `head`; nil when it may be text.
+    /// A message that names the format of a file beginning with `head`; nil if it may be text.
     static func name(_ head: [UInt8]) -> String? {
         if let mark = marks.first(where: { head.starts(with: $0.bytes) }) { return mark.name }
         if head.starts(with: [0x50, 0x4B, 0x03, 0x04]) { return archive(head) }

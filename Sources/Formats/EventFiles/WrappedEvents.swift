@@ -10,7 +10,7 @@ struct WrappedEvents {
     private var open: [(name: String, start: Int, isArray: Bool)] = []
     /// The name whose value comes next.
     private var name: String = ""
-    /// Of the object whose members have times, and their number.
+    /// The path of the object whose members have times, and the number of those members.
     private var keyedPath: String = ""
     private var keyedCount: Int = 0
 

@@ -8,7 +8,7 @@ import Records
 /// Guesses from the first rows of a table which flags would read it.
 struct ColumnGuess {
     private static let names: [String] = ["script_name", "host_name", "file_name"]
-    /// In the order in which they are suggested.
+    /// The parameters that can be suggested, in the order in which `--columns` lists them.
     private static let parameters: [String] =
         [EventParameter.uniqueID] + names + EventParameter.times + RunDuration.units.map(\.name)
     private static let idKeys: [String] = [
@@ -159,7 +159,7 @@ struct ColumnGuess {
         return .named(parts + omissions.map { (target: "", column: $0) })
     }
 
-    /// As `--columns` takes it; nil if it cannot be written there.
+    /// The column's name for `--columns`; nil if it cannot be written there.
     private func name(of column: Int, _ header: TableSample.Row) -> String? {
         let full: String = header.cells[column]
         let isAmbiguous: Bool = keys.count { $0 == keys[column] } > 1
@@ -247,7 +247,7 @@ struct ColumnGuess {
             rows: rows, moments: moments, hints: hints, free: free, isText: isJobName)
     }
 
-    /// What the rows leave open about the flags, as sentences.
+    /// Warnings about the choices of columns that the sampled rows cannot confirm.
     private func warnings(_ sources: [String: [Int]], _ mapping: SuggestedMapping) -> [String] {
         var sources = sources
         // A list of all columns gives each only one use.
@@ -318,7 +318,7 @@ struct ColumnGuess {
             + outcomes.warnings(among: free, shown)
     }
 
-    /// What is hard to correct once the rows are recorded.
+    /// Warnings about mistakes that are hard to correct once the rows are recorded.
     private func cautions(_ sources: [String: [Int]], _ mapping: SuggestedMapping) -> [String] {
         let start = sources["start_time"] ?? []
         var warnings: [String] = []

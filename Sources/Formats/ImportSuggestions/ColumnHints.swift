@@ -1,7 +1,7 @@
 import EventFiles
 import Records
 
-/// What the name of a column suggests, by its words: `jobStartTime` has job, start and time.
+/// Guesses a column's purpose from the words in its name: `jobStartTime` has job, start and time.
 package struct ColumnHints {
     /// The beginnings of words for a host and for a file.
     private static let places: [String: [String]] = [
@@ -51,7 +51,7 @@ package struct ColumnHints {
         "lastresult", "lasttaskresult",
     ]
 
-    /// Also in languages that the outcome's rules do not know.
+    /// Words for an error, also in languages that the outcome's rules do not know.
     private static let errorWords: Set<String> = [
         "error", "errors", "errores", "erro", "erros", "errore", "errori", "erreur", "erreurs",
         "eroare", "erori", "hata", "błąd", "blad", "chyba", "hiba", "virhe", "fejl", "feil",
@@ -65,7 +65,7 @@ package struct ColumnHints {
     private static let runWords: Set<String> = [
         "is", "was", "has", "final", "overall", "run", "job", "task", "state", "result", "summary",
     ]
-    /// With these, a number is no count of errors.
+    /// Words which show that a column does not count errors, as in `error_rate`.
     private static let errorMeasures: Set<String> = [
         "rate", "ratio", "pct", "percent", "threshold", "max", "limit", "mean", "abs", "absolute",
         "std", "squared", "margin", "log", "file", "path",
@@ -163,7 +163,7 @@ package struct ColumnHints {
             && !words.contains(where: Self.otherLengths.contains)
     }
 
-    /// What `--columns` calls it if it is the duration of a run.
+    /// The target in `--columns`, such as `duration_ms`, if the column is a run's duration.
     var durationTarget: String? {
         let unit = Self.units.first { !$0.words.isDisjoint(with: words.suffix(1)) }?.target
         let isLength =

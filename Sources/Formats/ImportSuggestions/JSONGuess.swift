@@ -41,7 +41,7 @@ struct JSONGuess {
                 let (kind, column) = (document.kind(value), (path + [name]).joined(separator: "."))
                 let isCompound = kind == .object || kind == .array
                 if path.isEmpty, kind != .null {
-                    // Of a list or an object, the guess needs to know only that it is no time or name.
+                    // A placeholder stands for a list or an object, unless it may hold errors.
                     cells[name] = isCompound && !ColumnHints(name).isError ? "[…]" : text(value)
                 }
                 if kind == .object {
@@ -76,7 +76,7 @@ struct JSONGuess {
         }
     }
 
-    /// With flags that read it, if no object comes close to an event.
+    /// An error for a misspelt member, or with suggested flags if no object is close to an event.
     /// `member`: where the objects are, unless at the top.
     func error(_ options: EventFile.Options, under member: String?) -> UnreadableFile? {
         let assigned = Set(options.assignments.compactMap { $0.target?.parameter })

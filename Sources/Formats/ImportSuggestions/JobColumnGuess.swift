@@ -35,11 +35,11 @@ struct JobColumnGuess {
         "severity", "status", "state", "result", "count", "size", "version", "url", "preview",
         "prompt", "content", "runner", "dir", "directory", "folder",
     ]
-    /// With these, a header is about the course of a run, as `current_stage` and `trigger_source` are.
+    /// Words which show that a header describes a run, as in `current_stage` and `trigger_source`.
     private static let circumstances: Set<String> = [
         "current", "last", "latest", "final", "next", "trigger", "version",
     ]
-    /// With fewer points, the log is more likely that of a single job.
+    /// The minimum score of a job column. Below it, the log is more likely that of a single job.
     private static let enough: Int = 2
     /// A header with so many points says that it names the job.
     private static let plain: Int = 7
@@ -64,7 +64,7 @@ struct JobColumnGuess {
         }.sorted { ($1.points, $0.column) < ($0.points, $1.column) }
     }
 
-    /// Without those that neither their header nor their cells speak for, such as sizes.
+    /// The candidates, best first, without those that neither header nor cells speak for.
     var columns: [Int] { ranking.filter { $0.points > Self.enough - Self.plain }.map(\.column) }
     var best: Int? { ranking.first { $0.points >= Self.enough }?.column }
 

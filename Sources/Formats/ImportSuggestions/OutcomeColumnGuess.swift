@@ -74,7 +74,7 @@ struct OutcomeColumnGuess {
         OutcomeDecision.reportsFailure(status: cell, isError: true)
     }
 
-    /// What is open about the outcomes. `shown` names a column.
+    /// Warnings about the guessed outcomes. `shown` names a column.
     func warnings(among free: [Int], _ shown: (Int) -> String) -> [String] {
         var warnings: [String] = []
         let uses = uses(among: free)

@@ -8,17 +8,17 @@ struct TableShape {
     static let columnLimit: Int = 256
 
     let separator: UInt8
-    /// With names for the further columns.
+    /// The header row, extended with names for the further columns.
     let header: TableSample.Row?
     /// The offset after the rows above the first one with a date; nil if there are none.
     let bodyStart: Int?
     /// The offset at which the first row with a date can begin.
     let firstRowStart: Int
-    /// Those with a date. They have the same number of cells, and there is at least one.
+    /// The sampled rows with a date. They have the same number of cells, and there is at least one.
     let rows: [[String]]
     /// The columns that later rows have beyond those in the file's header.
     let further: Range<Int>
-    /// What to know about rows with more cells than the header, as sentences.
+    /// Warnings about rows with more cells than the header.
     private(set) var warnings: [String] = []
 
     /// nil if no rows have a date.

@@ -40,7 +40,7 @@ struct TimeColumnGuess {
         let clocked = starts.filter(hasClock)
         guard let best = (clocked.isEmpty ? starts : clocked).min(by: { rank($0) < rank($1) })
         else { return nil }
-        // Of two clocks for one moment, the one with a known zone cannot be misread.
+        // If two columns show the same moment, prefer the one with a zone: it cannot be misread.
         let zoned = clocked.first { hasZone($0) && isSameMoment(best, $0) }
         let start = rank(best) == 0 || hasZone(best) ? best : zoned ?? best
         var stop = stop(
@@ -71,7 +71,7 @@ struct TimeColumnGuess {
         return sources
     }
 
-    /// What is open about the chosen times. `shown` names a column.
+    /// Warnings about the chosen time columns. `shown` names a column.
     func warnings(_ sources: [String: [Int]], _ shown: (Int) -> String) -> [String] {
         guard let start = sources["start_time"] else { return [] }
         let stop = sources["stop_time"]
