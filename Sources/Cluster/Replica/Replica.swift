@@ -297,7 +297,7 @@ package struct Replica {
         if !archive.isSwapping {
             let isShort = archive.shortage(log) != nil
             archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
-            administration.measurement?.advance(archive, log, &turn)
+            administration.measurement?.advance(&archive, log, &turn)
         }
         administration.compactions.note(archive.report(log), of: log.identity.nodeID)
         administration.compactions.dropped = archive.compacting.parts.last?.tally.dropped

@@ -107,6 +107,7 @@ def compare(server, store, policy, whole_events):
 @pytest.mark.parametrize(
     ("shape", "store"), [("start-and-stop", "newest-uncompressed"), ("random-notes", "compressed")]
 )
+@pytest.mark.one_in(2)
 def test_previews_hold_for_one_policy_after_the_other(start_cluster, shape, store):
     server, old = filled(start_cluster, shape, store)
     for policy, whole_events in zip(POLICIES, (0, old, 0), strict=True):

@@ -105,6 +105,11 @@ struct CompressionSchedule {
         waiting = waiting.drop { finished.contains($0.digest) }
     }
 
+    /// Ends the pause that a run's own records have caused. Further events cause the next.
+    mutating func resume(_ log: ReplicatedLog) {
+        (pausedUntil, sequenceBefore) = (.zero, log.catalogue.nextSequence)
+    }
+
     /// A repair may have left the segment uncompressed.
     mutating func repaired(_ segment: SegmentDescriptor, _ log: inout ReplicatedLog) {
         log.storedSizes.forget(segment)

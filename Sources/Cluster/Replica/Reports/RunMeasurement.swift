@@ -33,10 +33,11 @@ struct RunMeasurement {
     }
 
     /// Asks for the second measurement once the run's files have settled.
-    mutating func advance(_ archive: Archive, _ log: ReplicatedLog, _ turn: inout Turn) {
+    mutating func advance(_ archive: inout Archive, _ log: ReplicatedLog, _ turn: inout Turn) {
         guard !isOver, tail == nil, log.ledger.retention.lastResult?.run == run,
             archive.compacting.isSettled, archive.isSettled
         else { return }
+        if deadline == nil { archive.compression.resume(log) }
         let limit = deadline ?? turn.now.advanced(byNanoseconds: Self.waitNanoseconds)
         deadline = limit
         let isIdle =
