@@ -18,6 +18,7 @@ struct SharedColumnsTests {
 
     init() throws {
         var node = try ColumnNode(seed: 1)
+        try node.post((0..<6).map { "id \($0)" })
         while node.files.count < 2 { try node.post(entries: 1, ids: 0..<6) }
         let shared = SharedColumns(ColumnSettings())
         first = ColumnStore(disk: node.node.disk, sharing: shared)

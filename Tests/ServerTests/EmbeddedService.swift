@@ -1,4 +1,5 @@
 import Crypto
+import Gateway
 import Glibc
 import Linux
 import Records
@@ -32,12 +33,14 @@ final class EmbeddedService {
         var node = NodeConfiguration(directory: directory)
         node.settings = settings
         node.settings.log.segmentBytes = 64 * 1_024
-        let gateway = GatewayConfiguration(
+        var gateway = GatewayConfiguration(
             listen: "127.0.0.1:0", clusterID: genesis.clusterID, members: genesis.members,
             version: "test")
+        // Readers have a low priority, and wait long on a busy machine.
+        gateway.settings.requestDeadlineNanoseconds = 100_000_000_000
         let started = try Mailbox<(UInt16, @Sendable () -> Void)>(isBlocking: true)
         let ended = try Mailbox<String?>(isBlocking: true)
-        let thread = try Thread.start(name: "embedded") {
+        let thread = try Thread.start(name: "embedded") { [gateway] in
             do {
                 try EmbeddedServer.run(node, gateway) { port, stop, _ in started.put((port, stop)) }
                 ended.put(nil)

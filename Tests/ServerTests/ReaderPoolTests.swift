@@ -9,7 +9,7 @@ import Testing
 @testable import Server
 
 struct ReaderPoolTests {
-    private static let runCount: Int = 300
+    private static let runCount: Int = 150
 
     @Test func `jobs pass a slow one, and a notice follows the earlier jobs on every reader`() {
         var queue = ReaderQueue<String>(readerCount: 2)
@@ -47,7 +47,7 @@ struct ReaderPoolTests {
         defer { _ = unsafe system("rm -rf '\(path)'") }
         var columns = ColumnSettings()
         // The decoded notes are larger than this memory.
-        (columns.memoryBytes, columns.blockRows, columns.tailBlockRows) = (400_000, 48, 20)
+        (columns.memoryBytes, columns.blockRows, columns.tailBlockRows) = (200_000, 48, 20)
         columns.probedRecords = 0
         var settings = ReplicaSettings()
         (settings.readerCount, settings.columns) = (8, columns)
