@@ -84,7 +84,7 @@ def test_columns_give_the_answers_of_the_scan_and_are_rebuilt_after_damage(clust
     assert 0 not in [counts["count"] for counts, _, _ in expected]
     assert column_files(cluster) == []
     assert "columns" not in cluster.view()[1]
-    for readers in (1, 2, 8):
+    for readers in ("1", "2", "8"):
         cluster.start_all("--readers", readers)
         until_columns(cluster)
         with ThreadPoolExecutor() as clients:
