@@ -121,6 +121,7 @@ struct ColumnNode {
         }
         guard request.form == .aggregate else { return request }
         request.grouping.attributes = events.pick([[], [.hostName], [.updatedIn, .application]])
+        request.grouping.hasPercentiles = request.matchLimit == .max
         if events.oneIn(2) {
             request.grouping.buckets = TimeBuckets(.day, in: .utc)
             request.grouping.hasCells = events.oneIn(2)

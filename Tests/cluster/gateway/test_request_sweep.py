@@ -272,6 +272,10 @@ class TestSweep:
         for name in (SEARCH, COUNTS, "GET /v1/events", "GET /v1/export"):
             sweep.run(sweep.operations[name].combinations({}, {"written_by": ["0" * 16, "F" * 16, "é" * 8]}))
 
+    def test_the_shortest_rows_in_each_format(self, sweep):
+        choices = {"fields": ["sequence", "notes", "written_by_name", ","], "format": ["ndjson", "cloudevents"]}
+        sweep.run(sweep.operations["GET /v1/events"].combinations({}, choices))
+
     def test_each_kind_of_schedule_at_the_bounds_of_its_numbers(self, sweep):
         seconds = [0, 1, 400 * 86_400]
         numbers_in_range = {"grace_seconds": seconds, "max_duration_seconds": seconds, "misses": [1, 1000]}
