@@ -5,7 +5,8 @@ when an event is durable on two. nginx answers 200 to the same request and store
 load asks them in turns: for one event a request from so many clients (1,64,256), for bulks of 1,000
 events from four, and for all events in their order. Figures are medians of the rounds; Daybook's ratio to
 each stands behind its events a second. Each --program gets a cluster and a column of ratios, in the order
-given. tools/setup --peers installs the others.
+given. A program that has `fields=posted` replays with that too, in a row and column of its own.
+tools/setup --peers installs the others. The spread is the range of the rounds' rates over their median.
 """
 
 import argparse
@@ -36,30 +37,32 @@ def runs(clients: list[int]) -> list[Run]:
 
 def in_turns(systems: list[System], run: Run, rounds: int, seconds: int) -> list[dict[str, Any]]:
     """A row for each system, with the medians of its figures."""
-    systems = [system for system in systems if run["mode"] in system.modes]
-    results: dict[str, list[dict[str, Any]]] = {system.name: [] for system in systems}
+    variants = [(system, *row) for system in systems for row in system.variants(str(run["mode"])).items()]
+    results: dict[str, list[dict[str, Any]]] = {name: [] for _, name, _ in variants}
     for _ in range(rounds):
-        for system in systems:
-            options = system.options | run | {"seconds": seconds}
-            results[system.name].append(measured(system.pids, options))
+        for system, name, options in variants:
+            results[name].append(measured(system.pids, options | run | {"seconds": seconds}))
+            if not results[name][-1]["events"]:
+                raise Failure(f"{name} finished no {run['mode']} request in {seconds} s: raise --seconds")
             # What a system does after its answers belongs to nobody's figures.
             time.sleep(1)
     rows = []
     for name, found in results.items():
         medians = {figure: statistics.median(one[figure] for one in found) for figure in FIGURES}
-        rows.append({**run, "system": name, **medians})
+        rates = [one["events_per_second"] for one in found]
+        spread = (max(rates) - min(rates)) / medians["events_per_second"]
+        rows.append({**run, "system": name, **medians, "spread": spread})
     return rows
 
 
-def show(rows: list[dict[str, Any]], program_count: int) -> None:
-    """The first rows are those of the programs."""
-    rates = [row["events_per_second"] for row in rows[:program_count]]
+def show(rows: list[dict[str, Any]]) -> None:
+    rates = [row["events_per_second"] for row in rows if row["system"].startswith("daybook")]
     for row in rows:
         ratios = " ".join(f"{rate / row['events_per_second']:>6.2f}" for rate in rates)
         print(
-            f"{row['mode']:<7}{row.get('clients', 1):>4}  {row['system']:<11}"
+            f"{row['mode']:<7}{row.get('clients', 1):>4}  {row['system']:<17}"
             f"{row['events_per_second']:>10,.0f} events/s {ratios}  {row['cpu_us_per_event']:>8.2f} CPU-µs"
-            f"{row['p50_ms']:>10.2f} ms p50{row['p99_ms']:>10.2f} ms p99",
+            f"{row['p50_ms']:>10.2f} ms p50{row['p99_ms']:>10.2f} ms p99{row['spread']:>6.0%} spread",
             flush=True,
         )
 
@@ -75,6 +78,8 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=5, metavar="S", help="of each run")
     parser.add_argument("--ports", type=int, default=7700, metavar="BASE")
     parser.add_argument("--program", action="append", metavar="PATH", help="repeat it to compare builds")
+    peers = [kind.name for kind in peer_servers.PEERS]
+    parser.add_argument("--peer", action="append", choices=peers, help="only this one; can be repeated")
     parser.add_argument("--no-build", action="store_true", help="take what is built")
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
@@ -94,13 +99,13 @@ def main() -> int:
             directory = Path(name)
             # Not every server runs as root.
             directory.chmod(0o755)
-            with peer_servers.running(directory, options.ports, programs) as systems:
+            with peer_servers.running(directory, options.ports, programs, options.peer or peers) as systems:
                 for run in runs(clients):
                     rows = in_turns(systems, run, options.rounds, options.seconds)
                     if options.json:
                         print(json.dumps(rows), flush=True)
                     else:
-                        show(rows, len(programs))
+                        show(rows)
     except (Failure, subprocess.CalledProcessError) as failure:
         print(f"tools/bench/peers: {failure}", file=sys.stderr)
         return 1

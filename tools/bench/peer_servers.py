@@ -88,6 +88,10 @@ class System:
         """Of the load."""
         return {"to": f"127.0.0.1:{self.port}", "wire": self.wire}
 
+    def variants(self, mode: str) -> dict[str, dict[str, str | int]]:
+        """The load's options for each row that the system has in this mode, by the row's name."""
+        return {self.name: self.options} if mode in self.modes else {}
+
     def pids(self) -> list[int]:
         """With the children: PostgreSQL and nginx have one process for each connection or core."""
         found = [server.pid for server in self.servers]
@@ -157,6 +161,12 @@ class Daybook(System):
     @property
     def options(self) -> dict[str, str | int]:
         return super().options | {"token-file": str(ROOT / ".cluster" / str(self.port) / "token")}
+
+    def variants(self, mode: str) -> dict[str, dict[str, str | int]]:
+        rows = super().variants(mode)
+        if mode == "replay" and b"--fields" in subprocess.check_output([self.binary, "replay", "--help"]):
+            rows[f"{self.name} posted"] = self.options | {"fields": "posted"}
+        return rows
 
     def stop(self) -> None:
         self.cluster("wipe")
@@ -288,14 +298,14 @@ PEERS: tuple[type[System], ...] = (Redis, Nats, PostgreSQL, Nginx)
 
 
 @contextlib.contextmanager
-def running(directory: Path, port: int, programs: list[str]) -> Iterator[list[System]]:
+def running(directory: Path, port: int, programs: list[str], peers: list[str]) -> Iterator[list[System]]:
     """A Daybook for each program and then the peers, ready, each with ports of its own."""
     ports = itertools.count(port, PORTS_PER_SYSTEM)
     systems: list[System] = [
         Daybook(directory, next(ports), f"daybook-{number}" if len(programs) > 1 else "daybook", binary)
         for number, binary in enumerate(programs, 1)
     ]
-    systems += [kind(directory, next(ports)) for kind in PEERS]
+    systems += [kind(directory, next(ports)) for kind in PEERS if kind.name in peers]
     started: list[System] = []
     try:
         for system in systems:

@@ -1,9 +1,9 @@
 """The questions of tools/bench/search, for Daybook and in SQL."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from limit_client import Client, api
+from limit_client import Client, Request, api
 from measuring import Failure
 from search_posting import POSTED_SCRIPT
 
@@ -33,6 +33,10 @@ class Question:
     def is_compared(self) -> bool:
         """Whether the peers are timed too. They keep no past moments."""
         return not self.is_search and "as_of" not in self.parameters
+
+    def reduced(self) -> "Question":
+        """The same count without percentiles."""
+        return replace(self, parameters=self.parameters | {"percentiles": False})
 
     def ask(self, client: Client, as_query: bool) -> list[int]:
         selection: dict[str, Any] = {"q": self.query} if as_query and self.query else self.conditions
@@ -75,6 +79,11 @@ REPORT: Question = Question(
     f"select count(*), sum(date_diff('millisecond', start_time, stop_time)) from runs {LARGEST}",
     {"by": ["script_name"], "page.size": PAGE},
 )
+
+
+def can_reduce(client: Client) -> bool:
+    """Whether the program takes `percentiles`."""
+    return b'"percentiles"' in client.send(Request("GET", "/openapi.json")).body
 
 
 def past_questions(client: Client) -> list[Question]:

@@ -4,7 +4,8 @@ Times are medians, and all systems must give the same counts. Needs tools/build,
 and tools/setup --peers. The method is in docs/performance.md. Each program works on its own copy of one
 loaded store. --live times the first report after an erasure in every part of the log, and after a start
 without column files, while events arrive. Recovery is the time until a report takes at most three times
-the settled one. Posts are timed until then, also during the erasure.
+the settled one. Posts are timed until then, also during the erasure. The column `reduced` has the same
+counts with percentiles=false, if the program takes that.
 """
 
 import argparse
@@ -30,10 +31,12 @@ from search_questions import (
     SEARCHES,
     Incomplete,
     Question,
+    can_reduce,
     comparable,
     compared_questions,
     past_questions,
 )
+from search_readers import posts_beside_readers, show_readers
 from search_store import Store, allocated_bytes
 
 PEERS: tuple[str, ...] = ("ClickHouse", "DuckDB")
@@ -50,11 +53,13 @@ class Measurement:
         self.questions: list[Question] = [*compared_questions(peers.order_number()), *SEARCHES]
         with store.running(program), store.connect() as client:
             self.questions[1:1] = past_questions(client)
+            self.can_reduce: bool = can_reduce(client) and not options.cold
         # By question and system.
         self.milliseconds: defaultdict[tuple[str, str], list[float]] = defaultdict(list)
         self.incomplete: set[str] = set()
         self.start_milliseconds: list[float] = []
         self.posts: list[dict[str, float]] = []
+        self.beside_readers: list[dict[str, float]] = []
         self.peak_bytes: int = 0
 
     def run(self, rounds: int) -> None:
@@ -67,6 +72,11 @@ class Measurement:
         with self._serving():
             for question in self.questions * rounds:
                 self._ask_all(question)
+
+    def post_beside_readers(self) -> None:
+        with self.store.running(self.program):
+            self.store.settle()
+            self.beside_readers.append(posts_beside_readers(self.store, self.options.readers))
 
     @contextlib.contextmanager
     def _serving(self) -> Iterator[None]:
@@ -108,6 +118,10 @@ class Measurement:
         else:
             ask("ClickHouse", lambda: self.peers.ask_clickhouse(question.sql))
             ask("DuckDB", lambda: self.peers.ask_duckdb(question.sql))
+            if self.can_reduce and question.name not in self.incomplete:
+                # After the peers, so that it gains nothing from the processor's caches.
+                with self.store.connect() as client:
+                    ask("reduced", lambda: question.reduced().ask(client, self.options.query))
         if any(answer != answers["DuckDB"] for answer in answers.values()):
             totals: dict[str, int] = {system: sum(answer) for system, answer in answers.items()}
             raise Failure(f"{question.name}: the counts differ; their totals are {totals}")
@@ -116,10 +130,13 @@ class Measurement:
         """Daybook's time for an incomplete answer is null, and so is the mean."""
         rows: list[dict[str, Any]] = [self._row(question) for question in self.questions]
         ratios: list[float | None] = [row["ratio"] for row in rows if "ratio" in row]
+        reduced = [row["its ratio"] for row in rows if "its ratio" in row]
         return {
             "program": self.program,
             "questions": rows,
             "mean_ratio": None if None in ratios else statistics.geometric_mean(filter(None, ratios)),
+            "reduced_mean_ratio": statistics.geometric_mean(reduced) if len(reduced) == len(ratios) else None,
+            "beside_readers": self.beside_readers,
             "start_ms": statistics.median(self.start_milliseconds),
             "peak_mib": self.peak_bytes / 2**20,
             "posting": {
@@ -137,18 +154,22 @@ class Measurement:
         if question.is_compared:
             row |= {peer: median(peer) for peer in PEERS}
             row["ratio"] = None if own is None else own / min(map(median, PEERS))
+            if self.can_reduce and own is not None:
+                row |= {"reduced": median("reduced"), "its ratio": median("reduced") / min(map(median, PEERS))}
         return row
 
 
-def compare(kept: Store, peers: Peers, options: argparse.Namespace) -> list[dict[str, Any]]:
+def compare(stores: list[Store], peers: Peers, options: argparse.Namespace) -> list[dict[str, Any]]:
     with contextlib.ExitStack() as stack:
         measurements: list[Measurement] = [
             Measurement(program, stack.enter_context(kept.copy()), peers, options)
-            for program in options.program
+            for program, kept in zip(options.program, stores)
         ]
         turns: int = options.rounds if len(measurements) > 1 else 1
         for measurement in measurements * turns:
             measurement.run(options.rounds // turns)
+        for measurement in measurements * (options.rounds if options.readers else 0):
+            measurement.post_beside_readers()
         return [measurement.result() for measurement in measurements]
 
 
@@ -157,40 +178,44 @@ def measure(folder: Path, options: argparse.Namespace) -> dict[str, Any]:
     folder = folder.resolve() / year.name
     folder.mkdir(parents=True, exist_ok=True)
     with contextlib.closing(Peers(folder, year)) as peers:
-        kept: Store = Store(
-            folder / f"daybook-{options.nodes}-{'single' if options.singly else 'bulk'}", options.nodes
-        )
-        kept.load(options.program[0], peers.events, options.singly)
-        kinds: dict[str, int] = kept.bytes_by_kind()
-        sizes: dict[str, int] = {
-            "events as JSON": allocated_bytes(peers.events),
-            "Daybook": sum(kinds.values()),
-        }
-        sizes |= {f"Daybook: {kind}": size for kind, size in kinds.items() if 2 * size >= options.runs}
+        sizes: dict[str, int] = {"events as JSON": allocated_bytes(peers.events)}
+        stores: list[Store] = []
+        for number, program in enumerate(options.program, 1):
+            suffix = f"-{number}" if options.own_stores and number > 1 else ""
+            name = f"daybook-{options.nodes}-{'single' if options.singly else 'bulk'}{suffix}"
+            stores.append(Store(folder / name, options.nodes))
+            stores[-1].load(program, peers.events, options.singly)
+            kinds = stores[-1].bytes_by_kind()
+            sizes[f"Daybook{suffix}"] = sum(kinds.values())
+            sizes |= {f"Daybook{suffix}: {kind}": size for kind, size in kinds.items() if 2 * size >= options.runs}
         sizes |= {peer: allocated_bytes(path) for peer, path in peers.files.items()}
         return {
-            "programs": [] if options.live_only else compare(kept, peers, options),
+            "programs": [] if options.live_only or options.load_only else compare(stores, peers, options),
             "live": [
                 LiveMeasurement(program, kept, peers, options).run()
-                for program in options.program
-                if options.live or options.live_only
+                for program, kept in zip(options.program, stores)
+                if (options.live or options.live_only) and not options.load_only
             ],
             "bytes_per_run": {name: size / options.runs for name, size in sizes.items()},
         }
 
 
 def show(results: dict[str, Any]) -> None:
-    columns: tuple[str, ...] = ("Daybook", *PEERS, "ratio")
     for result in results["programs"]:
+        names = ("Daybook", *PEERS, "ratio", "reduced", "its ratio")
+        columns = [name for name in names if any(name in row for row in result["questions"])]
         print(f"{result['program']}\n{'ms':28}" + "".join(f"{column:>12}" for column in columns))
         for row in result["questions"]:
             cells: list[float | None] = [row[column] for column in columns if column in row]
-            texts: list[str] = ["incomplete" if cell is None else f"{cell:,.1f}" for cell in cells]
+            texts: list[str] = ["incomplete" if cell is None else f"{cell:,.2f}" for cell in cells]
             print(f"{row['question']:28}" + "".join(f"{text:>12}" for text in texts))
         if result["mean_ratio"] is not None:
             print(
-                f"Daybook takes {result['mean_ratio']:.1f} times as long as the quicker peer (geometric mean)"
+                f"Daybook takes {result['mean_ratio']:.2f} times as long as the quicker peer (geometric mean)"
             )
+        if result["reduced_mean_ratio"] is not None:
+            print(f"without percentiles: {result['reduced_mean_ratio']:.2f} times")
+        show_readers(result["beside_readers"])
         print(f"start: {result['start_ms']:,.0f} ms; peak memory of a server: {result['peak_mib']:,.0f} MiB")
         if posts := result["posting"]:
             print(
@@ -215,6 +240,9 @@ def parse_options() -> argparse.Namespace:
     add("--rounds", type=int, default=3, metavar="N")
     add("--folder", type=Path, metavar="DIR", help="keep the loaded stores here for the next call")
     add("--program", action="append", metavar="PATH", help="repeat it to compare builds; the first one loads")
+    add("--own-stores", action="store_true", help="each program loads a store, which is kept by its position")
+    add("--load-only", action="store_true", help="fill --folder, and measure only its sizes")
+    add("--readers", type=float, default=0, metavar="S", help="time posts beside two readers, so long a round")
     add("--within", type=float, metavar="RATIO", help="exit with 1 if a geometric mean is higher")
     add("--query", action="store_true", help="write the conditions in the query language")
     add("--nodes", type=int, choices=(1, 3), default=1)

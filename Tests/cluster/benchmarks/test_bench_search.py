@@ -38,9 +38,10 @@ def test_two_programs_are_measured_live_on_copies_of_one_store(search, scratch):
     alone = search("--live-only", *brief).json
     assert (len(alone["programs"]), len(alone["live"])) == (0, 1)
     before = kept_files()
-    both = search("--live", "--program", BINARY, "--program", BINARY, *brief).json
+    both = search("--live", "--program", BINARY, "--program", BINARY, "--readers", "0.2", *brief).json
     assert before and kept_files() == before
     assert [result["mean_ratio"] > 0 for result in both["programs"]] == [True, True]
+    assert [len(result["beside_readers"]) for result in both["programs"]] == [1, 1]
     for result in both["live"]:
         settled, erased, without = result["cases"]
         assert settled["posts"] > 0 and erased["report_ratio"] > 0
@@ -51,4 +52,5 @@ def test_three_nodes_under_posts_answer_the_queries_about_distinct_scripts(searc
     done = search("--nodes", "3", "--posting", "20", "--scripts", "1000", "--query", "--json")
     result = done.json["programs"][0]
     assert len(result["questions"]) == 12
+    assert result["reduced_mean_ratio"] > 0
     assert result["posting"]["posts_per_second"] > 0
