@@ -1,4 +1,5 @@
 import Bytes
+import Ledger
 package import PeerWire
 package import Records
 import SegmentLog
@@ -17,8 +18,9 @@ package struct SpaceSurvey: Sendable {
     private static let periodSeconds: UInt64 = 7 * 86_400
     /// A shorter period says nothing about a day.
     private static let minimumSeconds: UInt64 = 3_600
-    /// An index row and the tree's hashes (segment-format.md).
-    private static let bytesPerEvent: Double = 94.6
+    private static let treeBytesPerEvent: Double = 32.1
+    /// An event takes 26 bytes of a short index table if it has one revision, and 17 each with two.
+    private static let indexBytesPerEvent: (short: Double, wide: Double) = (22, 62.5)
     /// A row of a segment's places.
     private static let bytesPerEntry: Double = 21
 
@@ -30,6 +32,7 @@ package struct SpaceSurvey: Sendable {
     let lastIndex: LogIndex
     let nextSequence: Sequence
     let compresses: Bool
+    let hasShortRows: Bool
     let now: Timestamp
 
     /// `files` are allocated bytes by name.
@@ -105,7 +108,9 @@ package struct SpaceSurvey: Sendable {
         let before: SegmentDescriptor? = archive[..<first].last
         let events: UInt64 = nextSequence.value - (before?.nextSequence.value ?? 0)
         let entries: UInt64 = lastIndex.value - (before?.lastIndex.value ?? 0)
-        return sum + Double(events) * Self.bytesPerEvent + Double(entries) * Self.bytesPerEntry
+        let index = hasShortRows ? Self.indexBytesPerEvent.short : Self.indexBytesPerEvent.wide
+        return sum + Double(events) * (index + Self.treeBytesPerEvent)
+            + Double(entries) * Self.bytesPerEntry
     }
 }
 
@@ -118,7 +123,8 @@ extension Replica {
             tailStart: tail.first.flatMap { log.catalogue.place(of: $0.firstIndex) }?.header
                 .timestamp,
             lastIndex: log.catalogue.lastIndex, nextSequence: log.catalogue.nextSequence,
-            compresses: log.settings.uncompressedSegments != nil, now: now)
+            compresses: log.settings.uncompressedSegments != nil,
+            hasShortRows: log.ledger.rules.version >= .v6, now: now)
     }
 
     /// nil if the directory could not be read.
