@@ -24,6 +24,18 @@ struct ReaderPoolTests {
         #expect(queue.take(for: 1) == ["a", "b", "notice", "c"])
     }
 
+    @Test func `ordered jobs share one reader until the last has ended`() {
+        var queue = ReaderQueue<Int>(readerCount: 2)
+        for job in 0..<2 { queue.add(job, for: .ordered) }
+        for job in 2..<4 { queue.add(job, for: .one(bookmark: nil)) }
+        #expect(queue.assign(hasPosts: false) == [0, 0, 1])
+        queue.finish(0, bookmarks: [])
+        #expect(queue.assign(hasPosts: false) == [])
+        queue.finish(0, bookmarks: [])
+        #expect(queue.assign(hasPosts: false) == [0])
+        #expect(queue.take(for: 0) == [0, 1, 3])
+    }
+
     @Test func `half of the readers wait while events arrive`() {
         var queue = ReaderQueue<Int>(readerCount: 8)
         for job in 0..<20 { queue.add(job, for: .one(bookmark: nil)) }

@@ -10,7 +10,7 @@ import SegmentLog
 extension Locked: ReaderLock {}
 
 /// The threads that read and write out rows, so that a long replay holds up neither the log nor
-/// other reads. Answers come in any order.
+/// other reads. Slices are answered in any order.
 final class ReaderPool: Sendable {
     enum Result: Sendable {
         case answer(Destination, [UInt8])
@@ -36,7 +36,8 @@ final class ReaderPool: Sendable {
         fileprivate var recipient: ReaderQueue<Work>.Recipient {
             switch self {
             case .rows(let job): .one(bookmark: Bookmarks.position(for: job))
-            case .fetch: .one(bookmark: nil)
+            // A peer takes a request for lost when a later one is answered first.
+            case .fetch: .ordered
             case .letGo, .follow, .stop: .all
             }
         }
@@ -128,7 +129,9 @@ final class ReaderPool: Sendable {
                     }
                 case .fetch(let job):
                     if let finding = job.run(source, into: &frame) { report(.found(finding)) }
-                    finish(with: .answer(job.destination, frame))
+                    // The answer leaves before another reader can get the next fetch.
+                    report(.answer(job.destination, frame))
+                    update { $0.finish(reader, bookmarks: bookmarks.positions) }
                 }
             }
             bookmarks.readAhead(source)
