@@ -81,6 +81,12 @@ struct ColumnGuessTests {
             ])
     }
 
+    @Test func `no flags are suggested while an omitted column is unknown`() throws {
+        let error = try #require(failure("Start,PIN\n2026-11-24,x\n", ["--columns", "=PIM"]))
+        #expect(error.suggestion.isEmpty)
+        #expect(error.description.hasSuffix("Correct or remove =PIM in --columns"))
+    }
+
     @Test func `a file without a header is matched by its cells`() {
         #expect(
             suggestion("24-Nov-2026 10:00,Import,301\n")

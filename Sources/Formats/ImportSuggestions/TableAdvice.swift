@@ -39,6 +39,12 @@ enum TableAdvice {
                 "has neither JSON objects nor a table with named columns\(searched)")
         }
         if let guess, let suggestion = guess.suggestion() {
+            // Added flags do not override an omission, so they would fail in the same way.
+            let keys = guess.header?.cells.map { ColumnKey($0) } ?? []
+            if let unknown = options.omissions.first(where: { !keys.contains(ColumnKey($0)) }) {
+                return UnreadableFile(
+                    "\(text). Correct or remove =\(unknown.abbreviated) in --columns")
+            }
             return suggestion.error(text)
         }
         if guess == nil, let fault: String = sample.firstFault {
