@@ -8,7 +8,7 @@ package struct JSONSample {
 
     /// The names of the objects' members, in the order in which they first occur.
     package private(set) var names: [String] = []
-    private var objects: [[String: String]] = []
+    package private(set) var objects: [[String: String]] = []
     /// The offset after the last of them.
     private var end: Int
     package let bytes: [UInt8]
@@ -63,16 +63,31 @@ package struct JSONSample {
         if isKeyed { names.append(KeyedRun.member) }
     }
 
-    /// The text of each member that is not null. Arrays and objects count as empty.
+    /// The text of each member that is not null, and of nested ones with a role, by their paths.
     private mutating func cells(of document: JSONDocument) -> [String: String] {
+        let bytes = bytes
         var cells: [String: String] = [:]
+        func addNested(_ object: Int, under path: [String]) {
+            for (name, value) in document.namedValues(of: object, in: bytes)
+            where !name.contains(".") {
+                switch document.kind(value) {
+                case .null, .array: break
+                case .object: if path.count < 2 { addNested(value, under: path + [name]) }
+                default:
+                    guard ColumnWords(name).role != nil else { continue }
+                    let column = (path + [name]).joined(separator: ".")
+                    cells[column] = document.sampleText(of: value, in: bytes)
+                }
+            }
+        }
         for (name, value) in document.namedValues(of: document.root, in: bytes) {
             if names.count < Self.nameLimit, !names.contains(name) { names.append(name) }
-            switch document.kind(value) {
-            case .null: break
-            case .object, .array: cells[name] = ""
-            default: cells[name] = document.sampleText(of: value, in: bytes)
-            }
+            let kind = document.kind(value)
+            guard kind != .null else { continue }
+            // A placeholder stands for a list or an object, unless it may hold errors.
+            let isOpaque = (kind == .object || kind == .array) && !ColumnWords(name).isError
+            cells[name] = isOpaque ? "[…]" : document.sampleText(of: value, in: bytes)
+            if !name.contains(".") { addNested(value, under: [name]) }
         }
         return cells
     }

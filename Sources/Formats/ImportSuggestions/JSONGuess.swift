@@ -4,11 +4,11 @@ import Records
 
 /// Tells a JSON log with other names from a file of events, and guesses a mapping for it.
 struct JSONGuess {
-    private enum Role: CaseIterable { case status, start, stop, duration }
+    private typealias Role = ColumnWords.Role
 
     private let sample: JSONSample
     private var names: [String] { sample.names }
-    private var objects: [[String: String]] = []
+    private var objects: [[String: String]] { sample.objects }
     /// The paths of deeper members that describe a run, such as `stats.duration`.
     private var nested: [Role: Set<String>] = [:]
     /// The path of the first nested member that is named like a secret. No flag can leave it out.
@@ -21,11 +21,11 @@ struct JSONGuess {
         let bytes = sample.bytes
         var document = JSONDocument()
         for range in sample.ranges where (try? document.parseFirst(bytes.span, in: range)) != nil {
-            objects.append(cells(of: document, bytes))
+            noteNestedMembers(of: document, bytes)
         }
     }
 
-    private mutating func cells(of document: JSONDocument, _ bytes: [UInt8]) -> [String: String] {
+    private mutating func noteNestedMembers(of document: JSONDocument, _ bytes: [UInt8]) {
         func text(_ value: Int) -> String { document.sampleText(of: value, in: bytes) }
         func isDated(list: Int) -> Bool {
             guard let first = document.firstChild(of: list), document.kind(first) == .object
@@ -35,15 +35,9 @@ struct JSONGuess {
                 ColumnHints($0.0).isTime && CellTime.time(text($0.1)) != nil
             }
         }
-        var cells: [String: String] = [:]
         func add(_ object: Int, under path: [String]) {
             for (name, value) in document.namedValues(of: object, in: bytes) {
                 let (kind, column) = (document.kind(value), (path + [name]).joined(separator: "."))
-                let isCompound = kind == .object || kind == .array
-                if path.isEmpty, kind != .null {
-                    // A placeholder stands for a list or an object, unless it may hold errors.
-                    cells[name] = isCompound && !ColumnHints(name).isError ? "[…]" : text(value)
-                }
                 if kind == .object {
                     if path.count < 2, !name.contains(".") { add(value, under: path + [name]) }
                 } else if kind == .array {
@@ -53,27 +47,12 @@ struct JSONGuess {
                 } else if ColumnGuess.secretKeys.contains(ColumnKey(name).text) {
                     let isOmitted = ColumnGuess.secretKeys.contains(ColumnKey(path[0]).text)
                     secret = secret ?? (isOmitted ? nil : column)
-                } else if let role = Self.role(of: name), !name.contains(".") {
+                } else if let role = ColumnWords(name).role, !name.contains(".") {
                     nested[role, default: []].insert(column)
-                    cells[column] = text(value)
                 }
             }
         }
         add(document.root, under: [])
-        return cells
-    }
-
-    /// Nested members are about anything, so only the plainest words count.
-    private static func role(of name: String) -> Role? {
-        let hints = ColumnHints(name)
-        switch hints.key {
-        case "status": return .status
-        case "startedat", "starttime": return .start
-        case "finishedat", "endedat", "completedat", "endtime": return .stop
-        default:
-            let isPlain = ["duration", "elapsed"].contains(where: hints.key.contains)
-            return isPlain && hints.durationTarget != nil ? .duration : nil
-        }
     }
 
     /// An error for a misspelt member, or with suggested flags if no object is close to an event.
@@ -185,7 +164,7 @@ struct JSONGuess {
 
     private var table: TableSample {
         var text: [UInt8] = []
-        let taken = Set(names.compactMap(Self.role))
+        let taken = Set(names.compactMap { ColumnWords($0).role })
         let names: [String] = names + Role.allCases.filter { !taken.contains($0) }.flatMap(columns)
         for row in [names] + objects.map({ object in names.map { object[$0] ?? "" } }) {
             let cells = row.map { "\"\($0.replacing("\"", with: "\"\""))\"" }
