@@ -22,7 +22,7 @@ struct Absence {
     /// It is reached.
     mutating func end() { self = Absence() }
 
-    /// For how long it has been away, and why the last attempt failed; nil while there is nothing to tell.
+    /// The length of the outage, and why the last attempt failed; nil if no report is due.
     mutating func report(now: Instant) -> (nanoseconds: UInt64, reason: String)? {
         guard let since, now >= nextReport else { return nil }
         nextReport = now.advanced(byNanoseconds: Self.pauseNanoseconds)

@@ -1,20 +1,21 @@
 /// How many bytes of events a bulk request may have in progress: what the cluster commits in about
 /// a second.
 ///
-/// The log is one queue. On a slow line a fixed window would keep everybody's posts waiting beyond
-/// the request deadline, its own events too.
+/// The log is one queue. On a slow link a fixed window would delay all posts, including the bulk
+/// request's own, beyond the request deadline.
 package struct BulkWindow: Sendable {
-    /// The first window, and the smallest one. A longer event goes alone.
+    /// The initial and minimum window size. A larger event is sent alone.
     package static let minBytes: Int = 32 * 1_024
     package static let targetNanoseconds: UInt64 = 1_000_000_000
 
-    /// Between `minBytes` and `ClusterLimits.submitBytes`.
+    /// The current window size, between `minBytes` and `ClusterLimits.submitBytes`.
     package private(set) var bytes: Int = BulkWindow.minBytes
 
     package init() {}
 
-    /// A window of `byteCount` bytes was decided `nanoseconds` after its first event was submitted.
-    /// The next one is at most twice as large: a short burst says little about a line.
+    /// Adjusts the size after a window of `byteCount` bytes took `nanoseconds` from its first
+    /// submit to its last receipt. The size at most doubles: a short burst says little about
+    /// bandwidth.
     package mutating func completed(byteCount: Int, nanoseconds: UInt64) {
         let elapsed: UInt64 = max(nanoseconds, Self.targetNanoseconds / 2)
         let fitting = Int(UInt64(byteCount) * Self.targetNanoseconds / elapsed)

@@ -14,7 +14,7 @@ struct PendingFetch {
     var deadline: Instant
     /// When the piece, or its present part, was asked for.
     var askedAt: Instant
-    /// What has come of a file that comes in parts.
+    /// The parts of the file received so far.
     var gathered = GatheredFile()
     var isInParts = false
     /// The request that this is a step of.

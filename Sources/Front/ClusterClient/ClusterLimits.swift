@@ -1,4 +1,4 @@
-/// What a gateway sends to the cluster, and how much of it may wait.
+/// Limits on the size and number of a gateway's requests to the cluster.
 package enum ClusterLimits {
     /// Bytes of events in one submit. What waits beyond it is the next one.
     package static let submitBytes = 768 * 1_024

@@ -2,14 +2,15 @@ package import Bytes
 package import PeerWire
 package import Records
 
-// Reads: each is sent to a node that may answer it, and again elsewhere when that one may not any more.
+// Sends each read to an eligible node, and resends it elsewhere if that node stops being eligible.
 //
-// Thousands may wait. A turn looks only at those that it can send, and at the first of each queue.
+// Thousands of reads may wait. A turn looks only at those that it can send, and at the first of
+// each queue.
 
 extension ClusterClient {
-    /// A read. `anywhere`: one that is to see all below a sequence may go to any node that has
-    /// applied that much. `readsAhead`: the caller will go on to the end of the range, one slice at a
-    /// time, and does not care where slices end.
+    /// Queues a read. `anywhere`: an `.after` read may go to any node that has applied the log that
+    /// far. `readsAhead`: the caller will read to the end of the range, one slice at a time, and
+    /// does not care where slices end.
     package mutating func query(
         _ consistency: Query.Consistency, _ subject: Query.Subject, anywhere: Bool = false,
         readsAhead: Bool = false, exchange: ExchangeID, now: Instant
@@ -55,10 +56,10 @@ extension ClusterClient {
         return end > .zero && slice.from >= end
     }
 
-    /// The queries that wait for a node.
+    /// The number of queries not yet sent to a node.
     package var queuedQueryCount: Int { queries.queues.reduce(0) { $0 + $1.count } }
 
-    /// The client is gone: nobody waits for its reads any more. Events go on.
+    /// Cancels the reads of an exchange. Its appends continue.
     package mutating func abandon(_ exchange: ExchangeID) {
         if readAhead?.exchange == exchange { readAhead = nil }
         for id in queries.ids(of: exchange) {
@@ -72,7 +73,7 @@ extension ClusterClient {
         waitingTreeFetches.removeAll { $0.exchange == exchange }
     }
 
-    /// The answer to a query.
+    /// Handles a node's response to a query.
     package mutating func rows(
         _ payload: Range<Int>, _ bytes: Span<UInt8>, from node: NodeID
     ) throws(ByteDefect) {
@@ -81,7 +82,7 @@ extension ClusterClient {
         guard var pending = queries[head.id] else { return }
         if head.outcome == .elsewhere {
             guard pending.node == node else { return }
-            // Of one who does not lead it says only that it is behind what it was taken for.
+            // From a follower, this only means that it is further behind than assumed.
             if !pending.goesAnywhere { update(node) { $0.isRefusing = true } }
             pending.goesAnywhere = false
             requeue(pending)
@@ -97,7 +98,7 @@ extension ClusterClient {
                 queries.remove(head.id)
                 return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
             }
-            // By who answers: somebody else may have been asked meanwhile.
+            // Decode by the sender's version: the query may have been resent to another node.
             let query = pending.query
             let sender = nodes.first { $0.id == node }
             let isPage = sender.map { node in
@@ -129,13 +130,14 @@ extension ClusterClient {
         queries.store(pending)
     }
 
-    /// The node's last frame: it is crashing in this read.
+    /// Quarantines a read that the node, in its last frame, reported as the cause of its crash.
     package mutating func crashed(_ node: NodeID, in read: ReadFingerprint) {
         quarantine.add(read, crashing: node)
     }
 
-    /// Gives up reads under which a second node was lost. A node cannot report a crash when the kernel
-    /// kills it for its memory, or when it runs an older release.
+    /// Fails reads whose node is lost for the second time, because they may be the cause. A node
+    /// cannot report a crash when the kernel kills it for its memory, or when it runs an older
+    /// release.
     mutating func failQueries(lostWith node: NodeID) {
         for id in queries.ids(at: node) {
             guard var pending = queries[id] else { continue }
@@ -149,7 +151,7 @@ extension ClusterClient {
         }
     }
 
-    /// Takes back what was sent to a node that does not lead any more, where that matters.
+    /// Requeues a former leader's queries that need a leader, or all of them if its link is closed.
     mutating func recallQueries(from node: NodeID) {
         let isOpen = nodes.contains { $0.id == node && $0.isOpen }
         guard !isOpen || queries.loads[node]?.leaderCount ?? 0 > 0 else { return }
@@ -195,7 +197,7 @@ extension ClusterClient {
 
     // MARK: Sending
 
-    /// Sends the queries that wait, oldest first, as far as their nodes take them.
+    /// Sends queued queries, oldest first, while their nodes have capacity.
     mutating func sendQueries(leader: NodeID?, now: Instant) {
         if !quarantine.isEmpty { refuseQuarantined(now: now) }
         for index in nodes.indices {
@@ -209,7 +211,7 @@ extension ClusterClient {
         while let (queue, pending) = oldestQueued(after: lastID, skipping: blocked) {
             lastID = pending.query.id
             if send(pending, leader: leader, now: now) { continue }
-            // Each of those that go anywhere may find a node of its own.
+            // If any node may answer, later queries in this queue may still find a free node.
             let mayOthersGo: Bool =
                 pending.goesAnywhere && (!pending.isScan || nodes.contains { $0.scans.isFree })
                 && (!pending.isShort || nodes.allSatisfy { takesShortRead($0.id) })
@@ -235,7 +237,7 @@ extension ClusterClient {
         return (oldest.queue, pending)
     }
 
-    /// False if it has to wait.
+    /// Sends one query. Returns false if it must stay queued.
     private mutating func send(_ queued: PendingQuery, leader: NodeID?, now: Instant) -> Bool {
         var pending: PendingQuery = queued
         guard let id = reader(of: &pending, leader: leader),
@@ -248,7 +250,7 @@ extension ClusterClient {
             return true
         }
         if pending.isScan { nodes[node].scans.begin(now: now) }
-        // After waiting for others it gets a whole deadline.
+        // A scan that waited behind other scans gets a fresh deadline.
         if pending.takesTurns, pending.queuedInRound < scanRound {
             pending.deadline = now.advanced(byNanoseconds: deadlineNanoseconds)
         }
@@ -272,7 +274,7 @@ extension ClusterClient {
     // MARK: Deadlines
 
     /// A query does not time out while the queue of scans moves, or while data from its node is
-    /// arriving: if it were asked again, the line would fill up with responses that nobody takes.
+    /// arriving: if it were asked again, the link would fill up with unwanted responses.
     private func extendedDeadline(of pending: PendingQuery) -> Instant {
         let progressAt: Instant? =
             if let node = pending.node {

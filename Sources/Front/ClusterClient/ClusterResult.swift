@@ -1,7 +1,7 @@
 package import PeerWire
 package import Records
 
-/// Names one exchange with the cluster, so that its result finds who waits for it.
+/// Identifies a request to the cluster, so that the result can be routed to the requester.
 package struct ExchangeID: Hashable, Sendable {
     package enum Owner: Hashable, Sendable {
         /// The connection in this slot.
@@ -19,7 +19,7 @@ package struct ExchangeID: Hashable, Sendable {
     }
 }
 
-/// What came of a request that went to the cluster.
+/// The result of a request to the cluster.
 package enum ClusterResult: Sendable {
     case receipt(ExchangeID, item: Int, Receipt)
     case notAppended(ExchangeID, item: Int, NotAppended)
@@ -28,12 +28,12 @@ package enum ClusterResult: Sendable {
     case noRows(ExchangeID)
     /// The read has crashed this node, and is sent to no other.
     case readCrashed(ExchangeID, NodeID)
-    /// The node that is to answer runs the last release, which has no words for what is asked.
+    /// The chosen node runs an older release, whose protocol cannot express the query.
     case unspoken(ExchangeID)
     case command(ExchangeID, CommandReply.Outcome)
-    /// `wasSo`: it was so before anybody did anything for it.
+    /// The outcome of a cluster command. `wasSo`: no earlier attempt of it can have taken effect.
     case cluster(ExchangeID, ClusterReply.Outcome, wasSo: Bool)
-    /// nil: the node did not answer.
+    /// The response to a fetch; nil if the node did not respond.
     case fetched(ExchangeID, FetchItem, Fetched?)
 
     package var exchange: ExchangeID {
@@ -47,14 +47,14 @@ package enum ClusterResult: Sendable {
     }
 }
 
-/// Why there is no receipt.
+/// The reason why an event got no receipt.
 package enum NotAppended: Equatable, Sendable {
     /// Nothing was appended.
     case none
-    /// It may have been.
+    /// The event may or may not have been appended.
     case unknown
     /// Nothing was appended: the cluster's disks are short of room.
     case full
-    /// Nothing was appended: more is under way than the cluster takes.
+    /// Nothing was appended: too many events are in flight.
     case overloaded
 }

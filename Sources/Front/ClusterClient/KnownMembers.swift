@@ -14,7 +14,7 @@ package struct KnownMembers: Sendable {
 
     /// Addresses that the operator gave. They win over those in the log.
     private let overrides: [Member]
-    /// For members that a node other than the leader reported as moved: the address not in use.
+    /// The address not in use, for each member that a node other than the leader reported as moved.
     private var alternatives: [Member] = []
     /// The entry that set the newest list.
     private var listIndex: LogIndex = .zero

@@ -48,12 +48,12 @@ struct PendingQuery {
 
 /// The queries that have no response yet, by id, by exchange and by node.
 struct QueryTable {
-    /// What one node was asked.
+    /// The queries in flight to one node.
     struct Load {
         var ids: Set<UInt64> = []
         var scanCount: Int = 0
         var shortCount: Int = 0
-        /// Of those that only a leader may answer.
+        /// The number of queries that only a leader may answer.
         var leaderCount: Int = 0
     }
 
@@ -134,7 +134,7 @@ struct QueryTable {
         if !pending.outlivesLeaders { loads[node]?.leaderCount += change }
     }
 
-    /// Of the first id in the queue that is not smaller.
+    /// The index of the first id in the queue that is at least `id`.
     func position(of id: UInt64, in queue: Int) -> Int {
         var (low, high): (Int, Int) = (0, queues[queue].count)
         while low < high {

@@ -1,7 +1,7 @@
 package import PeerWire
 package import Records
 
-// Which node gets a read.
+// Chooses the node for each read.
 //
 // Invariants:
 // - a read that is not linearizable goes only to a node that has applied every known erasure
@@ -9,7 +9,7 @@ package import Records
 // - a follower of an older release is passed over for a read that it does not know
 
 extension NodeStatus {
-    /// A follower whose state is older gets no reads while another node can take them.
+    /// A follower whose state is older than this gets no reads while another node can take them.
     static let currentMilliseconds: UInt32 = 2_000
 
     /// An entry at or after the newest erasure that the node has applied. Older nodes do not name
@@ -19,7 +19,7 @@ extension NodeStatus {
         return erasedThrough ?? (compaction.pendingErasures > 0 ? applied : compaction.doneThrough)
     }
 
-    /// For ranking nodes. An older node only says when it heard a leader.
+    /// The age of the node's state. Older releases report only when they last heard a leader.
     fileprivate var ageMilliseconds: UInt32 { staleMilliseconds ?? heardMilliseconds }
 
     /// When the node last had every acknowledged change of the directory, if the status was made at
@@ -33,7 +33,8 @@ extension NodeStatus {
 }
 
 extension ClusterClient {
-    /// The node for the read, which may become linearizable for it; nil while there is none.
+    /// Chooses a node for the read, making the read linearizable if necessary; nil if none is
+    /// eligible.
     func reader(of pending: inout PendingQuery, leader: NodeID?) -> NodeID? {
         switch pending.query.consistency {
         case .linearizable: return leader
@@ -61,8 +62,7 @@ extension ClusterClient {
         node.isOpen && !node.isRefusing && hasAppliedErasures(node.id)
     }
 
-    /// A node that does not lead, is current, knows the query and has applied everything before the
-    /// sequence.
+    /// An up-to-date follower that supports the query and has applied everything before `sequence`.
     private func currentFollower(
         for query: Query, having sequence: Sequence, but leader: NodeID?
     ) -> NodeID? {
@@ -74,7 +74,7 @@ extension ClusterClient {
         }?.id
     }
 
-    /// Of the nodes that may be read, the one that has applied most.
+    /// The readable node with the highest applied index.
     private var mostRecentNode: NodeID? {
         nodes.filter(canRead).max { $0.status?.applied ?? .zero < $1.status?.applied ?? .zero }?.id
     }

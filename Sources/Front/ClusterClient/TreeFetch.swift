@@ -24,7 +24,7 @@ struct TreeFetch {
     let exchange: ExchangeID
     let item: TreeItem
     let deadline: Instant
-    /// Of the newest checkpoint, once it is confirmed.
+    /// The tree size of the newest checkpoint, once it is confirmed.
     private var size: UInt64?
     /// A node lacked the tile. Only `size` tells whether it exists.
     private var isTileMissing: Bool = false

@@ -18,8 +18,8 @@ package struct Lease: Sendable {
     /// The same under rules 3, where the wall clocks of two leaders may differ.
     static let skewNanoseconds: UInt64 = 5_000_000_000
 
-    /// What has happened since the last look. After anything but `unchanged`, work starts again at
-    /// the directory's position.
+    /// The change in the lease since the last check. After anything but `unchanged`, work starts
+    /// again at the directory's position.
     package enum Transition: Equatable, Sendable {
         case unchanged
         /// The directory now names this gateway. The lease may not be valid yet.

@@ -1,7 +1,8 @@
 import Bytes
 package import Records
 
-/// What `GET /v1/cluster` shows of trouble. A value without a clock or connection: `now` is a parameter.
+/// Finds problems in the response of `GET /v1/cluster`. A value without a clock or connection:
+/// `now` is a parameter.
 package struct ClusterExamination {
     /// Entries that a follower may lack unsaid: under load it always lacks some.
     package static let lagEntries: UInt64 = 1_000
@@ -9,7 +10,7 @@ package struct ClusterExamination {
     static let clockMilliseconds: UInt64 = 1_000
     /// Days at which a disk that fills up is told of.
     static let daysLeft: UInt64 = 14
-    /// For how long mail and erasures may take unsaid.
+    /// Mail and erasures are reported once they have been pending this long.
     static let patienceMicroseconds = 600 * 1_000_000
 
     /// Shorter histories say nothing of the days that a disk has left.
@@ -60,7 +61,7 @@ package struct ClusterExamination {
     /// refuses to start there, and names the right one.
     var isServe: Bool { view.isServe || isOneProcess }
 
-    /// What was looked at, for people.
+    /// A human-readable summary of the checks made.
     package var seen: String {
         let leader = (view.leader ?? view.unreachedLeader).map { "led by node \($0)" }
         let servers: String =

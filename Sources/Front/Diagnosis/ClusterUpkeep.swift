@@ -2,7 +2,7 @@ import Bytes
 import Records
 import Times
 
-// What goes wrong slowly: disks, clocks, files, deliveries, releases.
+// Checks for problems that develop slowly: disks, clocks, files, deliveries, releases.
 
 extension ClusterExamination {
     // MARK: Disks

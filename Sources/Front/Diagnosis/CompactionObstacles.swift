@@ -1,6 +1,6 @@
 package import Records
 
-/// What `GET /v1/cluster` shows that makes a run differ from its dry run or its schedule.
+/// Conditions in `GET /v1/cluster` that make a compaction differ from its dry run or its schedule.
 package struct CompactionObstacles {
     /// A node takes no part in a run by age if its clock is further from the log's time.
     private static let clockToleranceMilliseconds: UInt64 = 300_000
@@ -35,7 +35,8 @@ package struct CompactionObstacles {
         return leader.protocolVersion ?? 0 < Self.wholePreviewProtocol
     }
 
-    /// What damage keeps runs and erasures from; nil if a reachable node can repair it.
+    /// A warning that damage blocks compactions and erasures; nil if a reachable node can repair
+    /// it.
     package var damageWarning: String? {
         guard !status.lostEntries.isEmpty else { return nil }
         let silent = status.nodes.filter { !$0.isReachable }.map(\.id)

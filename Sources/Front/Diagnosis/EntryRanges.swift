@@ -2,7 +2,7 @@
 package struct EntryRanges: Equatable, Sendable, CustomStringConvertible {
     private let ranges: [ClosedRange<UInt64>]
 
-    /// What is no range is passed over.
+    /// Parses ranges such as `3-7 9-9`, skipping malformed ones.
     package init(_ text: String) {
         ranges = text.split(separator: " ").compactMap { part in
             let ends = part.split(separator: "-").compactMap { UInt64($0) }

@@ -1,14 +1,14 @@
 /// One thing that is wrong, with what it means and the command that helps.
 package struct Finding: Equatable, Sendable {
-    /// For programs; stays the same between releases.
+    /// A machine-readable identifier, stable across releases.
     package private(set) var name: String
     /// The node that it is about.
     package var node: String?
     /// The name that tells it from others of its kind and node, such as a sink's; may be empty.
     package var subject: String = ""
-    /// What is wrong, in a sentence.
+    /// One sentence that states the problem.
     package private(set) var problem: String
-    /// What that means for the events.
+    /// The problem's consequences for events.
     package private(set) var meaning: String
     /// Where the command runs; nil: where this one does.
     package var host: String?

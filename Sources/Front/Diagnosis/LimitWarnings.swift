@@ -1,4 +1,4 @@
-/// What the member `limits` of `GET /v1/cluster` means.
+/// Warnings derived from the member `limits` of `GET /v1/cluster`.
 package struct LimitWarnings {
     /// From this share of a limit on there is a warning.
     private static let warningPercent: Double = 80

@@ -42,7 +42,7 @@ package enum LinkText {
         }
     }
 
-    /// Who does not hear whom. Nodes that miss the same peers share a phrase.
+    /// Describes the broken links between nodes. Nodes that miss the same peers share a phrase.
     package static func cuts(among chosen: [NodeView]) -> [String] {
         let ids = chosen.map(\.id)
         var groups: [(receivers: [UInt64], senders: [UInt64])] = []

@@ -1,7 +1,7 @@
 import Bytes
 import Records
 
-/// What needs room on the nodes' disks, and what frees it, by `GET /v1/cluster`.
+/// Advice on the disk space that nodes need and how to free it, based on `GET /v1/cluster`.
 package enum RoomAdvice {
     /// `needs 12.0 MiB more disk space to …`; nil if the node has enough.
     package static func need(of node: NodeView) -> String? {

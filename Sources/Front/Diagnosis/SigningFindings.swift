@@ -1,7 +1,7 @@
 import Records
 import Times
 
-/// What `GET /v1/cluster` shows about signing keys, checkpoints and witnesses.
+/// Finds problems with signing keys, checkpoints and witnesses in `GET /v1/cluster`.
 struct SigningFindings {
     /// Failed requests in a row from which a witness is reported.
     private static let witnessFailures: UInt64 = 3
@@ -68,7 +68,8 @@ struct SigningFindings {
         ]
     }
 
-    /// By the leader's report: a follower that lags or is cut off has findings of its own.
+    /// A finding if signing has stalled. Only the leader's report counts: a follower that lags or
+    /// is cut off has findings of its own.
     private var stall: [Finding] {
         guard let node = nodes.first(where: { $0.id == examination.view.leader }),
             node.isSigningStalled == true

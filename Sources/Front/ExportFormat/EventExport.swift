@@ -30,7 +30,8 @@ package struct EventExport: Sendable {
     package private(set) var lastSequence: UInt64?
     /// The sequence of the first row that had no room: another file begins with it.
     package private(set) var next: UInt64?
-    /// What the end says of removed revisions. The tables of a tar say nothing: it has a line for each.
+    /// The trailer's statement about removed revisions. Tables in a tar omit it, because the tar
+    /// has a line for each.
     private var removals: Removals = .unmentioned
 
     /// False for a reader who sees only part of the log: nothing says whose an erased revision was.
@@ -140,7 +141,7 @@ package struct EventExport: Sendable {
         removals = leftOut.map(Removals.counted) ?? .uncounted
     }
 
-    /// For people; nil if no row is missing.
+    /// A human-readable warning about missing rows; nil if none is missing.
     package var warning: String? {
         switch removals {
         case .unmentioned: return nil
@@ -193,7 +194,7 @@ package struct EventExport: Sendable {
         object.close(to: &output)
     }
 
-    /// What the file holds, for people.
+    /// A human-readable summary of the file's contents.
     package var summary: String {
         var text = next == nil ? "End of the export: " : "To be continued: "
         text += "\(rowCount) \(rowCount == 1 ? "row" : "rows")"

@@ -7,7 +7,7 @@ struct EventSheet {
         case number, text, time
         /// A text that may be too long for a cell; the column behind it says where it was cut.
         case long
-        /// What took the event away.
+        /// The reason why the event was removed.
         case removal
         /// Why the run failed.
         case reason
@@ -84,7 +84,7 @@ struct EventSheet {
     /// Appends the row of an event.
     mutating func append(_ row: Span<UInt8>, to output: inout [UInt8]) {
         guard (try? document.parse(row)) != nil else {
-            // Of a node that writes what this release cannot read: better here than nowhere.
+            // This release cannot parse the node's row, so write it unparsed rather than lose it.
             return append(line: row.copy(0..<row.count), to: &output)
         }
         members.find(in: document, row)

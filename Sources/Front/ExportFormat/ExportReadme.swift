@@ -5,7 +5,7 @@
 package enum ExportReadme {
     package static let name: String = "README.txt"
 
-    /// For the default export.
+    /// The README for the default export.
     package static let standard: String = """
         Events of a Daybook log, with the proof that they were recorded as they stand here.
 
@@ -36,7 +36,7 @@ package enum ExportReadme {
 
         """
 
-    /// For `export --complete`.
+    /// The README for `export --complete`.
     package static let complete: String = """
         All events of a period of a Daybook log, with the proof that none is missing.
 

@@ -24,14 +24,14 @@ package struct LeftOut: Equatable, Sendable {
 
     package var isEmpty: Bool { compacted == 0 && erased == 0 && expired == 0 }
 
-    /// For people.
+    /// A human-readable warning with the counts of removed revisions.
     package var warning: String {
         "INCOMPLETE: removed revisions that may belong here have no row: "
             + "\(compacted) compacted, \(erased) erased"
             + (expired > 0 ? ", \(expired) expired" : "")
     }
 
-    /// For people; nil unless events may have expired.
+    /// A human-readable warning; nil unless events may have expired.
     package var expiryWarning: String? { horizon?.warning }
 
     /// Takes the horizon from the texts of a response's headers or members, if they are valid.
@@ -52,7 +52,7 @@ package struct LeftOut: Equatable, Sendable {
 }
 
 extension ExpiryHorizon {
-    /// For people.
+    /// A human-readable warning that older events may be missing.
     package var warning: String {
         "events recorded through \(RFC3339.text(recordedThrough)) (before sequence \(before)) "
             + "may have expired or been dropped as damaged"

@@ -3,9 +3,9 @@ import JSON
 /// Finds the same members in many JSON objects, in one pass over each.
 struct MemberFinder {
     private let names: [StaticString]
-    /// For each length, the indexes of the names that have it.
+    /// Indexes into `names`, grouped by the name's length.
     private let namesOfLength: [[Int]]
-    /// For each name, its value's node in the last object.
+    /// The JSON node of each name's value in the last object.
     private(set) var values: [Int?]
 
     init(_ names: [StaticString]) {

@@ -10,7 +10,7 @@ package struct ProofArchive: Sendable {
     static let partBytes = 4 * 1_024 * 1_024
     package static let proofName = "proof.txt"
 
-    /// What is told of the export, which nothing proves.
+    /// Metadata about the export, which no proof covers.
     package struct Origin: Sendable {
         let version: String
         let madeAt: Timestamp

@@ -3,13 +3,13 @@ import Crypto
 import JSON
 package import Records
 
-/// What a complete export has to account for its left-out events: the contents of `removals-*.ndjson`,
-/// and the reason that these prove for each sequence.
+/// The evidence for events left out of a complete export: the contents of `removals-*.ndjson`, and
+/// the reason that these prove for each sequence.
 package struct RemovalProofs: Sendable {
     /// A removal or erasure record with what proves it.
     package struct Record: Sendable {
         package let sequence: Sequence
-        /// As in `events-*.ndjson`.
+        /// The record's line, as in `events-*.ndjson`.
         package let line: [UInt8]
         /// Its inclusion path under the export's checkpoint; nil until a node has sent it.
         package var path: [Digest]?
@@ -24,7 +24,7 @@ package struct RemovalProofs: Sendable {
 
     /// The sequences of the export, without the events that show its ends.
     package let period: Range<Sequence>
-    /// By falling sequence.
+    /// The records, in descending order of sequence.
     package var records: [Record] = []
     /// The stubs that the node had, also beyond the period where a range of `records` reaches there.
     package var compacted: SequenceSet = .init()
@@ -60,7 +60,7 @@ package struct RemovalProofs: Sendable {
         return sequences.clamped(to: period) == sequences && expired.containsAll(sequences)
     }
 
-    /// As in `RemovalBitmaps`.
+    /// The expired sequences in `range`, in the format of `RemovalBitmaps`; nil if there are none.
     package func expiredBitmap(of range: Range<Sequence>) -> [UInt8]? {
         expired.intersects(range) ? expired.bitmap(of: range) : nil
     }

@@ -3,7 +3,8 @@ package import Records
 
 /// The query of a replay or an export: its text, and the moment from which relative times count.
 package struct RequestedQuery: Equatable, Sendable {
-    /// As it was sent, without the secrets of tokens. Empty if there is only the filter `outcome`.
+    /// The query as it was sent, without the secrets of tokens. Empty if there is only the filter
+    /// `outcome`.
     package let text: String
     package let time: Timestamp
     /// Whether another `time` would select other events.
@@ -17,7 +18,8 @@ package struct RequestedQuery: Equatable, Sendable {
         self.isRelative = isRelative
     }
 
-    /// For the last line of a table. The query is a JSON string, so it has no line break.
+    /// A description for the last line of a table. The query is a JSON string, so it has no line
+    /// break.
     var statement: String {
         var quoted: [UInt8] = []
         JSONWriter.append(text, to: &quoted)

@@ -5,7 +5,7 @@ package struct SequenceSet: Sendable {
     private static let blockBits: UInt64 = 32_768
     private static let blockBytes: Int = .init(blockBits / 8)
 
-    /// By `sequence / blockBits`. No block is all zero.
+    /// Bitmap blocks, keyed by `sequence / blockBits`. No block is all zero.
     private var blocks: [UInt64: Block] = [:]
 
     private struct Block: Sendable {

@@ -10,7 +10,7 @@ struct SheetCells {
     private let guardsInnerSigns: Bool
     /// Texts that are not as they were sent.
     private(set) var changedCount: UInt64 = 0
-    /// Of those, the ones without their end.
+    /// The number of changed cells that were truncated.
     private(set) var cutCount: UInt64 = 0
 
     init(guardsInnerSigns: Bool) { self.guardsInnerSigns = guardsInnerSigns }

@@ -10,7 +10,7 @@ package struct ExportManifest: Sendable {
 
     /// The values of the request by their names; of a repeated one the first, as for the gateway.
     private var request: [String: String] = [:]
-    /// What follows the request.
+    /// The manifest's unparsed bytes after the request.
     private var counts: [UInt8] = []
     private(set) var from: UInt64?
     private(set) var until: UInt64?

@@ -72,7 +72,7 @@ package struct ProvenPeriod: Sendable {
         return until.map { $0 <= upper } ?? true
     }
 
-    /// What it covers, for people.
+    /// A human-readable description of the period.
     package var text: String {
         if lower == upper { return sequencesText }
         let start: String = lower.map { "after \(RFC3339.text($0))" } ?? "since the log began"

@@ -6,16 +6,17 @@
 import Records
 import Transparency
 
-/// What the lines of a run add up to.
+/// Totals over an export's lines for a range of consecutive sequences.
 struct RunTally {
     let run: Range<UInt64>
     /// The sequence of the next line.
     private(set) var next: UInt64
     private(set) var eventCount: UInt64 = 0
     private(set) var leftOut: [EvidenceRow.Reason: UInt64] = [:]
-    /// Of those, the ones whose label a signed record confirms.
+    /// Counts of the left-out events whose reason a signed record confirms.
     private(set) var provenLeftOut: [EvidenceRow.Reason: UInt64] = [:]
-    /// Of those, the ones that the log found removed, as after an upgrade or a restore.
+    /// The number of proven removals that the log found already done, as after an upgrade or a
+    /// restore.
     private(set) var baselineCount: UInt64 = 0
     private(set) var unsignedTimeCount: UInt64 = 0
     private(set) var writerNameCount: UInt64 = 0

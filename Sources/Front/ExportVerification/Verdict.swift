@@ -2,7 +2,7 @@ import Bytes
 import Records
 import Transparency
 
-/// What an export proves and does not prove, in the words of docs/reference/verdicts.md.
+/// States what an export proves and does not prove, in the words of docs/reference/verdicts.md.
 package struct Verdict {
     let signed: TrustedKeys.Verified
     let tally: RunTally
@@ -18,7 +18,7 @@ package struct Verdict {
         return [headline, "log: \(signed.checkpoint.origin), signed with \(size)"] + details
     }
 
-    /// For a terminal: programs read the first two of `lines`.
+    /// The verdict as shown on a terminal. Programs read the first two of `lines`.
     package var plainLines: [String] {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
         let signer: String =
@@ -101,7 +101,7 @@ package struct Verdict {
             .filter { $0.count > 0 }
     }
 
-    /// What the file only claims about events.
+    /// The file's claims about events that it does not prove.
     private var unprovenParts: [String] {
         var parts: [String] = unprovenLabels.map { "left out (\($0.reason.rawValue)): \($0.count)" }
         if !period.isBeginningProven {

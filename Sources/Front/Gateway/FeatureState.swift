@@ -1,4 +1,5 @@
-/// What features remember between requests. Everything else that a handler sees is read-only.
+/// The state that features remember between requests. Everything else that a handler sees is
+/// read-only.
 package struct FeatureState {
     package var events: EventIngest = .init()
     package var warnings: SettingWarnings

@@ -96,9 +96,9 @@ package struct GatewaySettings: Sendable {
     package var clientRegistrationURL: String?
     /// Where people reach the web console, for links in mail: ends with a slash.
     package var consoleURL: String?
-    /// For which they log in there.
+    /// The application that users log in to at `consoleURL`.
     package var consoleApplication: String?
-    /// Of the program, for the description of the routes.
+    /// The program's version, for the API description.
     package var version = ""
     /// A part of the cluster's id, for cursors.
     package var clusterTag: UInt64 = 0
@@ -112,7 +112,7 @@ package struct GatewaySettings: Sendable {
     /// machine are not limited.
     package var requestsPerSecondPerAddress: Int? = 2_000
     package var requestsPerSecondPerToken: Int? = 5_000
-    /// Whose `X-Forwarded-For` is believed.
+    /// Proxies whose `X-Forwarded-For` is trusted.
     package var trustedProxies: [AddressBlock] = []
     /// Origins whose pages may read answers, as browsers write them.
     package var allowedOrigins: [String] = []

@@ -1,9 +1,10 @@
 import ClusterClient
 import Records
 
-/// What a loop does beside its requests, such as delivering to sinks. Each kind owns its state.
+/// Work that a loop does beside its requests, such as delivering to sinks. Each kind owns its
+/// state.
 protocol BackgroundWork: AnyObject {
-    /// Whose replies of the cluster it takes.
+    /// The owner of the exchanges whose replies go to this work.
     var owner: ExchangeID.Owner? { get }
     /// Whether something is on its way to somebody. A loop that is told to stop waits for that.
     var isDelivering: Bool { get }

@@ -17,10 +17,11 @@ final class BulkExchange {
     var reading: BulkParsing
     /// Events are read, and none is recorded.
     let isDryRun: Bool
-    /// Of the window, in the order of its events.
+    /// The response lines of the current window, in the order of its events.
     private(set) var lines: [Line] = []
     private(set) var waitingCount = 0
-    /// Of the window's events, as they are submitted, and of lines that were decided at once.
+    /// The size of the window's events, as they are submitted, and of lines that were decided at
+    /// once.
     private var byteCount = 0
     /// At it the window is full.
     private var byteLimit: Int

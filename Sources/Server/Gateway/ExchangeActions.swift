@@ -5,14 +5,14 @@ import Linux
 import PeerWire
 import Records
 
-// Carries out what a `LogReader`, `ProofWait` and `CosignatureWait` decide.
+// Performs the actions of `LogReader`, `ProofWait` and `CosignatureWait`.
 
 extension GatewayServer {
-    /// Lets `step` decide, then performs its actions.
+    /// Collects actions from `step`, then performs them.
     func perform(
         on connection: ClientConnection, now: Instant, step: (inout [ExchangeAction]) -> Void
     ) {
-        // An action may lead to another step, which must not find these in the buffer.
+        // Take the shared buffer, because an action may call this function again.
         var actions: [ExchangeAction] = []
         swap(&actions, &spareActions)
         step(&actions)
@@ -73,7 +73,7 @@ extension GatewayServer {
             perform(.respond(response), on: connection, now: now)
         case .releaseHeldProof: advanceHeldProof(.release, of: connection, now: now)
         case .deliverProof(let proof, let item):
-            // Under a new id, so that the reply to a repeated fetch does not find it.
+            // Start a new exchange, so that a late reply to a repeated fetch is dropped.
             begin(connection.exchange, connection)
             deliver(Fetched(id: 0, outcome: .found, bytes: proof), of: item, connection, now: now)
         case .noteLogEnd(let end): core.state.logEnd = max(core.state.logEnd, end)
@@ -83,7 +83,7 @@ extension GatewayServer {
         }
     }
 
-    /// Nobody waits for the connection's reads any more.
+    /// Cancels the connection's pending reads.
     func abandonReads(of connection: ClientConnection) {
         cluster.abandon(connection.exchangeID)
         features.tails.leave(connection.exchangeID)

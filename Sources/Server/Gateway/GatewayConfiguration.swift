@@ -13,13 +13,13 @@ package struct GatewayConfiguration: Sendable {
     package var members: [Member]
     /// Nodes that are reached at another address from here than the log says.
     package var addresses: [Member] = []
-    /// What names of nodes mean.
+    /// Resolves the host names of nodes.
     package var names = AddressBook()
     package var settings = GatewaySettings()
     /// Where the tz database is.
     package var zones = ZoneDatabase.standardPath
     package var version: String
-    /// Of its links to the nodes.
+    /// The security of the gateway's links to the nodes.
     package var security = PeerSecurity.plain
     /// HTTPS; nil for plain HTTP.
     package var web: TLSContext?
@@ -40,7 +40,7 @@ package struct GatewayConfiguration: Sendable {
     package var sharedSettings: [String]?
     /// nil for no heartbeat.
     package var heartbeat: HeartbeatSettings?
-    /// Who is asked to sign the log's checkpoints.
+    /// The witnesses that are asked to cosign the log's checkpoints.
     package var witnesses: [Witness] = []
     /// Where each answered request leaves a line; nil for nowhere.
     package var accessLog: AccessLog?
@@ -50,9 +50,9 @@ package struct GatewayConfiguration: Sendable {
     var inProcessPort: InProcessPort?
     /// Event loops, each on a thread of its own.
     package var loopCount = 1
-    /// Of each loop.
+    /// The memory budget of each loop.
     package var memory = MemoryBudget.full
-    /// Of the searches and counts of all loops.
+    /// The memory limit shared by the searches and counts of all loops.
     package var queryByteLimit: Int = GatewayLimits.queryBytesHeld
     let queryMemory: QueryMemory = .init()
     /// Connections at once.

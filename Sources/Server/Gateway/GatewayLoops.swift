@@ -31,7 +31,7 @@ final class GatewayLoops: Sendable {
     }
 
     let places: [Place]
-    /// By which nodes recognize the loops as one gateway.
+    /// The id by which nodes recognize the loops as one gateway.
     let id: Identifier = .init(high: RandomBytes.makeSeed(), low: RandomBytes.makeSeed())
     /// The first loop asks witnesses, and all tell what these signed.
     let cosignatures: Locked<Cosignatures> = Locked(Cosignatures())
@@ -46,7 +46,7 @@ final class GatewayLoops: Sendable {
     let heldMail: Locked<[Int: Set<UInt64>]> = Locked([:])
     /// Any loop may see sign-in fail, and all report it.
     let signInFailure: Locked<SignInFailure?> = .init(nil)
-    /// Of the newest directory by which a command was answered.
+    /// The version of the newest directory by which a command was answered.
     private let directoryVersion = Atomic<UInt64>(0)
     /// The newest erasure that any loop knows of.
     private let erasedThrough: Atomic<UInt64> = Atomic(0)
@@ -54,7 +54,7 @@ final class GatewayLoops: Sendable {
     let logins: Locked<LoginThrottle> = Locked(LoginThrottle(seed: RandomBytes.makeSeed()))
     /// Refused attempts of all loops, until one of them records them.
     let refusals: Locked<RefusalSchedule> = Locked(RefusalSchedule())
-    /// What each loop but the first ended with.
+    /// The exit result of each loop but the first: an error message, or nil.
     private let ended: Mailbox<String?>
 
     init(count: Int) throws(SystemError) {
@@ -121,10 +121,10 @@ final class GatewayLoops: Sendable {
 
     // MARK: Counters
 
-    /// What all loops counted, given what this one has by now.
+    /// Sums the counters of all loops, using `own` for this one.
     ///
-    /// Others may have counted more since their last word, a quarter of a second ago. No sum is less than an earlier
-    /// one, whichever loops are asked: each gives its own count away before it answers.
+    /// The other loops' counters may be a quarter of a second old. Sums never decrease, whichever
+    /// loop is asked, because each publishes its counters before it responds.
     func sum(with own: GatewayCounters, of place: Int) -> GatewayCounters {
         guard areSeveral else { return own }
         note(own, of: place)

@@ -13,16 +13,18 @@ extension GatewayServer {
         step(.start(isHead: connection.http.head.method == .head), connection, now: now)
     }
 
-    /// Hands over a reply of the cluster or of the worker, if the client may still have it.
+    /// Passes a reply from the cluster or the worker to the reader, if the client is still
+    /// authorized.
     func deliver(_ input: ReadInput, toReaderOf connection: ClientConnection, now: Instant) {
         guard reauthorize(connection, now: now) else { return }
         step(input, connection, now: now)
         if connection.stream?.awaitsQuerySent == false { offerRoom(connection, now: now) }
-        // Also if nothing was written: `flushQueued` continues a stream, and counts what it holds.
+        // Queue even if nothing was written: `flushQueued` continues a stream, and counts its
+        // memory.
         queue(connection)
     }
 
-    /// Does nothing for other requests.
+    /// Passes an input to the connection's stream. Does nothing if the request is not a stream.
     func advanceStream(_ input: ReadInput, _ connection: ClientConnection, now: Instant) {
         guard connection.read?.isStream == true else { return }
         step(input, connection, now: now)
@@ -42,7 +44,7 @@ extension GatewayServer {
             && step(.outputDrained, connection, now: now)
     }
 
-    /// Has the worker compute, so that the loop goes on with other requests meanwhile.
+    /// Runs the reader's `compute` on a worker thread, so that the loop can serve other requests.
     func compute(for connection: ClientConnection) {
         // The box holds the reader's only reference, so that the worker changes it in place.
         let box = Locked(connection.read?.reader.take())
@@ -62,7 +64,7 @@ extension GatewayServer {
             leaderEnd: leaderStatus?.nextSequence)
     }
 
-    /// True if the input led to an action.
+    /// Passes an input to the reader and performs its actions. Returns true if there were any.
     @discardableResult
     private func step(_ input: ReadInput, _ connection: ClientConnection, now: Instant) -> Bool {
         guard let read = connection.read else { return false }
@@ -77,7 +79,7 @@ extension GatewayServer {
             read.reader?.step(input, context, core.state, into: &actions)
             read.heldBytes = read.reader?.heldBytes ?? read.heldBytes
             if !read.isStream { countHeld(connection, now: now) }
-            // It may have been the one that had to make room.
+            // `countHeld` may have ended this very read to free memory.
             if connection.read !== read { actions.removeAll() }
             hasActed = !actions.isEmpty
         }

@@ -3,7 +3,7 @@ import Gateway
 import HTTPWire
 import Records
 
-// What connections may hold together, and which one makes room for others.
+// Limits the total memory of connections, and chooses which to evict.
 
 extension GatewayServer {
     /// Counts what the connection holds. When all of them hold too much, the one that holds most goes; a
@@ -68,8 +68,8 @@ extension GatewayServer {
         connection.bulkSince = nil
     }
 
-    /// Of the bulk requests that wait for their client the oldest goes: by then others would have been
-    /// through. False when none waits for its client.
+    /// Evicts the oldest bulk request that is waiting for its client, since a normal one would have
+    /// finished by now. Returns false if there is none.
     func makeBulkRoom(now: Instant) -> Bool {
         var oldest: ClientConnection?
         for case let other? in slots where other.awaitsClient {

@@ -31,7 +31,7 @@ extension ZoneDatabase {
 /// Logs what an operator should know of certificates, time zones and settings, each thing once.
 final class OperatorWarnings: BackgroundWork {
     private var certificates: CertificateWatch = .init()
-    /// Of the directory that was looked at last.
+    /// The directory's version at the last check.
     private var version: UInt64?
     /// Applications with their unknown zones.
     private var loggedZones: Set<String> = []

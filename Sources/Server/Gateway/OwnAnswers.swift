@@ -6,7 +6,7 @@ import Linux
 import PeerWire
 import Records
 
-// What a gateway answers by what it knows itself: the cluster's status, its health, its metrics.
+// Responses that a gateway builds from its own state: cluster status, health and metrics.
 
 extension GatewayServer {
     func clusterAnswer(

@@ -35,8 +35,8 @@ extension GatewayServer {
         }
     }
 
-    /// What packs the answer to the request that is there; nil where it goes out as it is: the client does not ask for
-    /// more or has shown no good token, or many answers are packed already.
+    /// A compressor for the current response; nil if the client does not accept gzip or is not
+    /// authenticated, or if connections already hold too much memory.
     func compressor(for connection: ClientConnection) -> Deflation? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
@@ -57,13 +57,13 @@ extension GatewayServer {
         return packed
     }
 
-    /// What ends a packed answer.
+    /// Finishes a compressed response, and returns its last bytes.
     func endPacking(_ connection: ClientConnection) -> [UInt8] {
         defer { connection.compressor = nil }
         return pack([], connection, flush: .end)
     }
 
-    /// What tells how an answer is packed that another client may get in another way.
+    /// The headers of a response whose compression depends on `Accept-Encoding`.
     func codingHeaders(_ compressor: Deflation?) -> [(StaticString, String)] {
         [("Vary", "Accept-Encoding")] + (compressor == nil ? [] : [("Content-Encoding", "gzip")])
     }

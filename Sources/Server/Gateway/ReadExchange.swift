@@ -1,9 +1,10 @@
 import Gateway
 import Records
 
-/// The `LogReader` of a request, and what the loop has to know of it while a worker has it.
+/// A request's `LogReader`, with copies of the properties that the loop needs while the reader is
+/// on a worker thread.
 final class ReadExchange {
-    /// nil while it computes.
+    /// nil while the reader is on a worker thread.
     var reader: (any LogReader)?
     let grant: EventAccess?
     let surface: Route.Surface

@@ -35,8 +35,8 @@ extension GatewayServer {
             && standstill.isRecent(now: now)
     }
 
-    /// For a response that holds no events, such as a piece of a backup. False if it was refused
-    /// because its credential is no longer valid.
+    /// Rechecks the credential for a response that holds no events, such as a piece of a backup.
+    /// False if it was refused because its credential is no longer valid.
     func revalidateCredential(_ connection: ClientConnection, now: Instant) -> Bool {
         guard let id = connection.credentialID else { return true }
         do throws(Refusal) {
@@ -56,7 +56,7 @@ extension GatewayServer {
                 isStale: grant.isStale || standstill.isRecent(now: now), at: moment(now), core.state
             )
             guard reach != grant.access.reach else { return true }
-            // What is under way was selected by the old reach, and nothing was sent yet.
+            // Pending reads used the old reach. Nothing was sent yet, so start the request again.
             cluster.abandon(connection.exchangeID)
             admit(connection, isOversized: false, now: now)
         } catch {

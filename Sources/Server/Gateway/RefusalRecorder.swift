@@ -7,7 +7,8 @@ import Records
 
 /// Brings the records of refused logins and credentials into the log.
 final class RefusalRecorder: BackgroundWork {
-    /// By exchange. Each is sent until the leader has answered, and its request id prevents a copy.
+    /// Unconfirmed commands, keyed by exchange. Each is sent until the leader has answered, and its
+    /// request id prevents a copy.
     private var unconfirmed: [UInt64: (command: DirectoryCommand, record: [UInt8])] = [:]
     private var lastExchange: UInt64 = 0
     private var isClosing: Bool = false

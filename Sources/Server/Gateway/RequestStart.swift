@@ -6,8 +6,8 @@ import Records
 // The beginning of a request: its id, its source and its line in the access log.
 
 extension GatewayServer {
-    /// Names the request whose head is there, and judges how often its source asks and which log
-    /// it is for. False when it was answered.
+    /// Sets the request's id and source once its head has arrived, and checks the rate limit,
+    /// HTTPS, origin and `Daybook-Log`. Returns false if it has already sent the response.
     func beginRequest(_ connection: ClientConnection, now: Instant) -> Bool {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         if let chosen = RequestID.read(head, bytes.span) { connection.http.requestID = chosen }
@@ -38,7 +38,8 @@ extension GatewayServer {
         return false
     }
 
-    /// Browsers hide the response to a preflight from the page, so it is also logged, once a minute.
+    /// Refuses a preflight from a disallowed origin. Browsers hide that response from the page, so
+    /// it is also logged, once a minute.
     private func refusalOfOrigin(_ connection: ClientConnection, now: Instant) -> Response? {
         guard connection.http.head.method == .options else { return nil }
         let (head, bytes) = (connection.http.head, connection.http.bytes)
@@ -53,7 +54,8 @@ extension GatewayServer {
             requestID: connection.requestID)
     }
 
-    /// The status is 503, because clients keep their events after it, and drop them after a 400.
+    /// Refuses plain HTTP on an HTTPS port. The status is 503, because clients keep their events
+    /// after it, and drop them after a 400.
     private func refusalOfPlainHTTP(_ connection: ClientConnection) -> Response? {
         guard web != nil, !connection.socket.isEncrypted else { return nil }
         switch configuration.plainClients {
@@ -68,7 +70,7 @@ extension GatewayServer {
             requestID: connection.requestID)
     }
 
-    /// The line of what is no request, or was not whole in time.
+    /// Counts and logs a request that was malformed or timed out before it was complete.
     func noteMalformed(
         _ connection: ClientConnection, _ requestID: String, status: Int, now: Instant
     ) {
@@ -85,7 +87,7 @@ extension GatewayServer {
         writeAccess(connection, isWhole: true, now: now)
     }
 
-    /// Writes the current request's line, if there is a log and it was not written yet.
+    /// Writes the current request's line to the access log, if there is one, at most once.
     func writeAccess(_ connection: ClientConnection, isWhole: Bool, now: Instant) {
         guard let record = connection.access else { return }
         connection.access = nil

@@ -4,7 +4,7 @@ import HTTPWire
 import Linux
 import Records
 
-// What the loop does by the clock, four times a second.
+// The loop's periodic work, four times a second.
 
 extension GatewayServer {
     func sweep(now: Instant) {

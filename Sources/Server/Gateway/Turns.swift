@@ -4,14 +4,15 @@ import HTTPWire
 import Linux
 import Records
 
-// Clients without a good token, and clients that send much, share a bounded part of each turn.
+// Unauthenticated clients and clients with large requests share a bounded part of each event loop
+// iteration.
 
-/// The queue of connections with long requests. Connections with a good token and those without
+/// The queue of connections with long requests. Connections with a valid token and those without
 /// alternate: a flood of bodies from clients without a token delays such clients only.
 struct WaitingClients {
-    /// Without a token, and with one.
+    /// Two queues: unauthenticated connections, then authenticated ones.
     private var lists: [[ClientConnection]] = [[], []]
-    /// Of the list that was served last.
+    /// The index of the list that was served last.
     private var place = 0
 
     var isEmpty: Bool { lists.allSatisfy(\.isEmpty) }
@@ -51,7 +52,7 @@ extension GatewayServer {
             }
             flushQueued(now: now)
         }
-        // At least one, so that a flood of short requests does not stop the long ones.
+        // Serve at least one, so that a flood of short requests does not stop the long ones.
         repeat {
             guard let next = waiting.popFirst() else { break }
             serve(next, now: now)
@@ -78,7 +79,8 @@ extension GatewayServer {
         queue(connection)
     }
 
-    /// False when the connection is gone.
+    /// Does the connection's next step of decompressing, sending or reading. Returns false if it
+    /// has closed.
     private func advancePiece(_ connection: ClientConnection, now: Instant) -> Bool {
         if connection.unpacking != nil {
             unpack(connection, now: now)

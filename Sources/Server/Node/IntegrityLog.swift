@@ -1,7 +1,7 @@
 import Records
 import Replica
 
-// What a node logs about the integrity of its files.
+// The messages that a node logs about the integrity of its files.
 
 extension IntegrityNotice {
     func write(to log: ServerLog) {

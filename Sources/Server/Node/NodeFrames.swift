@@ -4,7 +4,7 @@ import Records
 import Replica
 import SegmentLog
 
-// What a running node does with the frames of nodes and gateways, and its links to the members.
+// Handles a node's incoming frames from peers and gateways, and maintains its links to the members.
 
 extension NodeServer: NodeSpeaker {
     var hello: Handshake { handshake.claiming(replica.claim) }
@@ -75,7 +75,8 @@ extension NodeServer: NodeSpeaker {
         guard basis != linked else { return }
         linked = basis
         let handshake = handshake
-        // What the applied log has said once, it decides about from then on.
+        // Drop an address override once the applied log has the same address; from then on the log
+        // decides.
         addresses.removeAll { replica.ledger.membership.row($0.id)?.address == $0.address }
         replica.elsewhere = addresses.filter { given in
             replica.members.contains { $0.id == given.id && $0.address != given.address }
@@ -93,7 +94,7 @@ extension NodeServer: NodeSpeaker {
         }
     }
 
-    /// The member where it is reached: as the log says, unless the operator knows better (`--nodes`).
+    /// The member with the address to connect to: the log's, unless `--nodes` overrides it.
     private func reached(_ member: Member) -> Member {
         guard let given = addresses.first(where: { $0.id == member.id }) else { return member }
         if !connections.links.contains(where: {
@@ -107,7 +108,7 @@ extension NodeServer: NodeSpeaker {
     }
 }
 
-/// What decides to whom a node has links, and whom it lets in.
+/// The state that determines which links a node opens and which connections it accepts.
 struct LinkBasis: Equatable {
     private let membersVersion: UInt64
     private let serves: Bool

@@ -8,7 +8,7 @@ import Records
 /// starts, repairs its files or hangs, and whose clients cannot hold up the log.
 package final class NodeMonitor: Sendable {
     private let condition = Locked(NodeCondition())
-    /// For connections to come; nil for plain HTTP.
+    /// The TLS context for new connections; nil for plain HTTP.
     fileprivate let web: Locked<TLSContext?>
     fileprivate let socket: ListeningSocket
     private let security: PeerSecurity

@@ -6,10 +6,10 @@ import Records
 import Replica
 import SegmentLog
 
-// What a running node writes to its log.
+// The messages that a running node writes to its log.
 
 extension NodeServer {
-    /// What the start has mended.
+    /// Logs the repairs made during startup.
     static func write(_ recovered: Recovered, to log: ServerLog) {
         if let cut = recovered.cut {
             log.write(
@@ -98,7 +98,7 @@ extension NodeServer {
         }
     }
 
-    /// What is wrong around the node.
+    /// Logs a warning about the node's peers or environment.
     private func warn(_ event: ReplicaNotice) {
         switch event {
         case .logKeyDiffers(let peer):

@@ -10,7 +10,7 @@ final class RoomWait: Sendable {
 
     init(log: ServerLog) { self.log = log }
 
-    /// For `DirectoryFiles.waitForRoom`. False once the node stops.
+    /// Waits for disk space, for `DirectoryFiles.waitForRoom`. False once the node stops.
     func wait() -> Bool {
         let now = Clock.monotonicNanoseconds()
         let isDue = warnedAt.withLock { last in

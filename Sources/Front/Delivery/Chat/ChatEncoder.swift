@@ -129,7 +129,8 @@ package enum ChatEncoder {
         return WebhookEncoder.request(body, id: id, contentType: contentType, secret, at: time)
     }
 
-    /// For alerts. A `Retry-After` that is a date counts from `time`, unless the response has its own.
+    /// Interprets the response to an alert. A `Retry-After` that is a date counts from `time`,
+    /// unless the response has its own.
     package static func outcome(
         _ head: HTTPResponseHead, _ body: [UInt8], kind: Sink.Kind, at time: Timestamp
     ) -> SinkOutcome {

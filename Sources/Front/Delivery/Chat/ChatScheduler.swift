@@ -76,7 +76,7 @@ package struct ChatScheduler: Sendable {
 
     /// To be made now.
     package var attempts: [Attempt] = []
-    /// For the leader: first the reports, then the requests.
+    /// Reports for the leader, to be sent before `leaseRequests`.
     package var reports: [MailReport] = []
     package var leaseRequests: [LeaseRequest] = []
     /// When `advance` has more to do although nothing arrives; nil while it is idle.

@@ -7,8 +7,8 @@ import Records
 /// Text of events stands in `plain_text` objects. The notification's `text` is always parsed, so it
 /// gets only words.
 enum SlackEncoder {
-    /// What Slack documents as the bodies of errors. No other part of a response is repeated,
-    /// because it could quote the URL.
+    /// The error bodies that Slack documents. No other part of a response is repeated, because it
+    /// could quote the URL.
     private static let errorCodes: [String] = [
         "action_prohibited", "channel_is_archived", "channel_not_found", "invalid_blocks",
         "invalid_payload", "invalid_token", "no_active_hooks", "no_service", "no_service_id",

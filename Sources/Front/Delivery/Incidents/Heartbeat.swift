@@ -10,7 +10,7 @@ package struct Heartbeat: Sendable {
     /// A gateway that has heard no leader for so long has none.
     static let silenceNanoseconds: UInt64 = 3_000_000_000
 
-    /// What a gateway knows of itself and of the cluster.
+    /// A gateway's view of its own health and the cluster's.
     package struct Health: Sendable {
         package var hasLeader: Bool = false
         package var heardAt: Instant = .zero

@@ -94,7 +94,7 @@ struct IncidentText: Sendable {
         }
     }
 
-    /// What a summary says of several jobs with this news.
+    /// The verb phrase for a summary of several jobs with the same change.
     var predicate: String {
         switch (incident.closure?.ending, problem) {
         case _ where endsWatch: "are no longer watched"

@@ -3,8 +3,8 @@ import Monitoring
 import Records
 package import Times
 
-/// What the messages of one attempt need besides their notices. It has texts of events, so it lives
-/// no longer than the attempt.
+/// The data needed to turn the notices of one attempt into messages. It has texts of events, so it
+/// lives no longer than the attempt.
 package struct NoticeContext: Sendable {
     struct Zone: Sendable {
         static let utc: Zone = .init(name: "UTC", rules: .utc)
@@ -26,7 +26,7 @@ package struct NoticeContext: Sendable {
     /// Incidents whose dismissal has ended the watch of their job.
     private(set) var endedWatches: Set<UInt64> = []
     private(set) var unjudged: PeriodTable?
-    /// By application. One whose zone this machine does not know is missing.
+    /// Time zones by application. Zones that this machine does not know are omitted.
     private var zones: [String: Zone] = [:]
     private var cronZones: [UInt64: Zone] = [:]
 

@@ -39,7 +39,7 @@ package struct NoticeReader: Sendable {
         var lookup: RunLookup
         /// The newest erasure that was known when `lookup` began.
         var erasedThrough: LogIndex
-        /// Of the query that is under way.
+        /// The id of the query in flight.
         var exchange: ExchangeID?
         var hasFailed: Bool = false
     }

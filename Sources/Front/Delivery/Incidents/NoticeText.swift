@@ -39,14 +39,14 @@ struct NoticeText {
             + (further > 0 ? ", and \(Counted.text(Int(further), "more incident"))" : "")
     }
 
-    /// Of the incidents from this offset on, with those that the notice only counts.
+    /// Counts the incidents from this offset on, with those that the notice only counts.
     private func counts(from offset: Int) -> (open: Int, closed: Int) {
         let rest: ArraySlice<IncidentNotice.Item> = notice.items.dropFirst(offset)
         let open: Int = rest.count { $0.incident.closure == nil }
         return (open + Int(notice.furtherOpen), rest.count - open + Int(notice.furtherClosed))
     }
 
-    /// What a message that lists `count` incidents leaves out.
+    /// A field that counts the incidents after the first `count`; nil if there are none.
     private func omitted(after count: Int) -> ChatEntry.Field? {
         let (open, closed): (Int, Int) = counts(from: count)
         guard open + closed > 0 else { return nil }

@@ -7,7 +7,7 @@ struct UnclaimedNotices: Sendable {
     /// Between two looks at the owed mail while none of it is such mail.
     private static let intervalNanoseconds: UInt64 = 1_000_000_000
 
-    /// What was owed when the lease was found free.
+    /// The ids of the notices that were pending when the lease was found free.
     private var candidates: [UInt64] = []
     private var nextLookAt: Instant = .zero
 

@@ -20,7 +20,7 @@ package struct MailFailure: Error, Equatable, Sendable {
         self.reason = reason.cut(toBytes: MailReport.reasonBytes)
     }
 
-    /// What the leader is told of `mail`.
+    /// The report of this failure for the leader.
     func report(_ mail: OwedMail) -> MailReport {
         let attempt = min(mail.attempts, .max - 1) + 1
         return switch kind {

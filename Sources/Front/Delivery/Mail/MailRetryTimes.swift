@@ -9,7 +9,7 @@ struct MailRetryTimes: Sendable {
     /// No pause is longer than the life of a mail.
     private static let longestMicroseconds: Int64 = .init(MailLimits.lifetime)
 
-    /// What scheduling needs of an owed mail. It has no texts, so reading all rows is cheap.
+    /// The scheduling fields of a pending mail. It has no texts, so reading all rows is cheap.
     struct Row: Sendable {
         let id: UInt64
         let attempts: UInt32

@@ -26,13 +26,13 @@ package struct MailWait: Sendable {
     let end: Instant
 }
 
-/// What this gateway does about mail: which it tries, what it reports, whose answers wait for it.
+/// Schedules a gateway's mail attempts and reports, and releases responses that wait for mail.
 ///
-/// All it knows comes from the directory; it reports to the leader and looks there for what came of
-/// it.
+/// Its state comes from the directory, where it also checks that the leader has recorded its
+/// reports.
 package struct MailScheduler: Sendable {
-    /// Of an attempt: Mandrill's own clients wait so long for an answer. Then nobody knows whether the mail was
-    /// taken.
+    /// The timeout of an attempt, the same as in Mandrill's own clients. After it, whether the mail
+    /// was accepted is unknown.
     package static let attemptNanoseconds: UInt64 = 300_000_000_000
     /// How long an attempt may take before whoever waits for it is told that the mail is late.
     static let slowNanoseconds: UInt64 = 2_000_000_000
@@ -47,7 +47,7 @@ package struct MailScheduler: Sendable {
     /// How long an answer waits for mail: the attempt, and writing down what came of it.
     static let answerNanoseconds: UInt64 = 2_500_000_000
     static let endNanoseconds: UInt64 = 4_500_000_000
-    /// What the directory does not show is said again after so long.
+    /// The delay before a report is repeated if the directory does not show it.
     static let repeatNanoseconds: UInt64 = 1_000_000_000
 
     package struct Attempt: Equatable, Sendable {
@@ -64,7 +64,7 @@ package struct MailScheduler: Sendable {
     private var isClosed: Bool = false
     /// Attempts that are under way.
     private var inFlight: [Attempt] = []
-    /// What came of attempts and is not in the directory yet.
+    /// Results of attempts that the directory does not show yet.
     private var outcomes: [MailReport] = []
     private var waits: [MailWait] = []
     private var lastReport: Instant?
@@ -72,12 +72,12 @@ package struct MailScheduler: Sendable {
     private(set) var dueMail: DueMail = .init()
     private var unclaimed: UnclaimedNotices = .init()
 
-    /// For the leader, in this turn: first the reports, then the requests.
+    /// This turn's reports for the leader, to be sent before `leaseRequests`.
     package var reports: [MailReport] = []
     package var leaseRequests: [LeaseRequest] = []
     /// To be made now.
     package var attempts: [Attempt] = []
-    /// Whose answers wait no more, and whether mail of theirs is late.
+    /// Responses that no longer wait for mail, and whether their mail is late.
     package var settled: [(wait: MailWait, isLate: Bool)] = []
     /// When `advance` has more to do though nothing came.
     package private(set) var deadline: Instant?

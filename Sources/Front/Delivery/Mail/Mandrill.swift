@@ -8,7 +8,7 @@ package import Records
 package struct MailText: Equatable, Sendable {
     package let subject: String
     package let body: String
-    /// Of whom is written to; empty where it is not known.
+    /// Empty if the name is unknown.
     package let recipientName: String
     /// Mandrill's name for mail of one kind.
     package let tag: String
@@ -94,7 +94,7 @@ package enum Mandrill {
     /// have in common.
     package static let header: StaticString = "X-Daybook-Mail"
 
-    /// What names a mail in all its attempts, whichever gateway makes them.
+    /// A name for the mail that is the same in all attempts, on any gateway.
     package static func name(of mail: UInt64, cluster: Identifier) -> String {
         "\(cluster)-\(mail)"
     }
@@ -169,7 +169,7 @@ package enum Mandrill {
     }
 
     private static func failure(_ status: Int, _ body: [UInt8]) -> MailFailure? {
-        // Whoever said so may have heard that the mail was taken, or else not have waited for Mandrill (RFC 9110
+        // After a 2xx or 504 from a proxy, Mandrill may still have accepted the mail (RFC 9110
         // section 15.6.5).
         let foreign = MailFailure(
             (200..<300).contains(status) || status == 504 ? .unanswered : .passing,

@@ -31,7 +31,7 @@ package struct OAuthClient: Sendable {
         self.scope = scope
     }
 
-    /// As `application/x-www-form-urlencoded`.
+    /// The token request, encoded as `application/x-www-form-urlencoded`.
     package var requestBody: [UInt8] {
         var fields: [String] = [
             "grant_type=client_credentials", "client_id=\(Self.escaped(id))",

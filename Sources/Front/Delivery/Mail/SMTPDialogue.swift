@@ -8,9 +8,9 @@
 package enum SMTPEncryption: Sendable {
     /// From the start, with a verified certificate.
     case implicit
-    /// By STARTTLS, with a verified certificate.
+    /// Encrypts with STARTTLS, with a verified certificate.
     case required
-    /// By STARTTLS if the server offers it, with any certificate (RFC 7435).
+    /// Encrypts with STARTTLS if the server offers it, with any certificate (RFC 7435).
     case opportunistic
 }
 
@@ -19,7 +19,7 @@ package enum SMTPEncryption: Sendable {
 /// libcurl sends the commands. Left alone, it skips a login that the server does not offer, and its
 /// error codes do not tell an unknown address from a temporary refusal.
 package struct SMTPDialogue: Sendable {
-    /// What the next reply responds to.
+    /// The step that awaits the server's next reply.
     private enum Step: String, Sendable {
         case greeting = "the connection"
         case hello = "EHLO"
@@ -200,7 +200,7 @@ package struct SMTPDialogue: Sendable {
 }
 
 extension UInt8 {
-    /// Of ASCII.
+    /// Whether the byte is an ASCII letter or digit.
     var isLetterOrDigit: Bool {
         (0x61...0x7A).contains(self | 0x20) || (0x30...0x39).contains(self)
     }

@@ -9,7 +9,7 @@ package import Records
 //   valid. Two engines at once would do no harm, because a report counts only for one revision of the book
 // - a response reaches only the engine that asked for it
 
-/// What one gateway does about monitors: it takes their lease if that is free, and then evaluates them.
+/// Takes the monitors' lease if it is free, and evaluates the monitors while holding it.
 package struct MonitorScheduler: Sendable {
     package struct Question: Sendable {
         package let exchange: ExchangeID
@@ -29,7 +29,7 @@ package struct MonitorScheduler: Sendable {
 
     /// When `advance` has something to do although nothing arrives.
     package private(set) var deadline: Instant?
-    /// For the caller to take.
+    /// Log reads for the caller to remove and send.
     package var questions: [Question] = []
     package var reports: [MonitorReport] = []
     package var leaseRequests: [LeaseRequest] = []

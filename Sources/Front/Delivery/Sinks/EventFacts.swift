@@ -3,14 +3,14 @@ import JSON
 import Records
 import Times
 
-/// What a row says, for receivers that want it in parts.
+/// Extracts the fields of an event's row, for receivers that need them separately.
 struct EventFacts {
     private static let notesName = ",\"notes\":"
 
     private var document = JSONDocument()
     private var isRead = false
 
-    /// Of a row that nobody can read nothing is known.
+    /// Parses a row. If it is malformed, all its fields are absent.
     mutating func read(_ row: Range<Int>, of bytes: Span<UInt8>) {
         isRead = (try? document.parse(bytes, in: row)) != nil
     }
@@ -47,7 +47,7 @@ struct EventFacts {
 
     func hasFailed(_ bytes: Span<UInt8>) -> Bool { text("outcome", bytes) == "failed" }
 
-    /// What happened, for people.
+    /// A human-readable summary of the event.
     func sentence(_ bytes: Span<UInt8>) -> String {
         if let action = text("action", bytes) {
             return [action, text("subject", bytes) ?? ""].filter { !$0.isEmpty }

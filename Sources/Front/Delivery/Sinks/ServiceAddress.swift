@@ -43,7 +43,7 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
 
     /// Reads a URL of one of `schemes`, the usual one first.
     package init(_ text: String, _ schemes: [Scheme] = [.https, .http]) throws(Defect) {
-        // What stands before an @ may be a password.
+        // The text before an @ may be a password.
         let shown: String = text.utf8.contains(UInt8(ascii: "@")) ? "the address" : "\"\(text)\""
         guard let url = URLParts(text),
             let scheme = schemes.first(where: { $0.rawValue == url.scheme })
@@ -75,7 +75,7 @@ package struct ServiceAddress: Equatable, Sendable, CustomStringConvertible {
 }
 
 extension Sink.Kind {
-    /// Of its receivers' addresses.
+    /// The URL schemes allowed for this kind of sink.
     package var schemes: [ServiceAddress.Scheme] {
         self == .syslog ? [.tls, .tcp] : [.https, .http]
     }

@@ -3,7 +3,7 @@ import Bytes
 import HTTPWire
 import Records
 
-/// What became of events that were handed over.
+/// The result of sending events to a sink.
 package enum SinkOutcome: Equatable, Sendable {
     case taken
     /// All were taken but `rejected` of them, and the receiver does not say which. `message` is its
@@ -16,8 +16,9 @@ package enum SinkOutcome: Equatable, Sendable {
     /// Somebody has to look first: the address or the secret is not good any more.
     case paused(String)
 
-    /// By the status alone, as far as all receivers agree. Only statuses that blame the content skip
-    /// an event. Redirects are not followed: where events go is for administrators to say.
+    /// Interprets the HTTP statuses that mean the same for all receivers. Only statuses that blame
+    /// the content skip an event. Redirects are not followed: where events go is for administrators
+    /// to say.
     init(_ head: HTTPResponseHead) {
         let status: String = "HTTP \(head.status)"
         switch head.status {

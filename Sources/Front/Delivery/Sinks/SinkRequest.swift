@@ -2,7 +2,7 @@ import Bytes
 package import HTTPWire
 package import Records
 
-/// What is posted to a receiver for some events.
+/// The HTTP request that delivers a batch of events.
 package struct SinkRequest: Equatable, Sendable {
     /// Lines of the head, without those about the body's length.
     package var headers: [String]
@@ -96,7 +96,7 @@ package struct SinkEncoder: Sendable {
         return output
     }
 
-    /// What the response to the latest request means. `body` may be cut.
+    /// Interprets the response to the latest request. `body` may be truncated.
     package func outcome(_ head: HTTPResponseHead, _ body: [UInt8]) -> SinkOutcome {
         outcomeByKind(head, body).waiting(forDateIn: head, at: requestedAt)
     }

@@ -12,10 +12,10 @@ package import Records
 // - an attempt has only rows that were requested after the newest known erasure, and begins only while
 //   this gateway would hear of another one
 
-/// What this gateway does about sinks: which it delivers to, what it reads for them, what it reports.
+/// Schedules a gateway's reads, deliveries and reports for sinks.
 ///
-/// Where a sink stands is in the directory. What was taken since then goes there once a second, so after a crash up to
-/// a second's worth comes twice.
+/// A sink's position is saved in the directory once a second, so after a crash up to a second's
+/// worth of events is delivered twice.
 package struct SinkScheduler: Sendable {
     /// From the look-up of the receiver's name to the last byte of a request.
     package static let sendingNanoseconds: UInt64 = 8_000_000_000
@@ -58,7 +58,7 @@ package struct SinkScheduler: Sendable {
         fileprivate let matchLimit: UInt32
         fileprivate let resources: EventFilter.Resources
 
-        /// What to ask a node. `filter` has the conditions of the row.
+        /// The slice to request from a node. `filter` has the conditions of the row.
         package func slice(filter: EventFilter) -> SliceRequest {
             var slice = SliceRequest(
                 from: from, until: until, form: .rows, byteLimit: SinkScheduler.readBytes,
@@ -85,7 +85,7 @@ package struct SinkScheduler: Sendable {
     private var states: [SubscriptionID: SinkState] = [:]
     private var lastNumber: UInt64 = 0
     private var lastLook: Moment = .init(now: .zero, wall: Timestamp(microseconds: 0))
-    /// Of the directory at the last look.
+    /// The directory's version at the last check.
     private var version: UInt64 = 0
     private var isDue: Bool = true
     /// When idle sinks may read again.
@@ -96,7 +96,7 @@ package struct SinkScheduler: Sendable {
     /// To be carried out now.
     package var attempts: [Attempt] = []
     package var questions: [Question] = []
-    /// For the leader, in this order.
+    /// Reports to send to the leader, in order.
     package var reports: [MailReport] = []
     package var leaseRequests: [LeaseRequest] = []
 
@@ -113,7 +113,8 @@ package struct SinkScheduler: Sendable {
     /// This gateway is about to end: no further attempt begins.
     package mutating func close() { isClosed = true }
 
-    /// What it says to the leader last. A sink with an attempt under way is free when its lease is over.
+    /// The lease releases to send at shutdown. A sink with an attempt in flight keeps its lease
+    /// until it expires.
     package mutating func leave() -> [LeaseRequest] {
         var releases: [LeaseRequest] = []
         for id in states.keys.sorted() {

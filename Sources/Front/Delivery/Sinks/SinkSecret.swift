@@ -2,11 +2,12 @@ import Bytes
 import HTTPWire
 package import Records
 
-/// What proves to a receiver that events come from this cluster: a file of the gateway, so that it is in no log.
+/// The credentials for a sink's receiver. They are in a file on the gateway, which keeps them out
+/// of the log.
 ///
-/// Its first line is the host that it is for, so that nobody who changes a sink's address gets it. For Slack, Teams
-/// and JSON webhooks it is the whole URL. What follows is Splunk's token, or signing keys and headers.
-/// No error quotes the file.
+/// Its first line is the host that it is for, so that nobody who changes a sink's address gets it.
+/// For Slack, Teams and JSON webhooks it is the whole URL. What follows is Splunk's token, or
+/// signing keys and headers. No error quotes the file.
 package struct SinkSecret: Equatable, Sendable {
     /// Bytes of such a file.
     package static let fileBytes = 16 * 1_024
@@ -18,11 +19,11 @@ package struct SinkSecret: Equatable, Sendable {
     ]
 
     package let host: String
-    /// Of the kinds whose URL is a secret.
+    /// The full URL, for kinds of sink whose URL is a secret.
     package let url: ServiceAddress?
-    /// Of a webhook: one signature each.
+    /// A webhook's signing keys. Each adds one signature.
     let keys: [[UInt8]]
-    /// Of Splunk, or the routing key of PagerDuty.
+    /// Splunk's token, or PagerDuty's routing key.
     let token: String
     /// `Name: value`.
     let headers: [String]

@@ -18,7 +18,7 @@ struct SinkState: Sendable {
     private static let longestBackoffNanoseconds: UInt64 = 300_000_000_000
     /// The longest wait that a receiver can ask for.
     private static let longestRetryAfterSeconds: UInt64 = 3_600
-    /// What the directory does not show is reported again after so long.
+    /// The delay before a report is repeated if the directory does not show it.
     private static let repeatNanoseconds: UInt64 = 1_000_000_000
     /// Between two reports that only move the time of the last success.
     private static let successNanoseconds: UInt64 = 5_000_000_000
@@ -30,7 +30,7 @@ struct SinkState: Sendable {
         var batch: SinkCursor.Batch?
     }
 
-    /// What the directory has to show before anything else is sent.
+    /// A change that the directory has to show before anything else is sent.
     private enum Unlogged: Sendable {
         case skip(SkippedRange, SinkCursor.Batch)
         case resend(Range<Sequence>, missing: SkippedRange?)
@@ -124,7 +124,7 @@ struct SinkState: Sendable {
 
     // MARK: What the log has to be told
 
-    /// What the directory does not show yet, unless that was reported a moment ago.
+    /// The changes that the directory does not show yet, except those just reported.
     mutating func news(_ sink: Sink, rules: LogRules, now: Instant) -> [SinkReport.News] {
         var due: [SinkReport.News] = []
         if let news = change(of: sink, rules: rules, now: now),
@@ -180,7 +180,7 @@ struct SinkState: Sendable {
         cursor.take(slice, copyStart: copyStart)
         guard !cursor.hasRows else { return }
         guard let range = cursor.resend else {
-            // What failed is no longer to be sent, for example after its erasure.
+            // The events that failed no longer need sending, for example after an erasure.
             if cursor.next >= cursor.known { endFailures() }
             return
         }

@@ -5,7 +5,7 @@ import Records
 
 /// Splunk's HTTP Event Collector: events one behind the other, without commas.
 enum SplunkEncoder {
-    /// What Splunk says of one event, and not of the token, its index or its channel.
+    /// Splunk's error codes that blame an event, rather than the token, index or channel.
     private static let codesOfEvents: [Int64] = [6, 12, 13, 15]
     /// The success of the health endpoint, which stores nothing.
     private static let healthyCode: Int64 = 17

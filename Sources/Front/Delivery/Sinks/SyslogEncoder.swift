@@ -10,7 +10,7 @@ enum SyslogEncoder {
     /// Bytes of a message: rsyslog splits those over 8,096 by default. A longer one loses its notes,
     /// then its longest members, and says so in `notes_cut` and `members_cut`.
     static let messageBytes: Int = 8_000
-    /// Of a host's name (RFC 5424 section 6).
+    /// The maximum length of a host's name (RFC 5424 section 6).
     private static let hostBytes: Int = 255
 
     static func messages(

@@ -4,7 +4,7 @@
 /// order, without a word: syslog-ng does. Only the timing tells this from success, because it closes
 /// first. So the sender waits before it closes. Times are nanoseconds of a monotonic clock.
 package struct SyslogLinger: Sendable {
-    /// For the first batch, and after a failure.
+    /// The wait for the first batch, and after a failure.
     package static let longNanoseconds: UInt64 = 2_000_000_000
     package static let shortNanoseconds: UInt64 = 250_000_000
     /// Batches of this size mean a backlog, which waiting would slow down. A server that rejects one

@@ -3,10 +3,10 @@ import Records
 
 /// A limit on how many of something a cluster holds, as refusals and `daybook doctor` describe it.
 struct CountedLimit: Sendable {
-    /// What is counted, in the plural. `GET /v1/cluster` has it with underscores.
+    /// The plural name of the counted items. `GET /v1/cluster` has it with underscores.
     let noun: String
     let limit: Int
-    /// What makes room.
+    /// Advice on how to get below the limit.
     let remedy: String
 
     /// The end of a refusal's detail.

@@ -18,10 +18,10 @@ package final class BodyDecompression {
     /// Bytes that one step reads and makes at most.
     private static let stepBytes = (packed: 8 * 1_024, unpacked: 32 * 1_024)
 
-    /// Of the request's route.
+    /// The API surface of the request's route.
     package let surface: Route.Surface
     private let inflation = Inflation()
-    /// What stands in front of the body, then the body.
+    /// The request's bytes before the body, followed by the decompressed body.
     private var buffer: [UInt8]
     /// Bytes of `buffer` at most.
     private let limit: Int
@@ -39,7 +39,7 @@ package final class BodyDecompression {
         buffer.reserveCapacity(buffer.count + min(Int(count), limit) + 1)
     }
 
-    /// For a body that is not the gzip that it claims to be.
+    /// The refusal of a body that is not the gzip that it claims to be.
     package static let malformed: Refusal = .init(
         .invalidEncodedParams, "The body is not whole gzip, as its Content-Encoding says it is.")
 

@@ -3,7 +3,8 @@ import Crypto
 
 /// The text of a request's body.
 enum BodyText {
-    /// What of `body` is text: all but one byte order mark. Refuses UTF-16 by its name.
+    /// The range of `body` without a leading byte order mark. UTF-16 is refused with a specific
+    /// message.
     static func range(_ bytes: Span<UInt8>, _ body: Range<Int>) throws(Refusal) -> Range<Int> {
         switch ByteOrderMark(bytes, in: body) {
         case nil: return body
@@ -14,7 +15,7 @@ enum BodyText {
         }
     }
 
-    /// What a body of base64 stands for; its lines may have any length (RFC 2045 section 6.8).
+    /// Decodes a base64 body; its lines may have any length (RFC 2045 section 6.8).
     static func decodeBase64(
         _ bytes: Span<UInt8>, _ body: Range<Int>
     ) throws(Refusal) -> [UInt8] {

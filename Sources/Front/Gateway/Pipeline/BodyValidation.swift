@@ -31,7 +31,7 @@ extension Route {
         _ = try ContentCoding.isGzip(head, bytes)
     }
 
-    /// For a body over the limit.
+    /// The refusal of a body over the limit.
     func oversize(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Refusal {
         let limit = "This route takes \(bodyLimit) bytes at most"
         guard (try? ContentCoding.isGzip(head, bytes)) == true else {

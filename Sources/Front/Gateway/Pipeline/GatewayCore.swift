@@ -5,7 +5,7 @@ import Ledger
 package import Records
 package import Times
 
-// Invariant: whatever the route, the earlier of two errors gives the response, in the order of
+// Invariant: on every route, a request with several errors gets the one that comes first in
 // docs/reference/http-api.md.
 
 /// Checks each request and hands it to its route's handler. One for each loop of a gateway.
@@ -18,7 +18,7 @@ package struct GatewayCore {
     package var console: Console = .init(files: [], settings: [:])
     /// The id of the last request's token; nil without a valid one.
     package private(set) var credentialID: TokenID?
-    /// Of the last request.
+    /// The last request's handling, such as whether it was strict.
     package private(set) var handling: RequestHandling = .init()
     private var authenticator: Authenticator = .init()
     /// Lent to each request, so that its memory is reused.
@@ -76,8 +76,8 @@ package struct GatewayCore {
             requestID: requestID)
     }
 
-    /// Checks a bulk request before its body is read, so that nobody without a token fills the memory.
-    /// nil: read on. The bodies of other routes are small.
+    /// Checks a bulk request before its body is read, so that unauthenticated clients cannot fill
+    /// the memory. Returns nil if reading may continue. The bodies of other routes are small.
     package mutating func refusalBeforeBody(
         _ head: HTTPHead, in bytes: Span<UInt8>, from source: RequestSource, at time: Moment
     ) -> Refusal? {
@@ -99,11 +99,12 @@ package struct GatewayCore {
         }
     }
 
-    /// Begins to decompress the request's body; nil if it is not compressed, or `plan` will refuse the
-    /// request without reading it.
+    /// Begins to decompress the request's body; nil if it is not compressed, or `plan` will refuse
+    /// the request without reading it.
     ///
-    /// Without a valid token a body may grow only to `GatewayLimits.unidentifiedBodyBytes`, so that a
-    /// few bytes cannot cause the work of a megabyte. Without a directory nobody can tell.
+    /// Without a valid token a body may grow only to `GatewayLimits.unidentifiedBodyBytes`, so that
+    /// a few bytes cannot cause the work of a megabyte. That limit is waived while there is no
+    /// directory to check tokens against.
     package mutating func decompression(
         _ http: borrowing HTTPConnection, isIdentified: Bool, at time: Moment
     ) -> BodyDecompression? {
@@ -237,7 +238,8 @@ package struct GatewayCore {
         defer { swap(&request.parameters.set, &parameters) }
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
-        // Only now: a compatible request that is refused is no use of its session.
+        // This comes after the handler, because a refused compatible request does not count as a
+        // use of its session.
         if !isNative, try sessionUses.mustWait(credential, at: time, state) {
             return .awaitUse(credential.id)
         }
@@ -272,7 +274,8 @@ package struct GatewayCore {
         return credential
     }
 
-    /// Counts the refusal for the log, if it says that the request's token or session is no good.
+    /// Counts the refusal for the log, if it says that the request's token or session is invalid,
+    /// expired or suspended.
     private mutating func count(
         _ refusal: Refusal, _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>,
         from source: RequestSource, at time: Moment
@@ -303,7 +306,8 @@ package struct GatewayCore {
         throw .silence
     }
 
-    /// While the directory cannot be read, nobody knows which routes are deployed.
+    /// Refuses API requests while the directory is unreadable, because the deployed routes are
+    /// unknown.
     private func refusalOfUnreadableDirectory(
         _ incoming: IncomingRequest, _ bytes: Span<UInt8>
     ) -> Response? {

@@ -3,7 +3,7 @@ package import Ledger
 package import Records
 package import Times
 
-/// What a gateway knows: its settings, and what nodes have told it. Handlers only read it.
+/// A gateway's settings and the state that it has received from nodes. Handlers only read it.
 package struct GatewayState {
     /// How long the directory is trusted without a word from a leader. After that requests are
     /// refused, because revocations may have been missed.
@@ -16,7 +16,7 @@ package struct GatewayState {
     /// Reused for every digest on this loop.
     let hash: SHA256 = .init()
 
-    /// What others may know the cluster by.
+    /// The cluster's public identifier.
     package var clusterName: Identifier = .init(high: 0, low: 0)
     /// nil until a node has sent it.
     package var directory: Directory? {

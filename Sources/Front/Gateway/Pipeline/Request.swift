@@ -15,11 +15,11 @@ struct Request {
     let time: Moment
     /// `anonymous` on a route that needs none.
     var credential: Credential
-    /// Whom an attempt to log in is counted against.
+    /// The source that login attempts are counted against.
     let source: RequestSource
     let clientAddress: ClientAddress
     let isEncrypted: Bool
-    /// Of a native route.
+    /// The query parameters of a native route.
     let query: NativeQuery
     /// Those of the body, with the errors found so far. A compatible route's include the query.
     var parameters: ParameterReader

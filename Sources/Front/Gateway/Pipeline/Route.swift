@@ -76,7 +76,7 @@ package final class Route: Sendable {
     package let query: [NativeParameter]
     let options: Options
     let summary: String
-    /// Of a success.
+    /// The content of a successful response.
     let response: ResponseContent
     /// HTTP statuses besides those that follow from the other fields.
     let extraStatuses: [Int]

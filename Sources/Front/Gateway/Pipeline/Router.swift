@@ -15,7 +15,7 @@ package final class Router: Sendable {
     /// The services and the `resource/action` names that can be deployed and withdrawn.
     let services: [String]
     let names: [String]
-    /// What can be granted: `*`, `resource/*` and `resource/action`.
+    /// The permissions that can be granted: `*`, `resource/*` and `resource/action`.
     let permissions: Set<String>
     let operations: [PermittedOperation]
     private let bulkRoutes: [Route]

@@ -6,7 +6,8 @@ import HTTPWire
 // request a response header names them. The lines of bulk posts are not looked at.
 
 enum StrictRequests {
-    /// For a compatible route. `set` has the parameters; `bytes` is what their body was parsed from.
+    /// Validates a request to a compatible route. `set` has the parameters; `bytes` is what their
+    /// body was parsed from.
     static func validateCompatible(
         _ route: Route, _ head: HTTPHead, _ headBytes: Span<UInt8>, _ set: ParameterSet,
         parsedFrom bytes: Span<UInt8>, _ handling: inout RequestHandling
@@ -17,7 +18,7 @@ enum StrictRequests {
         }
     }
 
-    /// For a native route, which reads its parameters later. Overwrites `set`.
+    /// Validates a request to a native route, which reads its parameters later. Overwrites `set`.
     static func validateNative(
         _ route: Route, _ head: HTTPHead, body: Range<Int>, _ bytes: Span<UInt8>,
         _ set: inout ParameterSet, _ handling: inout RequestHandling

@@ -2,9 +2,9 @@ import JSON
 import Ledger
 package import Records
 
-/// A command for the leader, and what its answer shows.
+/// A command for the leader, and how to build the response to it.
 package struct CommandPlan: Sendable {
-    /// What the answer shows besides what the cluster says.
+    /// Data that the response includes besides the cluster's result.
     package enum Reveal: Sendable {
         case nothing
         /// A new token's text, which is shown once.
@@ -18,26 +18,27 @@ package struct CommandPlan: Sendable {
         case erasedRecords(@Sendable (UInt64, LogIndex) -> [UInt8])
         /// A monitor, with its due times after this time.
         case monitor(String, at: Timestamp, warning: String? = nil)
-        /// The tokens that a user made, as far as they work at this time.
+        /// The tokens that a user created and that are valid at this time.
         case tokens(madeBy: UserID, at: Timestamp)
     }
 
     package let command: DirectoryCommand
-    /// Empty if the request is too long for a record, which `RequestPlan.validated` refuses.
+    /// The encoded administrative event. Empty if the request is too long for a record, which
+    /// `RequestPlan.validated` refuses.
     package var record: [UInt8]
     package var reveal = Reveal.nothing
     package let surface: Route.Surface
-    /// What is answered once the command is on record; nil: its own outcome.
+    /// The plan to run once the command is committed; nil to respond with the command's outcome.
     package var then: RequestPlan?
     package var views = Views()
-    /// Whether it may owe mail that its answer waits for.
+    /// Whether the command may queue mail that the response must wait for.
     package var owesMail = false
-    /// Mail that it owed could not be handed over yet.
+    /// Whether the command's mail could not be sent yet.
     package var isMailLate = false
     /// The response's `access_changes`, as JSON.
     var accessChanges: [UInt8]?
 
-    /// The same with the password of its user.
+    /// A copy of this plan that also sets the user's password hash.
     func with(_ hash: PasswordHash) -> CommandPlan {
         let change: DirectoryChange
         switch command.change {

@@ -1,11 +1,13 @@
 package import PeerWire
 package import Records
 
-/// What the server is to do for a request that takes several steps, such as a `LogReader`.
+/// An action that the server performs for a request that takes several steps, such as a
+/// `LogReader`.
 ///
-/// `respond`, `refuse`, `end` and `abort` finish the request. A later reply of the cluster is dropped.
+/// `respond`, `refuse`, `end` and `abort` finish the request. A later reply of the cluster is
+/// dropped.
 package enum ExchangeAction: Sendable {
-    /// `anywhere`: a follower may answer.
+    /// Request a slice of the log. `anywhere`: a follower may answer.
     case query(Query.Consistency, SliceRequest, anywhere: Bool)
     /// Send a read that no `TailReader` shares.
     case ask(Query.Consistency, Query.Subject)
@@ -25,7 +27,7 @@ package enum ExchangeAction: Sendable {
     case end
     /// End the stream so that the client sees that it is incomplete.
     case abort
-    /// Fetch this, and respond with whatever the cluster says.
+    /// Fetch the item, and relay the cluster's reply to the client.
     case forward(FetchItem)
     /// Continue the request with another plan.
     indirect case carryOut(RequestPlan)
@@ -35,9 +37,9 @@ package enum ExchangeAction: Sendable {
     indirect case awaitSignature(of: Sequence, then: RequestPlan, otherwise: Response)
     /// Stop waiting for cosignatures of this request's proof.
     case releaseHeldProof
-    /// Hand a proof to the request that fetched it, with the cosignatures that are there.
+    /// Hand a proof to the request that fetched it, with the cosignatures collected so far.
     case deliverProof([UInt8], of: FetchItem)
-    /// The log reaches at least this far.
+    /// Record that the log extends at least to this sequence.
     case noteLogEnd(Sequence)
     case countReplayed(bytes: Int)
     /// Write a line into the server's log.
@@ -48,7 +50,7 @@ package enum ExchangeAction: Sendable {
 package struct StreamHead: Sendable {
     package let contentType: StaticString
     package let headers: [(StaticString, String)]
-    /// Where in `headers` those about compression belong; nil if it must not be compressed.
+    /// The index in `headers` at which to insert compression headers; nil to disable compression.
     package let codingIndex: Int?
 }
 
@@ -59,7 +61,7 @@ extension StreamHead {
 }
 
 extension Query.Consistency {
-    /// Of a read that may be stale, or must hold what is recorded through a sequence.
+    /// The consistency level for the parameters `stale` and `after`; linearizable without either.
     package static func of(stale: Bool, after: Sequence?) -> Self {
         if stale { return .stale }
         return after.map { .after($0.advanced(by: 1)) } ?? .linearizable

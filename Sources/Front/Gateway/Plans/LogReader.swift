@@ -7,22 +7,24 @@ package import Records
 
 /// A request that reads the log in steps. The server knows readers only by this interface.
 package protocol LogReader: Sendable {
-    /// nil if it shows no events, or checks its access itself.
+    /// The access that the server rechecks; nil if the reader shows no events, or checks access
+    /// itself.
     var grant: EventAccess? { get }
-    /// The form of its refusals.
+    /// The API surface, which determines the format of error responses.
     var surface: Route.Surface { get }
-    /// What it will ask first, so that a request is refused if a node would not accept that.
+    /// The reader's first query, so that the request can be refused early if a node would reject
+    /// it.
     var firstQuestion: Query.Subject? { get }
     var firstFetch: FetchItem? { get }
-    /// What the log records of it, if it records reads; nil for nothing.
+    /// The audit record to write if reads are audited; nil for none.
     var auditedRead: AuditedRead? { get }
-    /// The memory that it takes.
+    /// The reader's memory use.
     var heldBytes: Int { get }
-    /// nil unless it writes its response as it reads.
+    /// The state of the streamed response; nil if the reader does not stream.
     var stream: StreamState? { get }
-    /// Its open request, if a `TailReader` can answer it.
+    /// The reader's pending request, if a `TailReader` can answer it.
     var follower: Follower? { get }
-    /// Whether the slices after its open request may be read early, and end anywhere.
+    /// Whether the slices after the pending request may be read early, and end anywhere.
     var readsAhead: Bool { get }
 
     mutating func step(
@@ -48,45 +50,46 @@ package enum ReadInput: Sendable {
     /// The first input. For `HEAD` a stream reads nothing.
     case start(isHead: Bool)
     case slice(Slice)
-    /// The same while the connection has no output waiting. A stream may request the next slice
-    /// first, so that the node reads it while these rows are converted and sent.
+    /// A slice that arrives while the connection has no output waiting. A stream may request the
+    /// next slice first, so that the node reads it while these rows are converted and sent.
     case sliceWhileDrained(Slice)
-    /// The reply of a node that knows no slices.
+    /// The reply of an older node that does not support slices.
     case page(RowsHead, [UInt8])
-    /// nil if no node answered. `isSigning`: some node has the log's key.
+    /// The response to a fetch; nil if no node answered. `isSigning`: some node has the log's key.
     case fetched(Fetched?, FetchItem, isSigning: Bool)
     /// `compute` has run.
     case computed
-    /// The leader has decided about the record of `append`.
+    /// The leader's receipt for the record sent with `append`.
     case receipt(Receipt)
     /// No node answered in time.
     case sliceFailed
-    /// The read must not be sent again.
+    /// The read was refused, and must not be retried.
     case sliceRefused(Refusal)
     /// The node runs an older release, which does not understand the read.
     case sliceUnsupported
 
     // Only streams get the following.
 
-    /// Its request has left for the node. Comes in the turn of `sliceWhileDrained`.
+    /// The stream's next query was sent. Arrives in the same turn as `sliceWhileDrained`.
     case querySent
     /// The connection has room for another slice.
     case outputDrained
-    /// Comes several times a second; while a `TailReader` has its request, by `nextTick`.
+    /// A timer tick, several times a second. While a `TailReader` serves the stream, it arrives by
+    /// `nextTick`.
     case tick
-    /// A `TailReader` has found no row for it before this sequence. Its request is still open.
+    /// A `TailReader` found no matching row before this sequence. The request is still pending.
     case skipped(to: Sequence, logEnd: Sequence)
 }
 
-/// What the server knows at the time of an input.
+/// The server's state at the time of a `ReadInput`.
 package struct ReaderContext: Sendable {
     let time: Moment
-    /// The process has just stood still, so a silent leader is not known to be lost.
+    /// Whether the process was just paused, in which case a silent leader may still be alive.
     let wasPaused: Bool
     /// The end of the log by the leader's last status; nil without a leader.
     let leaderEnd: Sequence?
     package var requestID: String = ""
-    /// The slices that the leader can read at once. Set when the input is a slice.
+    /// The number of slices that the leader can read at once. Set when the input is a slice.
     package var readerCount: Int = 1
 
     package init(time: Moment, wasPaused: Bool, leaderEnd: Sequence?) {
@@ -96,14 +99,15 @@ package struct ReaderContext: Sendable {
     }
 }
 
-/// What a stream waits for.
+/// The conditions that a streamed response is waiting for.
 package struct StreamState: Sendable {
-    /// It may wait for events for ever. A page of a subscription waits for a limited time.
+    /// Whether the stream may wait for events for ever. A page of a subscription waits for a
+    /// limited time.
     package let isEndless: Bool
-    /// It waits for new events at the end of the log, with or without a limit.
+    /// Whether the stream waits for new events at the end of the log, with or without a limit.
     package let follows: Bool
     package let awaitsQuerySent: Bool
-    /// It waits for a node, and has sent nothing yet.
+    /// Whether the stream waits for a node, and has sent nothing yet.
     package let awaitsFirstSlice: Bool
     /// When a tick next has something to write; nil if never.
     package let nextTick: Instant?

@@ -4,11 +4,11 @@ import Ledger
 import PeerWire
 package import Records
 
-/// What the record of a read says.
+/// The contents of a read's audit record.
 package struct AuditedRead: Sendable {
     /// Its action; nil for the route's permission.
     var permission: Route.Permission?
-    /// Of the one event that is asked for, or empty.
+    /// The unique_id of the requested event; empty unless the read names a single event.
     var uniqueID: [UInt8] = []
     /// nil for the request's parameters.
     var details: [UInt8]?
@@ -65,7 +65,7 @@ package struct ReadAudit {
         recordedBackups.add(command, now: now)
     }
 
-    /// What a search or read asked for, as a JSON object without its token and unique_id.
+    /// The parameters of a search or read, as a JSON object without its token and unique_id.
     private static func parameters(_ set: ParameterSet, of route: Route, _ bytes: Span<UInt8>)
         -> [UInt8]
     {

@@ -3,7 +3,7 @@ package import Ledger
 package import PeerWire
 package import Records
 
-/// What the server is to do for a request. A route's handler returns one.
+/// The work that the server must do for a request. A route's handler returns one.
 package enum RequestPlan: Sendable {
     /// Respond at once.
     case respond(Response)
@@ -19,32 +19,33 @@ package enum RequestPlan: Sendable {
     indirect case command(CommandPlan)
     /// Hash a password on another thread, then continue.
     indirect case hash(PasswordWork)
-    /// Ask the provider of sign-in on another thread, then continue.
+    /// Call the identity provider on another thread, then continue.
     case askProvider(ProviderWork)
     /// Wait until the log has this use of the session, then plan the request again.
     case awaitUse(TokenID)
-    /// Respond with the cluster's settings as they are by then.
+    /// Respond with the cluster's settings, read when this plan runs.
     case settings
     /// Send a test event to the sink, and respond with the outcome.
     indirect case trySink(SubscriptionRow)
-    /// Respond with the subscription or sink as it is by then.
+    /// Respond with the subscription or sink, read when this plan runs.
     case subscription(String, of: String, hint: String? = nil)
-    /// A command about the cluster, in the name of this token.
+    /// Send a cluster command on behalf of this token.
     case cluster(ClusterCommand.Action, author: TokenID)
-    /// Fetch a piece of a node's files; nil for any node's.
+    /// Fetch part of a node's files. If the node is nil, any node may respond.
     case fetch(FetchItem, NodeID?)
-    /// `tellsAccess`: the response says who reaches what.
+    /// Respond with the cluster's status. `tellsAccess`: include the summary of `AccessStatus`.
     case clusterStatus(showsAddresses: Bool, tellsAccess: Bool, warnings: [ReportedWarning])
-    /// Respond with what this makes of the cluster's status.
+    /// Pass the cluster's status to the closure, and send the response that it returns.
     case withStatus(showsAddresses: Bool, @Sendable (ClusterView) -> Response)
-    /// Respond with where this gateway can send messages.
+    /// Respond with the targets to which this gateway can send messages.
     case targets(reader: Authority)
     /// Send a test message to the target, and respond with the outcome.
     case tryTarget(ChatTarget)
     case mail(MailPlan)
     /// Respond once a monitor's test messages have been tried.
     case awaitTrial(MonitorTrial)
-    /// Look for the target key now, and plan the request again if it is there. `isNew`: it may be made.
+    /// Look for the target key now, and plan the request again if it is there. `isNew`: the key may
+    /// be created.
     case findTargetKey(isNew: Bool, otherwise: Response)
     case live
     case ready(verbose: Bool)

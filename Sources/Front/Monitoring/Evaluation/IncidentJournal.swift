@@ -13,7 +13,7 @@ struct IncidentJournal: Sendable {
         let openedAt: Timestamp
         /// Whether its monitor was changed after it was found.
         var isOfOldRule: Bool = false
-        /// Who has its problem; empty until its job is judged.
+        /// The origins of the runs with this problem; empty until the job is evaluated.
         var origins: RunOrigins = [:]
 
         func isOlder(than changedAt: Timestamp) -> Bool { isOfOldRule || openedAt < changedAt }
@@ -27,9 +27,9 @@ struct IncidentJournal: Sendable {
         var checked: Timestamp
         /// An incident without room. The book refuses it, and adds a notification.
         var isOverflow: Bool = false
-        /// What it says about a host, and the mark of its script.
+        /// The change's news about a host, and the mark of its script.
         var news: (topic: HostNews.Topic, script: UInt64)?
-        /// Whom an opening is about; nil if no quiet time holds its message.
+        /// The origins of a new incident's runs; nil if no quiet time can hold back its message.
         var origins: RunOrigins?
 
         /// The incident that it opens or closes.
@@ -53,7 +53,7 @@ struct IncidentJournal: Sendable {
     private var openedCount: UInt64
     /// Whether the log's rules give each monitor a reserve of incidents.
     var hasReserves: Bool = false
-    /// Of `entries`, by monitor.
+    /// The number of `entries`, by monitor.
     private var counts: [UInt64: Int] = [:]
     /// The monitors with an incident that found no room.
     private var refused: Set<UInt64> = []
@@ -173,7 +173,8 @@ struct IncidentJournal: Sendable {
         return ids.sorted().prefix(Self.reportLimit).map { .noRoom(monitor: $0) }
     }
 
-    /// What the old rules have found stays, but says nothing of the new rules' progress.
+    /// Notes that monitors have new rules. Findings of the old rules stay, but do not count as
+    /// progress of the new ones.
     mutating func noteChange(of monitors: Set<UInt64>) {
         for offset in queue.indices where monitors.contains(queue[offset].monitor) {
             queue[offset].checked = .absent
@@ -183,7 +184,7 @@ struct IncidentJournal: Sendable {
         }
     }
 
-    /// For a caller without a book.
+    /// Removes and returns the queued changes, for a caller without a `MonitorBook`.
     mutating func takeChanges() -> [Change] {
         defer { queue.removeAll(keepingCapacity: true) }
         return queue
@@ -233,7 +234,7 @@ struct IncidentJournal: Sendable {
         return .name(key, run: run)
     }
 
-    /// What has moved the book's revision.
+    /// The cause of a change in the book's revision.
     enum Movement {
         case ownReport
         /// Commands, and perhaps the report too.

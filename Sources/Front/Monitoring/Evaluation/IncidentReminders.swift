@@ -7,7 +7,7 @@ import Records
 /// for a period on this gateway's clock after the last one, and longer each time that the book ignored it.
 struct IncidentReminders: Sendable {
     private struct Attempt: Sendable {
-        /// Of the incident, before the attempt.
+        /// The incident's `announcedAt` before the attempt.
         let announcedAt: Timestamp?
         let sentAt: Timestamp
         let count: Int

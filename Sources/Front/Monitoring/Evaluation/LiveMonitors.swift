@@ -41,7 +41,8 @@ struct LiveMonitors: Sendable {
 
     private(set) var states: [UInt64: MonitorState] = [:]
     private var index: FilterIndex = .init()
-    /// By `TrackedRun.id`. A run's stop has to end its watch even if the monitor does not select it.
+    /// Watches, keyed by `TrackedRun.id`. A run's stop has to end its watch even if the monitor
+    /// does not select it.
     private var watches: [UInt64: [Watch]] = [:]
     private var event: Event?
     private var round: Round?
@@ -202,7 +203,7 @@ struct LiveMonitors: Sendable {
             application: key.application)
     }
 
-    /// What monitors watch, where the book has something else.
+    /// Transitions for the monitors whose coverage differs from that in the book.
     mutating func newCoverage(
         _ book: MonitorBook, _ time: EvaluationTime
     ) -> [MonitorReport.Transition] {

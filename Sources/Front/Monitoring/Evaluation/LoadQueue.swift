@@ -34,7 +34,7 @@ struct LoadQueue: Sendable {
     private var isAsking: Bool = false
     private(set) var ready: [MonitorState] = []
     private var readyBytes: Int = 0
-    /// For the caller to take.
+    /// Failed loads, for the caller to remove and handle.
     var failures: [(id: UInt64, fault: MonitorFault)] = []
     var incompleteIDs: [UInt64] = []
 

@@ -61,7 +61,7 @@ package struct MonitorEngine: Sendable {
     /// Another gateway's report has counted. It does nothing more, and has to be replaced.
     package private(set) var isOutdated: Bool = false
 
-    /// For the caller to take.
+    /// Log reads for the caller to remove and send.
     package var questions: [Question] = []
     package var reports: [MonitorReport] = []
     package var warnings: [MonitorWarning] = []
@@ -333,7 +333,7 @@ package struct MonitorEngine: Sendable {
             sentAt = moment.now
             return reports.append(flight.report)
         }
-        // What one round finds goes into one message.
+        // All findings of one round go into one message.
         let isBusy: Bool = isInRound || follower.hasCaughtUp || follower.batch != nil
         guard !isBusy || journal.queue.count >= IncidentJournal.reportLimit else { return }
         calendar.update(book, environment.zones, now: moment.wall)
@@ -383,7 +383,7 @@ package struct MonitorEngine: Sendable {
         return true
     }
 
-    /// Whoever was told of a problem hears of its end.
+    /// Asks that the end of an announced incident be announced too, even if its monitor is muted.
     private func endsUnderMutes(_ book: MonitorBook) -> [MonitorReport.Transition] {
         let isNeeded = journal.queue.contains {
             guard case .close? = $0.transition else { return false }

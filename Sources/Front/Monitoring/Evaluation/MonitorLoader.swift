@@ -19,7 +19,7 @@ struct LoadedRuns: Sendable {
     var backdated: [Sequence: Timestamp] = [:]
     /// The open ones that an `EndingWriter` has sent.
     var promisingEnds: Set<Sequence> = []
-    /// What the runs whose records were read announce.
+    /// The `next_due` times of the runs whose records were read.
     var dueTimes: [Sequence: Timestamp] = [:]
     /// False if a limit or damage has cut the histories.
     var isComplete: Bool = true
@@ -73,7 +73,7 @@ struct MonitorLoader: Sendable {
     private var unread: [Sequence] = []
     /// Runs whose records have been asked for.
     private var asked: Set<Sequence> = []
-    /// Of the records that are being read, with their corrected starts.
+    /// Runs among the records being read whose start times needed correcting.
     private var misdated: [Sequence: CountedRun] = [:]
     /// The least number of a host's last runs that are read together. It grows while some are misdated.
     private var width: Int = 1

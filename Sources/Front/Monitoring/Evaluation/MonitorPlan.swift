@@ -4,7 +4,7 @@ import Queries
 package import Records
 package import Times
 
-/// What monitors need to know of the cluster and the machine, apart from their rules.
+/// The cluster and machine settings that monitors need besides their own rules.
 package struct MonitorEnvironment: Sendable {
     package let applications: [ApplicationRow]
     package let zones: TimeZones
@@ -47,7 +47,7 @@ enum MonitorPeriod {
 
 /// A monitor's rule, ready to be evaluated.
 package final class MonitorPlan: Sendable {
-    /// What the Scripts page judges by.
+    /// The plan with which the Scripts page assesses scripts.
     static let allScripts: MonitorPlan = {
         var rule = MonitorRule()
         (rule.grouping, rule.schedule, rule.checks) = (.script, .observed, [.hung, .slower])

@@ -38,7 +38,7 @@ package struct MonitorRehearsal: Sendable {
     /// The runs of one script, or all of them if they are one job.
     private struct Part: Sendable {
         let hosts: [Host]
-        /// By their marks.
+        /// Host names, keyed by their marks.
         let hostNames: [UInt64: [UInt8]]
         var state: MonitorState
         var journal: IncidentJournal = .init(MonitorBook())
@@ -70,11 +70,11 @@ package struct MonitorRehearsal: Sendable {
     package private(set) var isComplete: Bool = true
     /// Why it is over without a result.
     package private(set) var failure: String?
-    /// Of the last `days`.
+    /// The number of runs in the last `days`.
     package private(set) var runCount: Int = 0
     package private(set) var scriptCount: Int = 0
     package private(set) var incidentCounts: [ScriptProblem: Int] = [:]
-    /// What the monitor would watch now.
+    /// The coverage that the monitor would have now.
     package private(set) var coverage: MonitorCoverage = .init()
     /// The newest incidents, newest first.
     package private(set) var examples: [Example] = []

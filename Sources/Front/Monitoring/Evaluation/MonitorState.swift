@@ -32,7 +32,7 @@ struct MonitorState: Sendable {
     var hasNewCoverage: Bool = false
     /// If there is one with the mark 0, it is the first, and has all runs.
     private var scripts: [MonitoredScript] = []
-    /// By the marks of scripts and of their hosts.
+    /// Indexes into `scripts`, keyed by the marks of scripts and of their hosts.
     private var offsets: [UInt64: Int] = [:]
     /// Open incidents and watches whose jobs have no runs any more.
     private var orphans: [IncidentKey] = []
@@ -70,7 +70,7 @@ struct MonitorState: Sendable {
         }
     }
 
-    /// What tells the job that has a run from the others.
+    /// The key of the job that a run belongs to.
     func subject(of run: TrackedRun) -> UInt64 { plan.rule.grouping == .whole ? 0 : run.host }
 
     /// The scripts that get the runs of a host. The first is their own, and is made if it is new.
@@ -236,7 +236,7 @@ struct MonitorState: Sendable {
         if !orphans.isEmpty { orphans = [] }
     }
 
-    /// What it watches, as of when its jobs were last judged.
+    /// The monitor's coverage as of the last evaluation of its jobs.
     func coverage(_ time: EvaluationTime, _ book: MonitorBook) -> MonitorCoverage {
         var coverage = MonitorCoverage()
         let endOfOutage: Timestamp = moment(time, book).endOfOutage

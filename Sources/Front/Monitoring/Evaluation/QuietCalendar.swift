@@ -9,7 +9,7 @@ struct RunOrigin: Hashable, Sendable {
     let name: UInt64
 }
 
-/// Who has a problem, each with the first of its runs that show it.
+/// The origins affected by a problem, each with its first run that shows the problem.
 typealias RunOrigins = [RunOrigin: Sequence]
 
 /// Says which incidents are within a quiet time now. The book cannot, because replicas know neither the
@@ -23,7 +23,7 @@ package struct QuietCalendar: Sendable {
     }
 
     private var rows: [QuietTimeRow] = []
-    /// Of the quiet times that are in effect.
+    /// The end times of the quiet times that are in effect.
     private var ends: [Scope: Timestamp] = [:]
     /// No quiet time begins or ends within it.
     private var validity: Range<Timestamp> = .absent..<Timestamp.never

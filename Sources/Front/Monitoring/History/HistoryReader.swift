@@ -159,7 +159,7 @@ package struct HistoryReader: Sendable {
         until = end
     }
 
-    /// What to fetch next of a series; nil if it has all that it needs.
+    /// The range of start times to fetch next for a series; nil if it needs no more.
     private func missingStarts(of one: SeriesCollection.Series) -> Range<Timestamp>? {
         let needed: Timestamp = window.since(lastStart: one.lastStart)
         let missing: Int = HistoryWindow.leastRuns - one.runs.count

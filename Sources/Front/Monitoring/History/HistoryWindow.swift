@@ -4,7 +4,7 @@ package import Records
 /// Which runs of a host belong to its history: those of some days before now and before its own last run,
 /// and at least the last `leastRuns`.
 package struct HistoryWindow: Equatable, Sendable {
-    /// What problems are judged by: five weeks, and a day for clock changes.
+    /// The length of history used to detect problems: five weeks, and a day for clock changes.
     package static let standardDays: Int = 36
     package static let leastRuns: Int = 40
     /// The last runs among which an announced `next_due` counts. Runs by hand announce none.

@@ -2,7 +2,7 @@ import Bytes
 package import PeerWire
 package import Records
 
-/// What people are shown of one run.
+/// The details of one run that are shown to users.
 package struct RunRecord: Equatable, Sendable {
     package let key: ScriptKey
     package let hostName: [UInt8]
@@ -10,7 +10,7 @@ package struct RunRecord: Equatable, Sendable {
     package let run: CountedRun
     /// `ok` also without a stop_time, if a note says so.
     package let outcome: EventOutcome
-    /// What its notes announce with `next_due`, if that is after its start.
+    /// The `next_due` in the run's notes, if it is after the run's start.
     package let nextDue: Timestamp?
     /// The note or the members that made it fail; nil unless it failed. May have control characters.
     package let failureMessage: String?

@@ -22,7 +22,8 @@ struct SeriesCollection: Sendable {
         let key: RevisionKey
         let script: ScriptKey
         let hostName: [UInt8]
-        /// As they came, mostly the newest first. After `sort` in ascending order.
+        /// The runs in the order received, mostly newest first. `sort` puts them in ascending
+        /// order.
         var runs: [CountedRun] = []
         /// The last start of all its runs, also of those that were only counted.
         var lastStart: Timestamp = .absent

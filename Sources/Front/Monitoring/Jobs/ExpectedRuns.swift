@@ -8,14 +8,14 @@ import Records
 struct ExpectedRuns: Sendable {
     /// The run from which the due times count; nil if there never was one.
     let lastRun: TrackedRun?
-    /// Whatever was dismissed.
+    /// All missed runs, including dismissed ones.
     let all: MissedRuns
     /// Those that are neither dismissed nor excused, counted as far as the rule needs; nil for a retired job.
     private(set) var missed: MissedRuns?
     /// Set if `all` begins with a dismissed due time.
     private(set) var dismissal: DismissalScope?
 
-    /// By a monitor's schedule.
+    /// Expects runs according to a monitor's schedule.
     init?(stated schedule: JobSchedule, _ runs: JobRuns, _ criteria: JobCriteria) {
         let run = criteria.newestRun(of: runs)
         let start = run?.start ?? UnjudgedPeriods.endOfExpiry(criteria)
@@ -23,7 +23,7 @@ struct ExpectedRuns: Sendable {
         self.init(all, after: run, of: runs, criteria)
     }
 
-    /// By what the runs announce, or else by the schedule that was learned from them.
+    /// Expects runs at the times that earlier runs announce, or else by the learned schedule.
     init?(_ runs: JobRuns, learned: JobSchedule?, _ criteria: JobCriteria) {
         guard var last = criteria.newestRun(of: runs) else { return nil }
         var schedule: JobSchedule? = learned

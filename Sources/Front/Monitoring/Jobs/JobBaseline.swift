@@ -2,8 +2,8 @@ import PeerWire
 import Records
 import Times
 
-/// What is usual for a job. Learning it reads all its runs, so beyond 64 of them it is learned again
-/// only after a sixteenth has changed, after some hours, and before it opens an incident.
+/// A job's usual behaviour. Learning it reads all its runs, so beyond 64 of them it is learned
+/// again only after a sixteenth has changed, after some hours, and before it opens an incident.
 struct JobBaseline: Sendable {
     /// Runs that have become slower.
     struct Trend: Sendable {

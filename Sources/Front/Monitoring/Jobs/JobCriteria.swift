@@ -2,7 +2,7 @@ package import Ledger
 import PeerWire
 package import Records
 
-/// What hides a problem.
+/// The kind of dismissal that hides a problem.
 package enum DismissalScope: String, CaseIterable, Sendable {
     /// A dismissal that names no host.
     case script
@@ -25,7 +25,7 @@ struct WatchTimes: Sendable {
     }
 }
 
-/// What jobs are judged by: a rule, the time, and what people have dismissed.
+/// The inputs for evaluating jobs: a rule, the time, and users' dismissals.
 struct JobCriteria {
     typealias Cover = (scope: DismissalScope, dismissal: Dismissal)
 
@@ -34,7 +34,7 @@ struct JobCriteria {
     let now: Timestamp
     let book: MonitorBook
 
-    /// What covers the problem that rests on this run. The newest dismissal counts.
+    /// The dismissal that covers this run's problem: the host's retirement, or else the newest one.
     func dismissal(
         _ problem: ScriptProblem, script: UInt64, host: UInt64, run: Sequence
     ) -> Cover? {

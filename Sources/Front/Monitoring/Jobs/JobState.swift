@@ -1,7 +1,7 @@
 import PeerWire
 import Records
 
-/// What is wrong with one job at one moment. The Scripts page shows it, and monitors turn it into
+/// The problems of one job at one moment. The Scripts page shows them, and monitors turn them into
 /// incidents.
 struct JobState {
     /// A run without a result, and how long it may take.

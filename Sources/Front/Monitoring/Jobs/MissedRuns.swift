@@ -15,7 +15,8 @@ struct MissedRuns: Sendable {
         last = first
     }
 
-    /// By a monitor's schedule. An interval counts from the last run. Any other due time follows `since`.
+    /// Finds the due times from a monitor's schedule. An interval counts from the last run. Any
+    /// other due time follows `since`.
     init?(stated schedule: JobSchedule, lastStart: Timestamp?, since: Timestamp) {
         let due: Timestamp? = lastStart.flatMap(schedule.due(afterRunAt:))
         let isInterval: Bool = if case .every = schedule.times { true } else { false }

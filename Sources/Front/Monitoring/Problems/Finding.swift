@@ -12,9 +12,10 @@ package struct Finding: Equatable, Sendable {
     package let newestRun: Sequence
     /// Whether it is of all hosts that have no expectation of their own.
     package var isShared: Bool = false
-    /// Of a failing job: whether a run succeeded that started after the first failed one. That failure was reported late.
+    /// Whether a failing job has a successful run that started after the first failed one. That
+    /// failure was reported late.
     package var hasLaterSuccess: Bool = false
-    /// Of an overdue job.
+    /// The expectation that an overdue job has missed.
     package var expectation: Expectation?
     package var dismissal: DismissalScope?
     /// The incidents about it.

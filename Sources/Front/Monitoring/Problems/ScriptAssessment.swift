@@ -8,11 +8,11 @@ package import Times
 //   incidents of all other monitors
 // - runs that start after `now` neither cause nor hide a problem
 
-/// What is wrong with a script at one moment.
+/// The problems of a script at one moment.
 package struct ScriptAssessment: Sendable {
     /// When the runs of a job are expected.
     package struct Schedule: Sendable {
-        /// Of the last run.
+        /// The host of the last run.
         package let hostName: [UInt8]
         package let expectation: Expectation
         package let summary: String
@@ -31,7 +31,8 @@ package struct ScriptAssessment: Sendable {
     package private(set) var schedules: [Schedule?] = []
     /// Set if a schedule shows only across the hosts.
     package private(set) var sharedSchedule: Schedule?
-    /// Of the finished runs of the last 35 days, or of the last 40 runs if those are fewer.
+    /// The median duration of the finished runs of the last 35 days, or of the last 40 runs if
+    /// those are fewer.
     package var medianMicroseconds: UInt64? { script.jobs[0].baseline.durations?.median }
     package var p95Microseconds: UInt64? { script.jobs[0].baseline.durations?.p95 }
 

@@ -21,7 +21,7 @@ struct Slowdown {
     /// The hosts whose runs these are, by their indexes.
     let hosts: [Int]
 
-    /// Of all hosts together, or else of one that has a quarter of the recent runs.
+    /// Detects a slowdown across all hosts, or else on one that has a quarter of the recent runs.
     init?(_ hosts: [ArraySlice<CountedRun>], now: Timestamp) {
         let split: Timestamp = now.daysBefore(Self.recentDays)
         let samples: [Sample] = hosts.map {

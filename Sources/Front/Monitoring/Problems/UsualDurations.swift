@@ -8,14 +8,15 @@ struct UsualDurations {
     private static let hungFactor: UInt64 = 3
     private static let hungMarginMicroseconds: UInt64 = 600_000_000
 
-    /// Of the finished runs.
+    /// The median duration of the finished runs.
     let median: UInt64?
     let p95: UInt64?
     let hungAfter: UInt64?
-    /// Of all runs.
+    /// The number of recent runs, finished or not.
     let count: Int
 
-    /// Of the runs of the last 35 days, or the last 40 if those are fewer. `hosts` have no future runs.
+    /// Learns from the runs of the last 35 days, or the last 40 if those are fewer. `hosts` have no
+    /// future runs.
     init(_ hosts: [ArraySlice<CountedRun>], now: Timestamp) {
         let since: Timestamp = Self.since(hosts, now: now)
         var finished: [UInt64] = []

@@ -3,8 +3,8 @@ import Records
 import Times
 
 extension JobSchedule {
-    /// What runs in ascending order let one expect: the schedule that they keep, one that they once kept,
-    /// or a guess. It depends on the runs and the zone only, not on the present time.
+    /// Learns a schedule from runs in ascending order: the schedule that they keep, one that they
+    /// once kept, or a guess. It depends on the runs and the zone only, not on the present time.
     init?(learnedFrom runs: ArraySlice<CountedRun>, zone: ZoneRules) {
         if let schedule = ObservedSchedule(runs, zone: zone) {
             self.init(.observed(schedule))

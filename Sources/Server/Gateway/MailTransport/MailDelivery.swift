@@ -7,12 +7,12 @@ import Records
 /// How a gateway hands mail over.
 package struct MailDelivery: Sendable {
     package enum Way: Sendable {
-        /// By Mandrill's API, with the account's key; never logged, never told.
+        /// Sends through Mandrill's API. The account's key is never logged or shown.
         case mandrill(key: [UInt8])
         case smtp(SMTPEncryption, MailLogin?)
     }
 
-    /// Of Mandrill's API, or of what stands in for it.
+    /// The default base URL of Mandrill's API.
     package static let standardEndpoint = "https://mandrillapp.com/api/1.0"
 
     package let endpoint: ServiceAddress

@@ -22,7 +22,7 @@ final class MailWorkers: BackgroundWork {
     private var threads: MailThreads?
     private let report: @Sendable (MailThreads.Result) -> Void
     private var idle = Array(0..<MailScheduler.attemptLimit)
-    /// What the cluster is called in mail.
+    /// The cluster's identifier in mail.
     private let cluster: Identifier
 
     init(

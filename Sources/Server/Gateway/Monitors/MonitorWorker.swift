@@ -14,7 +14,7 @@ final class MonitorWorker: BackgroundWork {
 
     private var scheduler: MonitorScheduler
     private var nextLook: Instant = .zero
-    /// Of the directory at the last look.
+    /// The directory's version at the last check.
     private var version: UInt64?
     /// Whether this gateway holds the lease and has caught up with the log.
     private(set) var isCurrent: Bool = false

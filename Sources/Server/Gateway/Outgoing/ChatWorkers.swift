@@ -17,7 +17,7 @@ final class ChatWorkers: BackgroundWork {
     /// The scheduler's `outdated`, for the threads.
     private let outdated: Locked<Set<String>> = Locked([])
     private var published: Set<String> = []
-    /// By target: the newest erasure that was known when the runs of its attempt had been read.
+    /// The newest erasure that was known when the runs of each target's attempt had been read.
     private var readAfter: [String: LogIndex] = [:]
 
     init(gateway: Identifier) { scheduler = ChatScheduler(gateway: gateway) }
@@ -31,7 +31,7 @@ final class ChatWorkers: BackgroundWork {
         outdated.withLock { $0 = names }
     }
 
-    /// What an attempt needs besides its alerts.
+    /// The data that an attempt needs besides its alerts.
     struct Context: Sendable {
         let client: SecretURLClient
         let cluster: Identifier

@@ -8,7 +8,7 @@ import Records
 
 /// Where a gateway's heartbeat goes, and how often.
 package struct HeartbeatSettings: Sendable {
-    /// Of a target of the kind `json`.
+    /// The name of a target of the kind `json`.
     let name: String
     let periodNanoseconds: UInt64
 

@@ -11,10 +11,10 @@ final class ProviderCalls {
     /// Requests of one loop that wait for the provider. One more is `not-ready`.
     private static let limit: Int = 32
 
-    /// Of these, the sign-ins from one address.
+    /// The maximum number of pending sign-ins from one address.
     private static let addressLimit: Int = 8
 
-    /// Who waits, by exchange.
+    /// The source of each waiting request.
     private var sources: [ExchangeID: RequestSource] = [:]
 
     func start(

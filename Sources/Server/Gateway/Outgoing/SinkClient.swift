@@ -12,7 +12,7 @@ struct SinkClient: ~Copyable {
     private let cluster: Identifier
     private let version: String
     private let client: OutboundClient
-    /// For the sink as it was last.
+    /// The cached encoder, and the sink settings that it was made for.
     private var form: (of: Sink, form: SinkEncoder)?
     private var syslog: SyslogClient = .init()
 

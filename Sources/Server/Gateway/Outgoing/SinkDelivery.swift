@@ -16,10 +16,10 @@ package struct SinkDelivery: Sendable {
     /// The stored targets by name.
     var stored: Locked<[String: Stored]> = Locked([:])
     package let reach: SinkReach
-    /// For HTTP, with `reach` as its address check.
+    /// The settings for HTTP, with `reach` as its address check.
     let outbound: OutboundSettings
-    /// For syslog, with the authority and the client certificate of `outbound`. nil without either
-    /// files or a client certificate, because loading it takes time.
+    /// The TLS context for syslog, with the authority and the client certificate of `outbound`. nil
+    /// without either files or a client certificate, because loading it takes time.
     let security: TLSContext?
 
     /// Without files, to public addresses only.

@@ -82,7 +82,8 @@ struct SyslogConnection: ~Copyable {
                             : "no TLS handshake in time: does this port use TLS?")
                 }
             case .closed:
-                // What it sent before closing, such as a TLS alert, is the better reason.
+                // Anything that the peer sent before closing, such as a TLS alert, is the better
+                // reason.
                 if socket.tlsFailure == nil { _ = try hasClosed() }
                 throw closedEarly
             }

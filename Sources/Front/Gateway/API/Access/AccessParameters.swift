@@ -15,7 +15,7 @@ enum AccessParameters {
         return nil
     }
 
-    /// Whose events a token or role reaches.
+    /// Reads the parameter `reach`: the applications whose events a token or role covers.
     static func reach(_ parameters: inout ParameterReader, _ state: GatewayState) -> Reach? {
         switch parameters.set[.reach] {
         case .absent: return nil

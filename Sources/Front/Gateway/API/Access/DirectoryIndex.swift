@@ -20,7 +20,7 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     struct Page {
         let rows: [Row]
         let hasMore: Bool
-        /// Of all pages; nil unless the request asks for it.
+        /// The number of rows on all pages; nil unless the request asks for it.
         let count: Int?
     }
 
@@ -33,8 +33,8 @@ struct DirectoryIndex<Row: Sendable>: Sendable {
     let rows: @Sendable (Authority, GatewayState) -> [Row]
     /// Writes a row as an object without secrets.
     let append: @Sendable (Row, GatewayState, inout [UInt8]) -> Void
-    /// Of large tables: a page in the order of ids, found without visiting other rows. The string is
-    /// the id after which it begins.
+    /// Finds a page of a large table, in the order of ids, without visiting other rows. The string
+    /// is the id after which it begins.
     var pageByID: (@Sendable (Authority, GatewayState, IndexRequest, String?) -> Page)?
 
     private static var cursorPrefix: String { "d/" }

@@ -1,7 +1,7 @@
 import Ledger
 import Records
 
-/// Whose tokens, roles and users a reader sees.
+/// The applications whose tokens, roles and users a reader sees.
 enum DirectoryScope {
     case cluster
     /// Those of the applications in which the reader holds the permission.

@@ -2,7 +2,7 @@ import Bytes
 import Delivery
 import Records
 
-/// What a name or an address must be like when it is stored. Earlier releases took more, so
+/// Validates names and addresses before they are stored. Earlier releases accepted more, so
 /// look-ups check nothing, and an update may repeat the stored value.
 enum NewNames {
     /// The text of a parameter; nil if it is absent or invalid.

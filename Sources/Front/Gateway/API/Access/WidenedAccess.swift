@@ -2,7 +2,8 @@ import JSON
 import Ledger
 import Records
 
-/// What a change of roles or a new application opens, as its response and its record say it.
+/// The access that a change of roles or a new application grants, for the response and the audit
+/// record.
 package struct WidenedAccess: Sendable {
     static let gainsMember: Schema.Member = .optional(
         "gains",
@@ -14,7 +15,7 @@ package struct WidenedAccess: Sendable {
     static let inheritsMember: Schema.Member = .optional(
         "inherits", .array(.words(Inheritance.allCases.map(\.rawValue))))
 
-    /// What a new application gets from a deleted one with the same slug.
+    /// The data that a new application gets from a deleted one with the same slug.
     enum Inheritance: String, CaseIterable {
         case events
         case administrativeEvents = "administrative_events"

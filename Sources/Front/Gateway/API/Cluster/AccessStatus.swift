@@ -3,8 +3,8 @@ import JSON
 import Ledger
 import Records
 
-/// Whom an administrator of the cluster should know: who administers it, what reaches the events of all
-/// applications, and who may still become a client without anybody's help.
+/// Summarizes broad access: the cluster's administrators, the tokens and roles that cover all
+/// applications, and who may still register as a client unaided.
 enum AccessStatus {
     /// Names of each kind; the others are counted.
     static let nameLimit = 10

@@ -6,7 +6,7 @@ import PeerWire
 package import Records
 package import Times
 
-/// What `GET /v1/cluster` and `daybook status` tell.
+/// Builds the status for `GET /v1/cluster` and `daybook status`.
 package enum ClusterStatus {
     static let schema: Schema = .named(
         "Cluster", .object(members + ClusterFindings.schemaMembers, isOpen: true))
@@ -144,8 +144,8 @@ package enum ClusterStatus {
         return view
     }
 
-    /// By which rules the log goes on, and who keeps it from newer ones that this gateway knows, or is
-    /// left behind by them.
+    /// The rules in force, and the servers that block newer rules known to this gateway or are left
+    /// behind by them.
     private static func upgrade(_ leader: NodeStatus?, _ nodes: [ClusterClient.Node]) -> UpgradeView
     {
         let rules = leader?.rules ?? RulesInForce()

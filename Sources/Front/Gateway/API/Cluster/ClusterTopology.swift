@@ -2,7 +2,8 @@ package import ClusterClient
 import PeerWire
 package import Records
 
-/// Who reaches whom, and which losses the cluster survives, from the statuses that a gateway has.
+/// The connectivity between nodes, and the losses that the cluster survives, from the statuses that
+/// a gateway has.
 ///
 /// nil always means unknown: the node is not heard, has just started, or runs an older release.
 package struct ClusterTopology {
@@ -54,7 +55,8 @@ package struct ClusterTopology {
         return hasJustStarted(receiver) || hasJustStarted(sender) ? nil : false
     }
 
-    /// For a receiver that does not report its links: what replication shows of the leader's.
+    /// Infers a link to or from the leader from replication, if the receiver does not report its
+    /// links.
     private func inferredHearing(_ receiver: NodeID, _ sender: NodeID) -> Bool? {
         if receiver == leader?.node {
             if answersLeader(sender) == true { return true }

@@ -66,7 +66,7 @@ enum TopologyEncoder {
         }
     }
 
-    /// What a node says of its own links, for its own `/metrics`.
+    /// Appends the state of a node's links to its own `/metrics`.
     static func appendLinks(of status: NodeStatus, to text: inout Exposition) {
         beginLinks(&text)
         for peer in status.connectivity?.peers ?? [] {

@@ -1,6 +1,6 @@
 package import Records
 
-/// What the query of a bulk request says about all its events.
+/// Options in a bulk request's query string, which apply to all its events.
 package struct BulkOptions: Equatable, Sendable {
     /// Replaces the applications' date order for these events. Records store the resulting moments.
     package var dateOrder: TimeConventions.DateOrder?

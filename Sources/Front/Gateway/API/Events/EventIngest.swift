@@ -65,7 +65,7 @@ package struct EventIngest {
             expected: parsing.expected, refusalOfNew: refusal)
     }
 
-    /// One line of a dry run: the event whose record begins at `start` of `draft`.
+    /// Appends the dry run's response line for the event whose record begins at `start` of `draft`.
     package func appendLine(ofDraftAt start: Int, to output: inout [UInt8]) {
         guard let record = try? RecordView(decoding: draft.span, at: start, end: draft.count) else {
             preconditionFailure("the draft has no record at \(start)")
@@ -76,7 +76,7 @@ package struct EventIngest {
         output.append(0x0A)
     }
 
-    /// The bulk request's credential as it acts for the current event's application.
+    /// The bulk request's credential, scoped to the current event's application.
     private mutating func acting(
         _ credential: Credential, _ options: BulkOptions, _ state: GatewayState
     ) throws(Refusal) -> Credential {
@@ -108,7 +108,7 @@ package struct EventIngest {
         return nil
     }
 
-    /// `text` holds the values of the parsed event.
+    /// Encodes the parsed event into `draft`. `text` holds its values.
     private mutating func appendRecord(
         _ text: [UInt8], by credential: Credential, _ state: GatewayState
     ) {

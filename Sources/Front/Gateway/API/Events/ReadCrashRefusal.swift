@@ -1,7 +1,8 @@
 package import Records
 
 extension Refusal {
-    /// For a read in quarantine. Its parameter error tells programs that repeating does not help.
+    /// The refusal of a read in quarantine. Its parameter error tells programs that repeating does
+    /// not help.
     package init(readCrashed node: NodeID) {
         let message =
             "This read crashed node \(node), which is a bug in Daybook. Reads with the same filters "

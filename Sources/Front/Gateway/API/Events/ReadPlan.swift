@@ -23,7 +23,7 @@ package struct ReadPlan: Sendable {
             reach: access.reach)
     }
 
-    /// Of `audit_events_fmp/read` and `history`.
+    /// Plans `audit_events_fmp/read` and `history`.
     static func compatible(
         _ request: inout Request, _ bytes: Span<UInt8>, history: Bool, _ state: GatewayState
     ) throws(Refusal) -> ReadPlan {
@@ -36,7 +36,7 @@ package struct ReadPlan: Sendable {
         return plan
     }
 
-    /// Of `GET /v1/events/{unique_id}`.
+    /// Plans `GET /v1/events/{unique_id}`.
     static func native(
         _ request: Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> ReadPlan {

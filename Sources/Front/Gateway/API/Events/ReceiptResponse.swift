@@ -2,9 +2,10 @@ import Bytes
 package import PeerWire
 import Records
 
-/// What a client is told about a posted event: a whole response, or one line of a bulk response.
+/// Encodes the result of a posted event: a whole response, or one line of a bulk response.
 package enum ReceiptResponse {
-    /// Throws if the event was not recorded. `isMailLate`: its alert mail could not be sent yet.
+    /// Builds the response to a single post. Throws if the event was not recorded. `isMailLate`:
+    /// its alert mail could not be sent yet.
     package static func response(
         _ receipt: Receipt, _ event: EventPlan, isMailLate: Bool = false, proof: [UInt8]? = nil,
         requestID: String
@@ -20,7 +21,7 @@ package enum ReceiptResponse {
         return Response(status: status.code, contentType: Envelope.contentType, body: body)
     }
 
-    /// The line of an event that the leader decided. Returns the line's status.
+    /// Appends the bulk response line for a receipt, and returns its status.
     @discardableResult
     package static func appendLine(
         _ receipt: Receipt, uniqueID: [UInt8], refusalOfNew: Refusal? = nil,
@@ -40,7 +41,7 @@ package enum ReceiptResponse {
         return status
     }
 
-    /// The line of a refused event.
+    /// Appends the bulk response line for a refused event.
     package static func appendLine(_ refusal: Refusal, to output: inout [UInt8]) {
         Envelope.appendRefusal(refusal, requestID: nil, to: &output)
         output.append(0x0A)

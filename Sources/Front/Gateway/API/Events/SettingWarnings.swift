@@ -39,7 +39,8 @@ package struct SettingWarnings {
         warn(about: .dateOrder, of: application, on: host, state)
     }
 
-    /// What `note` needs once the event is recorded; nil if it says nothing about the time zone.
+    /// The time that `note` needs once the event is recorded; nil if it says nothing about the time
+    /// zone.
     func hostMoment(
         of event: EventParsing, _ set: ParameterSet, _ application: String, at now: Timestamp
     ) -> HostMoment? {

@@ -16,12 +16,12 @@ package struct WriterNames {
         case user(UserID, isInScope: Bool)
     }
 
-    /// What stands in front of a writer's id.
+    /// The JSON text that precedes a writer's id.
     private let opening = Array(",\"written_by\":\"".utf8)
     private let applicationOpening: [UInt8] = .init(",\"application\":\"".utf8)
 
     private let directory: Directory
-    /// Whose e-mail addresses the reader may know; nil: nobody's.
+    /// The users whose e-mail addresses the reader may see; nil for none.
     private let addresses: DirectoryScope?
     /// The members of the writers met so far, and where each one's is: nowhere for one without a name.
     private var members: [UInt8] = []

@@ -12,7 +12,7 @@ struct ExportRequest {
 
     /// Whether the file is a tar, which proves its period.
     let isTar: Bool
-    /// What to read and how to write it. For a tar, `PeriodPlan` adjusts the range first.
+    /// The range to read and its output format. For a tar, `PeriodPlan` adjusts the range first.
     let replay: ReplayPlan
     let asOf: PastMoment?
 
@@ -140,7 +140,7 @@ struct ExportRequest {
 /// The parameters that shape the file. An invalid one has its default, and adds an error.
 private struct FileOptions {
     let isTar: Bool
-    /// For a tar, that of its tables.
+    /// The format of the file, or of the tables in a tar.
     let format: EventExport.Format
     let revisions: ExportRun.Revisions
     let includesRemoved: Bool

@@ -2,7 +2,7 @@ import ExportFormat
 import PeerWire
 
 extension EventExport {
-    /// Of the format `json`.
+    /// The schema of the format `json`.
     static let schema: Schema = .object([
         .required(
             "events",

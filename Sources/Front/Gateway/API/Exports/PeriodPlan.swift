@@ -16,7 +16,7 @@ package struct PeriodPlan: BufferedReader {
     private var horizon: ExpiryHorizon?
     /// Whether the time that the client gave for `awaited` is spent.
     private var hasWaited = false
-    /// Of a complete export, once its run is known.
+    /// A complete export's search for removal records, once its range is known.
     private var removals: (run: RunProof, search: RemovalSearch)?
     /// A removal or erasure record that it needs, and that the last checkpoint did not have.
     private var unsignedRecord: Sequence?

@@ -1,4 +1,4 @@
-/// What one loop of a gateway counts. Those of several loops add up.
+/// The metrics of one gateway loop. They can be summed across loops.
 package struct GatewayCounters: Sendable {
     package private(set) var gateway = GatewayMetrics()
     package private(set) var mail = MailMetrics()

@@ -1,8 +1,8 @@
 import PeerWire
 import Records
 
-/// What the nodes say of themselves, as metrics. Of a node that is silent nothing is said: a counter that fell to 0
-/// would seem to begin anew.
+/// Encodes node statuses as metrics. Unresponsive nodes are omitted, because a counter that fell to
+/// 0 would look like a reset.
 enum NodeMetrics {
     static func append(_ nodes: [NodeStatus], to exposition: inout Exposition) {
         var text = NodeText(nodes: nodes, exposition: exposition)

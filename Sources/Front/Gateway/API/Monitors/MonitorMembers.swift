@@ -47,8 +47,8 @@ struct MonitorMembers {
 }
 
 extension Request {
-    /// As `readBody`, but refuses unknown members also if the request is not strict. With a misspelled
-    /// one, a monitor would stay silent where somebody relies on it.
+    /// Reads the body like `readBody`, but refuses unknown members even if the request is not
+    /// strict. With a misspelled one, a monitor would stay silent where somebody relies on it.
     mutating func readKnownMembers(_ bytes: Span<UInt8>) throws(Refusal) {
         try readBody(bytes)
         var unknown = UnknownParameters()

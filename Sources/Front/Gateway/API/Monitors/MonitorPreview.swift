@@ -5,7 +5,7 @@ import Monitoring
 import PeerWire
 import Records
 
-/// What a rule would do: its next due times, and how often it would have opened incidents.
+/// A preview of a monitor's rule: its next due times, and how often it would have opened incidents.
 struct MonitorPreview: SliceReport {
     private static let dueTimeCount: Int = 5
 

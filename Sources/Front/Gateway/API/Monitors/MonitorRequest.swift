@@ -11,7 +11,8 @@ import Times
 /// Reads a monitor's definition from a body. Members that are left out keep their value, or get their
 /// default. `null`, `""` and 0 clear one.
 enum MonitorRequest {
-    /// Of an interval, a grace period, a duration or a reminder. More is refused.
+    /// The maximum length of an interval, a grace period, a duration or a reminder. More is
+    /// refused.
     static let longestSeconds: Int64 = 400 * 86_400
     /// Between two reminders. Less is refused.
     static let shortestReminderSeconds: UInt32 = 60
@@ -231,7 +232,8 @@ enum MonitorRequest {
                 + "max_duration_seconds, hung or slower")
     }
 
-    /// What is usual can be learned only for each script.
+    /// Reads the parameter `per`. Rules that compare with usual behaviour default to `script`,
+    /// because baselines are learned per script.
     private static func readGrouping(into rule: inout MonitorRule, _ members: inout MonitorMembers)
     {
         let comparesWithUsual: Bool = rule.schedule == .observed || !rule.checks.isEmpty

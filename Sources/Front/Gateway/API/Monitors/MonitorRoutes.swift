@@ -160,7 +160,7 @@ enum MonitorRoutes {
 }
 
 extension IndexRequest {
-    /// For a report that responds with what it has after a minute.
+    /// The request for a report that responds with what it has after a minute.
     fileprivate static var timeLimited: IndexRequest {
         var request = IndexRequest()
         request.seconds = 60

@@ -6,7 +6,7 @@ import Records
 struct NewestRunSearch: BufferedReader {
     let access: EventAccess
     let filter: EventFilter
-    /// What follows from the sequence of that run, which is nil if there is none.
+    /// Makes the next plan from the newest run's sequence, which is nil if there is no run.
     let plan: @Sendable (Sequence?) -> RequestPlan
     /// Where the search goes on; nil at the end of the log.
     var until: Sequence?

@@ -19,7 +19,8 @@ enum QuietTimeRequest {
         try request.readKnownMembers(bytes)
         var reader = request.parameters
         let now = request.time.wall
-        // As from an unset variable of a script. Taken as left out, it would mute more than was meant.
+        // An empty value may come from an unset script variable. Treating it as absent would mute
+        // more than intended.
         for name in parameters.map(\.name) where reader.set.isEmpty(name) {
             reader.fault(name, .empty, "at least one character")
         }

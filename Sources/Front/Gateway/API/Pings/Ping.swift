@@ -12,9 +12,9 @@ struct Ping: Sendable {
     let time: Timestamp
     /// The unique_id that follows from `rid`; nil without one.
     let runID: [UInt8]?
-    /// For an event that no `rid` names.
+    /// The unique_id for a new event if the ping has no `rid`.
     let randomID: [UInt8]
-    /// What it adds to the notes, as a JSON object; nil for a start without a body.
+    /// The JSON object that the ping adds to the notes; nil for a start without a body.
     let note: [UInt8]?
 
     init(_ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState) throws(Refusal) {

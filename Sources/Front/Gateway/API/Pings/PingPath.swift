@@ -1,6 +1,6 @@
 import Records
 
-/// What follows the key in the path of a ping. Refusals quote none of it, because it may hold a key.
+/// The part of a ping's path after the key. Refusals quote none of it, because it may hold a key.
 struct PingPath: Equatable, Sendable {
     enum Signal: Equatable, Sendable {
         case start, log, success, failure

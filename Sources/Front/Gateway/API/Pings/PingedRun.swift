@@ -45,8 +45,8 @@ struct PingedRun: Sendable {
         }
     }
 
-    /// What `ping` stores, given the run that its `rid` names or else the one found for its job. nil
-    /// for a repeat, which stores nothing.
+    /// The run that `ping` stores, given the run that its `rid` names or else the one found for its
+    /// job. nil for a repeat, which stores nothing.
     static func after(_ ping: Ping, found: PingedRun?) -> PingedRun? {
         let open = found?.isOpen == true ? found : nil
         let new = PingedRun(ping.runID ?? ping.randomID, startedAt: ping.time)

@@ -1,6 +1,6 @@
 package import Transparency
 
-/// What witnesses have signed lately, and how they are doing. All loops of a gateway share it.
+/// The witnesses' recent signatures and health, shared by all loops of a gateway.
 package struct Cosignatures: Sendable {
     package enum Progress: Equatable, Sendable {
         /// Every witness that works has signed the checkpoint.

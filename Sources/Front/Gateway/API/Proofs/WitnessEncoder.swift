@@ -2,7 +2,7 @@ import Diagnosis
 
 /// Witnesses in `GET /v1/cluster` and in the metrics.
 package enum WitnessEncoder {
-    /// Of one witness.
+    /// The schema of one witness.
     static let schema: Schema = .object([
         .required("name", .text()), .required("signed_events", .integer()),
         .required("failures", .integer()), .optional("conflict_events", .integer()),

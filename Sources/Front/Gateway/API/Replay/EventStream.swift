@@ -1,7 +1,7 @@
 package import HTTPWire
 import Records
 
-/// What a client of Server-Sent Events needs to reconnect.
+/// The messages that a client of Server-Sent Events needs to reconnect.
 ///
 /// An EventSource reconnects after every 200 with the last id that it saw, and gives up for good at
 /// any other status: https://html.spec.whatwg.org/multipage/server-sent-events.html

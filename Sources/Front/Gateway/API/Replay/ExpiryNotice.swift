@@ -10,7 +10,7 @@ extension MissingEvents {
 }
 
 extension ExpiryHorizon {
-    /// Of the member `expired`.
+    /// The schema of the member `expired`.
     static let schema: Schema = .object([
         .required("before_sequence", .integer()), .required("recorded_through", .time),
     ])

@@ -21,7 +21,8 @@ package struct Replay: LogReader {
         case finished
     }
 
-    /// For so long, slices without rows do not begin the response: the next one may meet damage.
+    /// Empty slices do not start the response during this time, because the next slice may hit
+    /// damage.
     static let holdBackNanoseconds: UInt64 = 1_000_000_000
     /// How long a followed stream retries after its first failure. A little less than the default
     /// request deadline, so that the second timeout ends it.

@@ -6,28 +6,31 @@ import Records
 /// Where a replay is in the log, and which slice it needs next.
 struct ReplayCursor: Sendable {
     enum Progress {
-        /// It does not know yet where it starts or ends.
+        /// The replay's start or end is not known yet.
         case preparing
         case rows([UInt8])
         case malformed
     }
 
-    /// What is still to be read. The first reply fixes `until`, unless the stream follows.
+    /// The range still to be read. The first reply fixes `until`, unless the stream follows.
     private(set) var range: SliceRequest
-    /// Chooses the slices instead, for an export without a proof.
+    /// Chooses the slices in place of `range`, for an export without a proof.
     private var export: ExportRun?
-    /// nil once the start is known.
+    /// The search for the start of a replay with `newest`; nil once the start is known.
     private var search: StartSearch?
     private let follows: Bool
-    /// nil unless it is a reader of removals that began at sequence 0.
+    /// The point at which the client began its copy; nil unless it reads removals and began at
+    /// sequence 0.
     private var copyStart: CopyStart?
-    /// False for a page, whose reader may have the rows of an earlier one that it did not acknowledge.
+    /// Whether a read from sequence 0 starts a new copy. False for a subscription's page, whose
+    /// reader may hold unacknowledged rows of an earlier page.
     private let beginsCopy: Bool
     /// The furthest end of the log that a node has shown. The next node must have applied as much.
     private(set) var logEnd: Sequence = .zero
-    /// nil unless events that it has passed may have expired.
+    /// The expiry horizon; nil unless events in the range read so far may have expired.
     private(set) var horizon: ExpiryHorizon?
-    /// The reasons for the header, which the first slice gives for the whole range.
+    /// The reasons why events may be missing, for the response header. The first slice reports them
+    /// for the whole range.
     private(set) var missing: MissingEvents = []
 
     init(_ plan: ReplayPlan) {
@@ -55,10 +58,11 @@ struct ReplayCursor: Sendable {
 
     var heldBytes: Int { export?.heldBytes ?? 0 }
 
-    /// What an export has skipped; nil for other replays, and if the nodes could not count.
+    /// The removed revisions that an export has skipped; nil for other replays, and if the nodes
+    /// could not count.
     var leftOut: LeftOut? { export?.leftOut }
 
-    /// The next slice, for a reader who has this reach now.
+    /// The request for the next slice, given the reader's current reach.
     func request(reach: EventReach) -> SliceRequest {
         export?.request(reach: reach) ?? search?.request(in: range) ?? range
     }

@@ -4,16 +4,16 @@ package import Records
 package struct ReplayPlan: Sendable {
     package let access: EventAccess
     package let slice: SliceRequest
-    /// It begins with so many matches before the end; nil: with the first.
+    /// The replay starts this many matches before the end; nil to start at the first match.
     package let newest: UInt32?
     package var form: StreamForm
     package let follow: Bool
     package let stale: Bool
-    /// As of a read.
+    /// The replay must see all events through this sequence.
     package let after: Sequence?
     /// The sequence in `Last-Event-ID`.
     package var lastEvent: Sequence?
-    /// Of an export without a proof.
+    /// The state of an export without a proof.
     package var export: ExportRun?
     /// See `SubscriptionRow.copyBeganAt`.
     package var copyBeganAt: Timestamp?
@@ -30,14 +30,14 @@ extension ReplayPlan: LogReader {
     package var firstQuestion: Query.Subject? { .slice(slice) }
 
     package var auditedRead: AuditedRead? {
-        // The creation of a subscription is on record.
+        // A subscription is audited when it is created, not at each read.
         if case .subscription = access.use { return nil }
         return AuditedRead(
             uniqueID: slice.filter.uniqueID ?? [],
             details: form.isErasureListing ? ErasureListing.details : nil)
     }
 
-    /// The replay's clocks start when it does, which may be after its record is in the log.
+    /// Creates the `Replay` only now, so that its timers exclude any wait for its audit record.
     package func step(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
         into actions: inout [ExchangeAction]

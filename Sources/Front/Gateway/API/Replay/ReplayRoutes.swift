@@ -54,7 +54,8 @@ enum ReplayRoutes {
         switch query.word("purpose") {
         case nil: break
         case "erasure" where filter.resources == .auditEvents:
-            // For anybody else it is an ordinary replay, which is recorded with its conditions.
+            // Without permission to erase, this is an ordinary replay, which is recorded with its
+            // conditions.
             let erase: Route.Permission = ("audit_events_fmp", "erase")
             form.isErasureListing =
                 (try? Authorization.authorize(credential.authority, erase)) != nil

@@ -97,13 +97,13 @@ package struct StreamForm: Sendable {
     /// An event whose removal a complete export cannot prove. The response has to be broken off.
     package var unprovenEvent: Sequence? { archive?.unproven }
 
-    /// What follows the sequence in the id of a Server-Sent Event, so that a client that reconnects
-    /// keeps the moment of its relative times.
+    /// The text that follows the sequence in the id of a Server-Sent Event, so that a client that
+    /// reconnects keeps the moment of its relative times.
     var idSuffix: String {
         RequestedQuery.suffix(for: query?.isRelative == true ? query?.time : nil)
     }
 
-    /// For proxies, which would keep what comes until there is more (nginx), and for caches.
+    /// The response headers, including those that turn off caching and proxy buffering (nginx).
     package func headers(until: Sequence?) -> [(StaticString, String)] {
         let format: String
         switch content {
@@ -139,13 +139,13 @@ package struct StreamForm: Sendable {
         if case .page(let page) = content { page.waitsUntil } else { nil }
     }
 
-    /// What readers pass over; nil where none is sent.
+    /// Keep-alive bytes, which clients ignore; nil if this stream sends none.
     package var signOfLife: [UInt8]? {
         keepsAlive ? Array((isEventStream ? ":\n\n" : "\n").utf8) : nil
     }
 
-    /// What stands behind the last row. `place`: everything in front of it was looked at.
-    /// `leftOut`: as in `ExportRun`.
+    /// The trailer after the last row. The log was scanned up to `place`. `leftOut`: as in
+    /// `ExportRun`.
     package mutating func ending(
         before place: Sequence, leftOut: LeftOut? = nil, horizon: ExpiryHorizon? = nil
     ) -> [UInt8] {

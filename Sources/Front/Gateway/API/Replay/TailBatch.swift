@@ -72,7 +72,8 @@ struct TailBatch {
             && matches[group, default: []].contains { records[$0].resource == .administration }
     }
 
-    /// What a node would answer to the request of a reader in this group, and the cost of new rows.
+    /// The slice that a node would return for the request of a reader in this group, and the cost
+    /// of new rows.
     mutating func slice(for request: SliceRequest, group: Int, leaf: inout Leaf) -> (
         slice: Slice, cost: Int
     ) {

@@ -42,7 +42,7 @@ package struct TailReader {
     /// Terms of a query that may each read all notes. With more, one test could hold the loop for too
     /// long, and the reader reads alone.
     static let scanLimit: Int = 16
-    /// For so long readers read alone after a node could not give the records.
+    /// Shared reading pauses this long after a node fails to return the records.
     static let pauseNanoseconds: UInt64 = 10_000_000_000
 
     private enum State {

@@ -29,7 +29,7 @@ struct CountRequest {
     ]
 
     var grouping: Grouping = .init()
-    /// Of the grouping's attributes.
+    /// The names of the grouping's attributes.
     var names: [String] = []
     var order: Order = .count
     /// The number of values listed for each attribute.

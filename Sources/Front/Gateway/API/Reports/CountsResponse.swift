@@ -32,10 +32,10 @@ struct CountsResponse {
     private let aggregate: Aggregate
     private let request: CountRequest
     private let searched: (events: UInt64, all: UInt64)?
-    /// For each attribute, the indexes of its listed values in order.
+    /// The indexes of each attribute's listed values, in order.
     private let listed: [[Int]]
     private let keys: [TimeBuckets.Key]
-    /// By the group of each listed value.
+    /// The cells of each listed value, keyed by its group and then by time bucket.
     private let cells: [Int: [TimeBuckets.Key: Int]]
 
     /// Refuses if the count has failed, or has too many buckets.

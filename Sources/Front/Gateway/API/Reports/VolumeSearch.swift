@@ -40,7 +40,7 @@ struct VolumeSearch: SliceReport {
 
     var isOver: Bool { !times.isEmpty && moments.count == times.count }
 
-    /// What is there at the next time, whatever it is.
+    /// Requests the first event of any kind recorded at or after the next of `times`.
     func question(_: EventFilter) -> SliceRequest {
         var filter = EventFilter()
         filter.resources = .all

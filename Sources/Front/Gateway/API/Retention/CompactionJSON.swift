@@ -3,9 +3,9 @@ import JSON
 import PeerWire
 import Records
 
-/// What `GET /v1/cluster` tells of compactions.
+/// The compaction figures in `GET /v1/cluster`.
 enum CompactionJSON {
-    /// What `append` writes of `CompactionFigures`.
+    /// The schema of `CompactionFigures` as `append` writes them.
     static let figures: [Schema.Member] = [
         .required("events_compacted", .integer()), .required("events_erased", .integer()),
         .required("bytes_before", .integer()), .required("bytes_after", .integer()),
@@ -25,7 +25,7 @@ enum CompactionJSON {
             .array(.object([.required("node", .integer()), .optional("reason", .text())]))),
     ])
 
-    /// The state of the log as the leader tells it.
+    /// The cluster's compaction state, as the leader reports it.
     static func view(_ status: CompactionStatus) -> CompactionView {
         var view = CompactionView()
         view.run = status.run.map {
@@ -40,8 +40,8 @@ enum CompactionJSON {
         return view
     }
 
-    /// One node's part. `withheld`: microseconds that its clock was ahead of the log's time when it withheld
-    /// that.
+    /// One node's compaction progress. `withheld`: the microseconds by which its clock was ahead of
+    /// the log's time, if it declined to take part in a run.
     static func nodeView(_ status: CompactionStatus, withheld: Int64?) -> NodeCompactionView {
         var view = NodeCompactionView()
         (view.run, view.stage) = (status.run?.index.value ?? 0, status.stage.slug)

@@ -3,7 +3,7 @@ import Records
 
 /// The validated parameters of `POST /v1/compactions`.
 struct CompactionRequest {
-    /// As the client wrote it, for the administrative event.
+    /// The policy as the client wrote it, for the administrative event.
     let policy: String
     let order: CompactionOrder
     let isDryRun: Bool
@@ -28,7 +28,7 @@ struct CompactionRequest {
         self.order = order
     }
 
-    /// nil after an error.
+    /// Parses a policy. If it is invalid, records a parameter error and returns nil.
     static func order(_ policy: String, _ parameters: inout ParameterReader) -> CompactionOrder? {
         if let order = CompactionOrder(policy, sealsFirst: true) { return order }
         parameters.fault(
@@ -46,7 +46,7 @@ struct CompactionRequest {
         return "latest"
     }
 
-    /// Only a JSON number: unlike `ParameterReader.number`, no digits in a string.
+    /// Reads the parameter `from`. Unlike `ParameterReader.number`, it refuses digits in a string.
     static func from(_ parameters: inout ParameterReader, _ bytes: Span<UInt8>) -> UInt64 {
         switch parameters.set[.from] {
         case .absent: return 0

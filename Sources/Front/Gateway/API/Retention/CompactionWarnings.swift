@@ -4,7 +4,8 @@ import Ledger
 import PeerWire
 import Records
 
-/// What the figures of a dry run do not show, and the sinks and subscriptions that a run does not wait for.
+/// Warns of effects that the figures of a dry run do not show, and of the sinks and subscriptions
+/// that a run does not wait for.
 struct CompactionWarnings: BufferedReader {
     static let schema: Schema = .object([
         .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),

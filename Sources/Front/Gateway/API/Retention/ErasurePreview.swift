@@ -17,7 +17,7 @@ struct ErasurePreview: SliceReport {
         let sequence: UInt64
     }
 
-    /// Of an event beside its unique_id and its matches.
+    /// The memory counted for each event, excluding its unique_id and its matches.
     private static let eventBytes: Int = 96
 
     private let plan: ErasurePlan

@@ -19,8 +19,8 @@ struct EventAndReason {
         try parameters.validate()
     }
 
-    /// Of the administrative event. Its subject stays empty: the leader writes the mark of the
-    /// unique_id there.
+    /// The details of the administrative event. Its subject stays empty: the leader writes the mark
+    /// of the unique_id there.
     var details: [UInt8] { AuditRecord.details(["reason": reason]) }
 
     /// The bytes of a text, unchanged; empty after an error.

@@ -4,7 +4,7 @@ import Ledger
 import PeerWire
 import Records
 
-/// What a page of a `QuoteSearch` found.
+/// One page of the results of a `QuoteSearch`.
 package struct QuotePage: Sendable {
     /// Something that has the text, and keeps it.
     private struct Holder: Sendable {

@@ -1,6 +1,7 @@
 import Records
 
-/// What an erasure looks for in the cluster's own records: a search term, or the texts of a query.
+/// The text that an erasure looks for in the cluster's own records: a search term, or the texts of
+/// a query.
 ///
 /// A record with any of the texts is reported. It is erased only if it quotes them as the query
 /// combines them, so that erasing `order 48213` keeps the records of searches for other orders.

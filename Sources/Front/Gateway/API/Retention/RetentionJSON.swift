@@ -45,7 +45,7 @@ enum RetentionJSON {
                 ]))), .required("more", .flag),
     ])
 
-    /// What was done, as an object.
+    /// Appends a command's result as a JSON object.
     static func append(
         _ reply: CommandAnswer, secret: String?, erasedThrough: LogIndex = .zero,
         to output: inout [UInt8]

@@ -2,7 +2,7 @@ import HTTPWire
 import PeerWire
 import Records
 
-/// Compactions, and the legal holds that exempt events from them and from erasure.
+/// Routes for compactions, and the legal holds that exempt events from them and from erasure.
 enum RetentionRoutes {
     static let all: [Route] = [compact, warnings, listHolds, addHold, removeHold]
 

@@ -38,7 +38,7 @@ struct RetentionSettingRequest {
             intervalMicroseconds: UInt64(seconds) * 1_000_000)
     }
 
-    /// Of the administrative event.
+    /// The details of the administrative event.
     var details: [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)
@@ -102,6 +102,6 @@ struct RetentionSettingRequest {
 }
 
 extension ApplicationPeriod {
-    /// As the parameter `periods` has it.
+    /// The period in the syntax of the parameter `periods`.
     var text: String { "\(slug):\(microseconds / CompactionOrder.dayMicroseconds)" }
 }

@@ -34,10 +34,10 @@ struct FailureGroup {
     }
 }
 
-/// What is left of a failure's message without the numbers, ids and times that vary between runs.
+/// A failure's message without the numbers, ids and times that vary between runs.
 ///
-/// Every word with a digit is folded, unless it is an error code: a short one after a word such as "error" or
-/// "status", or up to four digits in parentheses, or before a colon at the start.
+/// Every word with a digit is folded, unless it is an error code: a short one after a word such as
+/// "error" or "status", or up to four digits in parentheses, or before a colon at the start.
 enum FailurePattern {
     private struct Word {
         /// The punctuation and spaces in front of it.

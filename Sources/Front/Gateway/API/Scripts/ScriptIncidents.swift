@@ -4,7 +4,7 @@ import Records
 
 /// The incidents that the Scripts page shows: the open ones, and the last dismissed one of each key.
 struct ScriptIncidents: Sendable {
-    /// By the marks of scripts and of their hosts.
+    /// Incidents, keyed by the marks of scripts and of their hosts.
     private(set) var byMark: [UInt64: [Incident]] = [:]
     /// Those of monitors whose runs are one job. Only their runs tell their scripts.
     private var unplaced: [Incident] = []

@@ -31,7 +31,8 @@ struct ScriptList: ScriptView {
 
     private let options: Options
     private var page: [ScriptSummary] = []
-    /// Of the scripts that the search finds, and of those among them with the wanted problem.
+    /// The number of scripts that the search finds. `total` counts those with the requested
+    /// problem.
     private var scriptCount: Int = 0
     private var total: Int = 0
     private var problemCounts: [(problem: ScriptProblem, count: Int)] = []
@@ -62,7 +63,8 @@ struct ScriptList: ScriptView {
             || history.hosts.contains { search.isFound(in: $0.hostName) }
     }
 
-    /// By the first problem, then by name without ASCII case, then in the order of the histories.
+    /// Sorts by the first problem, then by name without ASCII case, then in the order of the
+    /// histories.
     private static func order(of scripts: [ScriptSummary]) -> [Int] {
         let keys: [[UInt8]] = scripts.map { script in
             let name: [UInt8] = script.history.key.scriptName.map { (byte: UInt8) -> UInt8 in

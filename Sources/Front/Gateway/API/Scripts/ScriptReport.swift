@@ -4,7 +4,7 @@ import PeerWire
 import Records
 import Times
 
-/// What scripts are judged by, as it was when the request came.
+/// The inputs for assessing scripts, as of the request's arrival.
 struct ScriptContext: Sendable {
     let now: Timestamp
     let days: ScriptDays
@@ -12,7 +12,7 @@ struct ScriptContext: Sendable {
     let directory: Directory?
 }
 
-/// What a `ScriptReport` has read.
+/// The data that a `ScriptReport` has read.
 struct ScriptReading {
     let context: ScriptContext
     let records: RunLookup
@@ -73,7 +73,8 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         advance()
     }
 
-    /// What was read is still judged and looked up: it is limited, and the response needs it.
+    /// Stops reading. Runs already read are still assessed and looked up: that work is bounded, and
+    /// the response needs it.
     mutating func stop() {
         reader.stop()
         advance()

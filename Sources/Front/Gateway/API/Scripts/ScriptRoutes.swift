@@ -3,7 +3,7 @@ import Ledger
 import Records
 import Times
 
-/// What failed, did not run, hangs or got slower, for every script.
+/// Routes that report which scripts failed, did not run, hang or got slower.
 enum ScriptRoutes {
     static let all: [Route] = [list, detail, dismissals]
 

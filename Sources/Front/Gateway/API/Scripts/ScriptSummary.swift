@@ -26,7 +26,7 @@ struct ScriptSummary: Sendable {
     private let sharedSchedule: Schedule?
     /// The application's.
     let zoneName: String
-    /// By problem, and then the newest run first.
+    /// The findings, sorted by problem, and then the newest run first.
     private(set) var findings: [Finding] = []
     private(set) var dismissed: [Finding] = []
     /// Findings that are not dismissed, and had no room in `findings`.
@@ -86,7 +86,8 @@ struct ScriptSummary: Sendable {
     /// The runs whose records its row shows.
     var shownRuns: [Sequence] { [lastRun.run.sequence] + (findings + dismissed).map(shownRun) }
 
-    /// Of failures the one that started last, which need not be the one that was recorded last.
+    /// The run to show for a finding. Among failures it is the one that started last, which need
+    /// not be the one that was recorded last.
     func shownRun(of finding: Finding) -> Sequence {
         if finding.isOfMonitor { return finding.cause.run ?? finding.newestRun }
         guard finding.problem == .failing,

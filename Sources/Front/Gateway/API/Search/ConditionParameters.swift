@@ -4,7 +4,7 @@ import Records
 import Times
 
 extension EventCondition {
-    /// As a parameter of a replay.
+    /// The condition as a parameter of a replay.
     var parameter: NativeParameter {
         let kind: NativeParameter.Kind =
             switch meaning {
@@ -104,13 +104,14 @@ extension TextCondition.Attributes {
 }
 
 extension EventFilter {
-    /// For cursors: what is searched for and filtered by, and whose events the reader sees.
+    /// The bytes that a cursor's checksum covers: the search term, the filters and the reader's
+    /// reach.
     var checksummed: [UInt8] {
         var bytes: [UInt8] = [state.rawValue, search?.attributes.rawValue ?? 0]
         bytes.append(littleEndian: (since ?? .absent).microseconds)
         bytes.append(littleEndian: (untilTime ?? .absent).microseconds)
         bytes += search?.folded ?? []
-        // What was counted and passed by is of events that its reader saw.
+        // A cursor's count and position are valid only for the same reach.
         if reach != .all {
             bytes.append(0)
             bytes += reach.application

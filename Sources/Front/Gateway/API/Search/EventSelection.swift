@@ -36,7 +36,7 @@ enum EventSelection {
         WrittenByParameter.compatible,
     ]
 
-    /// What `countFilter` reads, other than `time_zone`.
+    /// The parameters that `countFilter` reads, other than `time_zone`.
     static let countParameters: [RouteParameter] =
         [
             .optional(.searchTerm, .searchTerm), .optional(.searchAttributes, .texts),

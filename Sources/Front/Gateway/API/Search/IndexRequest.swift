@@ -2,7 +2,7 @@ import Bytes
 import Queries
 import Records
 
-/// What a request to an index asks for, whatever it is an index of.
+/// The parameters common to all `index` routes.
 struct IndexRequest {
     enum Order: String, CaseIterable { case asc, desc }
     enum Revisions: String, CaseIterable { case newest, any }
@@ -13,13 +13,13 @@ struct IndexRequest {
     static let filterLimit = 16
 
     var view = ViewDetail.full
-    /// Of events: whole rows, but for the notes.
+    /// Whether events are returned as whole rows without their notes.
     var isListing = false
     var term = ""
     /// nil: all that can be searched.
     var attributes: [String]?
     var filters: [String] = []
-    /// Of events: `q`.
+    /// The parameter `q` of an event search.
     var query: String = ""
     /// The moment from which its relative times count; nil without a query, or if it may have none.
     var queryTime: Timestamp?

@@ -81,7 +81,8 @@ extension RequestedQuery {
 
     // MARK: In positions
 
-    /// What follows a search's checksum in its cursor, and a sequence in the id of a Server-Sent Event.
+    /// The time suffix that follows a search's checksum in its cursor, and a sequence in the id of
+    /// a Server-Sent Event.
     static func suffix(for time: Timestamp?) -> String {
         time.map { "@\(RFC3339.text($0))" } ?? ""
     }

@@ -34,11 +34,11 @@ struct SearchPosition: Equatable, Sendable {
     /// last one.
     var count: UInt64?
     var counted: Sequence
-    /// Of a sort by start_time: the sequence behind the stretch, and the last row that was shown.
+    /// The exclusive end of the range being sorted by start_time, and the last row returned.
     var stretchEnd: Sequence?
     var shown: SearchKey?
-    /// Of a sort by start_time: nodes that read both ways made it. With a falling order the next stretch is
-    /// the one in front then; cursors of earlier releases go up the log whatever their order.
+    /// Whether this start_time cursor came from nodes that can read backwards. If so, a descending
+    /// search continues with the preceding range; cursors of earlier releases always move forwards.
     var isOfSlices = false
 
     func goesDown(_ binding: SearchBinding) -> Bool { isOfSlices && binding.isFalling }
@@ -53,7 +53,7 @@ struct SearchPosition: Equatable, Sendable {
     }
 }
 
-/// What a cursor is bound to: another cluster, search or order has no use for it.
+/// The cluster, search and order for which a cursor is valid.
 struct SearchBinding: Equatable, Sendable {
     /// A part of the cluster's id.
     let cluster: UInt64
@@ -61,7 +61,7 @@ struct SearchBinding: Equatable, Sendable {
     let search: UInt32
     let sort: SearchOrder
     let isFalling: Bool
-    /// Of a search with `q`: the moment from which relative times count on every page.
+    /// The moment from which the relative times in `q` count, on every page.
     var queryTime: Timestamp?
     /// Signs the cursors of a reader who may not see old revisions: an earlier `end` would show them.
     var key: [UInt8]?

@@ -18,7 +18,7 @@ package struct SearchRun: Sendable {
     /// Rows that `page.number` may reach to in a sort by start_time, which keeps their places.
     static let sortedRows = 10_000
 
-    /// What was found, and what an answer says of it.
+    /// The rows found, and the response's paging information.
     struct Result {
         /// Rows as the answer has them.
         var rows: [[UInt8]] = []
@@ -59,7 +59,7 @@ package struct SearchRun: Sendable {
 
     /// The slice that a worker is to take, and the circumstances of its arrival.
     private var pending: (slice: Slice, context: ReaderContext)?
-    /// What the worker has made of the last slice.
+    /// The worker's result for the last slice.
     private var outcome: Swift.Result<Response?, Refusal>?
     /// The worker counts the report's memory too, because that can take milliseconds.
     private var reportBytes: Int = 0
@@ -122,8 +122,8 @@ package struct SearchRun: Sendable {
         }
     }
 
-    /// What the next answer must be at least as new as; nil for the first, which must hold all that was
-    /// acknowledged.
+    /// The log position that the next read must have reached; nil for the first read, which is
+    /// linearizable.
     package var known: Sequence? { logEnd ?? end }
 
     /// The first sequence after `as_of`; nil without that parameter.
@@ -139,7 +139,7 @@ package struct SearchRun: Sendable {
         }
     }
 
-    /// What to ask a node next.
+    /// The next query to send to a node.
     package var question: Query.Subject {
         precondition(!isOver, "a question of a search that is over")
         switch way {
@@ -200,7 +200,7 @@ package struct SearchRun: Sendable {
         way = .bySequence(search)
     }
 
-    /// What came of a search that is over.
+    /// Returns the result of a finished search.
     func finish() -> Result {
         var result =
             switch way {

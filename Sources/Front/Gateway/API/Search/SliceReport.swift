@@ -9,10 +9,10 @@ protocol SliceReport: Sendable {
     var skipsDamage: Bool { get }
     /// The memory that it takes.
     var heldBytes: Int { get }
-    /// What the record of the read has in place of the request's parameters.
+    /// Details that replace the request's parameters in the read's audit record.
     var auditDetails: [UInt8]? { get }
 
-    /// What to ask next. `filter` is the request's, with the reader's reach.
+    /// The next slice to request. `filter` is the request's, with the reader's reach.
     func question(_ filter: EventFilter) -> SliceRequest
     /// Whether compacted or erased events in the range of this question go into `may_lack`.
     func reportsMissing(in question: SliceRequest) -> Bool
@@ -23,7 +23,7 @@ protocol SliceReport: Sendable {
     func response(to search: SearchRun, requestID: String) throws(Refusal) -> Response
     /// Begins again in the words of an older node. False if it has none.
     mutating func fallBack() -> Bool
-    /// What it asks for that an older node does not know; empty if that has no name.
+    /// The requested parameters that older nodes do not support; empty if none can be named.
     var newerParameters: [String] { get }
 }
 

@@ -15,7 +15,7 @@ struct StartTimeSearch {
     private let request: IndexRequest
     private let isFalling: Bool
     private var from: SearchPosition?
-    /// What is sorted: the whole log, unless that is more than one request may read.
+    /// The range being sorted: the whole log, unless that is more than one request may read.
     private var stretch = Sequence.zero..<Sequence.zero
     private var rest = Sequence.zero..<Sequence.zero
     /// Whether stretches follow each other down the log, as they do since nodes read both ways.
@@ -24,7 +24,7 @@ struct StartTimeSearch {
     private var skipped: Int
     private var count: UInt64
     private var keys: [SearchKey] = []
-    /// Of `keys` behind the skipped ones: those whose rows are there, or erased by now.
+    /// The number of `keys`, after the skipped ones, whose rows were fetched or found erased.
     private var shownCount = 0
     private var rows: [[UInt8]] = []
     private var rowBytes = 0

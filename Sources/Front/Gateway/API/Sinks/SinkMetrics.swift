@@ -2,7 +2,7 @@ package import Delivery
 import Ledger
 package import Records
 
-/// What a gateway counts of sinks and of its heartbeat, for `GET /metrics`.
+/// A gateway's sink and heartbeat counters, for `GET /metrics`.
 package struct SinkMetrics: Sendable {
     private var requests: [String: [String: UInt64]] = [:]
     private var deliveredHeartbeats: UInt64 = 0

@@ -146,7 +146,7 @@ enum SinkSettings {
         try RemovalReading.requireRules(state)
     }
 
-    /// What an update sets, as a JSON object.
+    /// The fields that an update sets, as a JSON object.
     private static func details(of update: SinkUpdate) -> [UInt8] {
         var output: [UInt8] = []
         var object = JSONObjectWriter(to: &output)

@@ -45,7 +45,8 @@ package struct WaitingSubscriptionUses {
         }
     }
 
-    /// What to send to the leader now: new uses, and each second those the directory does not show.
+    /// The uses to send to the leader now: new uses, and each second those the directory does not
+    /// show.
     package mutating func take(at moment: Moment, _ state: GatewayState) -> [LeaseRequest] {
         guard !fresh.isEmpty || !uses.isEmpty && moment.now >= nextCheck else { return [] }
         let rules: LogRules = state.logRules
@@ -72,7 +73,7 @@ package struct WaitingSubscriptionUses {
         return requests
     }
 
-    /// What the last leader was told may be lost.
+    /// Schedules all uses to be reported again, because the previous leader may have lost them.
     package mutating func reportAgain() {
         for subject in uses.keys { uses[subject]?.reportedAt = nil }
         nextCheck = .zero

@@ -2,7 +2,7 @@ package import Crypto
 import Ledger
 package import Records
 
-/// What one gateway has for targets, besides the directory.
+/// A gateway's local state for targets, which is not in the directory.
 package struct TargetSite: Sendable {
     /// The names in its secrets directory; nil if that cannot be listed.
     package var files: [String]? = []
@@ -26,7 +26,7 @@ package struct TargetSite: Sendable {
         hasFile(name) ? nil : directory?.targets.row(named: name)?.kind
     }
 
-    /// What to write instead, if a recipient names a stored target with another kind.
+    /// A suggested correction, if a recipient names a stored target with another kind.
     func misspelling(among recipients: [String], _ directory: Directory?) -> String? {
         for target in recipients.compactMap({ ChatTarget($0) }) {
             guard let kind = storedKind(of: target.name, directory), kind != target.kind else {

@@ -4,7 +4,7 @@ import HTTPWire
 import Ledger
 import Records
 
-/// Turns a token into a credential, and caches that while the directory is the same.
+/// Turns a token into a credential, and caches it until the directory changes.
 struct Authenticator {
     private var directoryGeneration: UInt64 = 0
     private var checkedTokens: CheckedTokens = .init()
@@ -29,7 +29,7 @@ struct Authenticator {
         }
     }
 
-    /// Whose token it is. Its secret is compared; a session's age is checked separately.
+    /// Verifies a token's secret and returns its credential. Session expiry is checked separately.
     mutating func identify(
         _ text: [UInt8], at time: Moment, _ state: GatewayState
     ) throws(Refusal) -> Credential {
@@ -51,7 +51,7 @@ struct Authenticator {
         return credential
     }
 
-    /// The credential as it acts for the application that the parameters name.
+    /// The credential, scoped to the application that the parameters name.
     mutating func acting(
         _ credential: Credential, _ set: ParameterSet, _ state: GatewayState
     ) throws(Refusal) -> Credential {

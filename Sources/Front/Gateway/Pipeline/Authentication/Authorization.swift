@@ -1,7 +1,7 @@
 import Ledger
 package import Records
 
-/// Checks of what a credential may do. Each throws the refusal.
+/// Permission checks for credentials. Each throws a `Refusal` on failure.
 package enum Authorization {
     static func requireDeployed(_ permission: Route.Permission?, _ state: GatewayState)
         throws(Refusal)
@@ -15,7 +15,8 @@ package enum Authorization {
         }
     }
 
-    /// Refuses a credential that was accepted earlier, if it has ended since or may have.
+    /// Refuses a credential that was accepted earlier, if it has expired or been revoked, or if the
+    /// directory is too old to tell.
     package static func requireValid(
         _ id: TokenID, isStale: Bool, at time: Moment, _ state: GatewayState
     ) throws(Refusal) {
@@ -44,7 +45,8 @@ package enum Authorization {
         }
     }
 
-    /// The user must register first, which the session allows; or an administrator keeps the user out.
+    /// The refusal for a user without a record: either the user must register first, which the
+    /// session allows, or an administrator has blocked the user.
     static func missingRecord(_ session: SessionRow, text: [UInt8], _ state: GatewayState)
         -> Refusal
     {
@@ -60,7 +62,8 @@ package enum Authorization {
         return refusal
     }
 
-    /// `slug`, if it is an application's. Only a `reader` who may list them is told which exist.
+    /// Returns `slug` if that application exists, and throws otherwise. Only a `reader` who may
+    /// list them is told which exist.
     static func application(
         _ slug: String, for reader: Authority?, _ state: GatewayState
     ) throws(Refusal) -> String {
@@ -70,7 +73,7 @@ package enum Authorization {
         throw .unknownApplication(.unrecognized, mayList ? known : "an application's slug")
     }
 
-    /// The credential as it acts for the application that a request names.
+    /// The credential, scoped to the application that a request names.
     static func acting(
         _ credential: Credential, for name: String, _ state: GatewayState
     ) throws(Refusal) -> Credential {
@@ -98,7 +101,8 @@ package enum Authorization {
         try authorize(credential.authority, permission)
     }
 
-    /// An application's token is good only for events, whatever it holds. Erasing is administration.
+    /// Requires a permission. An application's token is limited to event permissions, whatever it
+    /// holds. Erasing counts as administration.
     static func authorize(
         _ authority: Authority, _ permission: Route.Permission
     ) throws(Refusal) {
@@ -136,7 +140,7 @@ package enum Authorization {
 extension Refusal {
     static let silence: Refusal = .init(
         .notReady, "No leader was heard for more than 10 seconds.")
-    /// An administrator decides when the user is let in.
+    /// The refusal for a user who needs an administrator to grant access.
     static let keptOut: Refusal = .init(
         .permissionDenied, "This user has no access. Ask an administrator for it.")
 

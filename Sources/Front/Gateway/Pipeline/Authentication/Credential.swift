@@ -3,18 +3,18 @@ import HTTPWire
 package import Ledger
 package import Records
 
-/// Who a request comes from: a token or session that was checked.
+/// The verified token or session of a request.
 package struct Credential: Equatable, Sendable {
     package let authority: Authority
     /// The session, where it is one.
     package let session: SessionRow?
-    /// What the request came with, for a view of the session.
+    /// The token as the client sent it, for responses that show the session.
     let text: [UInt8]
     /// The application's slug as records carry it.
     let applicationBytes: [UInt8]
     /// The credential's id as records carry it.
     let writtenBy: [UInt8]
-    /// Of a token. It is here because checked credentials are cached.
+    /// A token's expiry. It is here because checked credentials are cached.
     var expiresAt: Timestamp?
 
     init(_ authority: Authority, session: SessionRow? = nil, text: [UInt8] = []) {
@@ -30,7 +30,7 @@ package struct Credential: Equatable, Sendable {
     /// token that names none.
     package var application: String { authority.application }
 
-    /// Of a request to a route that needs none. It holds no permission.
+    /// The credential of a request to a route that needs none. It holds no permission.
     static let anonymous: Credential = .init(
         Authority(
             id: TokenID(0), kind: .application, user: nil, application: "", permissions: [],

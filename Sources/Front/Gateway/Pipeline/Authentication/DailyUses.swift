@@ -4,7 +4,7 @@ package import Records
 /// The first use of each token and user in a day, on its way into the log. No request waits for it.
 package struct DailyUses {
     private var today: Timestamp = .absent
-    /// Of the tokens and users that were used today.
+    /// The ids of the tokens and users that were used today.
     private var seen: Set<TokenID> = []
     private var unreported: [SessionUse] = []
     /// These are reported again at `nextCheck`, unless the directory shows them by then.

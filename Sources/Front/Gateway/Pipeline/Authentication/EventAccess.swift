@@ -1,22 +1,22 @@
 import Ledger
 package import Records
 
-// Who may do what with whose events. A request is judged here when it comes, and an answer that takes long again and
-// again while it goes on, by the directory of then.
+// Access control for events. A request is checked on arrival, and a long response is checked
+// repeatedly against the current directory.
 
-/// What a request does with events.
+/// The operation that a request performs on events.
 package enum EventUse: Equatable, Sendable {
     case append, appendWithoutAlerts, read, history, index
     /// A search or count that also sees earlier revisions.
     case indexWithHistory
     case replay(EventFilter.Resources)
     case export(EventFilter.Resources)
-    /// Of all applications' audit events and administrative events.
+    /// An export of all applications' audit events and administrative events.
     case completeExport
-    /// Of a subscription with such a reach.
+    /// A read from a subscription with this reach.
     case subscription(Reach)
 
-    /// Whether it shows administrative events.
+    /// Whether the operation shows administrative events.
     private var readsAdministration: Bool {
         switch self {
         case .replay(let resources), .export(let resources): resources != .auditEvents
@@ -45,7 +45,7 @@ package enum EventUse: Equatable, Sendable {
     }
 }
 
-/// By what a request for events was admitted.
+/// The credential, operation and reach with which a request for events was authorized.
 package struct EventAccess: Equatable, Sendable {
     package let credential: Credential
     package let use: EventUse
@@ -53,14 +53,15 @@ package struct EventAccess: Equatable, Sendable {
 }
 
 extension EventAccess {
-    /// Refuses if the credential may not do it.
+    /// Throws if the credential does not permit `use`.
     init(_ credential: Credential, to use: EventUse, _ state: GatewayState) throws(Refusal) {
         self.credential = credential
         self.use = use
         reach = try Self.reach(of: credential.authority, in: use, state)
     }
 
-    /// What a response that is under way may show from now on. Refuses if the access has ended.
+    /// Rechecks access during a response, and returns the current reach. Throws if access has
+    /// ended.
     package func renewedReach(
         isStale: Bool, at time: Moment, _ state: GatewayState
     ) throws(Refusal) -> EventReach {
@@ -78,8 +79,8 @@ extension EventAccess {
         return reach
     }
 
-    /// Whose events the authority reaches; refuses where it may not do it at all, or an administrator has
-    /// withdrawn it.
+    /// The events that `authority` may access. Throws if it lacks a permission for `use`, or an
+    /// administrator has withdrawn the route.
     private static func reach(
         of authority: Authority, in use: EventUse, _ state: GatewayState
     ) throws(Refusal) -> EventReach {

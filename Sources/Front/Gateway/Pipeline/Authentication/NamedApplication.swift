@@ -3,8 +3,8 @@ import HTTPWire
 import Ledger
 import Records
 
-// What follows when a request names an application: a session acts for it, and whoever cannot read it is
-// refused.
+// Handles requests that name an application: a session acts for it, and a caller who cannot read it
+// is refused.
 
 extension Credential {
     /// The session as it acts for the `application` in the query or body of a native request.

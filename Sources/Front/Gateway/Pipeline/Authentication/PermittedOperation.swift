@@ -1,4 +1,4 @@
-/// What a permission is for: routes that need it, or a part of what they do.
+/// An operation that a permission allows: routes that need it, or a part of what they do.
 package struct PermittedOperation: Sendable {
     /// nil: any token, or none, will do.
     let permission: (resource: String, action: String)?

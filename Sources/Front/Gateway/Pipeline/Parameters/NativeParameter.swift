@@ -1,5 +1,4 @@
-/// What the route table says of a parameter of a native route that stands in path or query; those in
-/// bodies are `RouteParameter`s.
+/// Declares a path or query parameter of a native route. Body parameters are `RouteParameter`s.
 package struct NativeParameter: Sendable {
     package enum Place: String, Sendable { case path, query }
 

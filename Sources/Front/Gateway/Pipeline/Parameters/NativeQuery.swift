@@ -54,8 +54,8 @@ struct NativeQuery {
         text(name).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// What was asked, as a JSON object without one of the parameters. Those that the route ignores
-    /// are left out, and so are the secrets of tokens. `queryTime` is added if the request has none.
+    /// The query's parameters except `left`, as a JSON object. Those that the route ignores are
+    /// left out, and so are the secrets of tokens. `queryTime` is added if the request has none.
     func json(without left: String, queryTime: Timestamp? = nil) -> [UInt8] {
         var json: [UInt8] = []
         var object = JSONObjectWriter(to: &json)

@@ -1,6 +1,6 @@
 import Records
 
-/// What the route table says of one parameter: what it is judged by, and what is told of it.
+/// Declares a route's parameter, for validation and documentation.
 package struct RouteParameter: Sendable {
     package enum Kind: Equatable, Sendable {
         /// A string of so many bytes at most; a name has no control characters.

@@ -1,8 +1,10 @@
 import ClusterClient
 
-/// What one loop of a gateway may hold: the bounds of `GatewayLimits`, lowered to fit a memory limit.
+/// The memory that one loop of a gateway may hold: the bounds of `GatewayLimits`, lowered to fit a
+/// memory limit.
 package struct MemoryBudget: Equatable, Sendable {
-    /// For the directory, rate limits, password hashes, the request being checked and the allocator.
+    /// Memory reserved for the directory, rate limits, password hashes, the request being checked
+    /// and the allocator.
     private static let fixedBytes = 192 * 1_024 * 1_024
 
     /// Without a memory limit.

@@ -3,8 +3,8 @@ import HTTPWire
 import Ledger
 import Records
 
-/// What the log says of a refused login, session or token: only what the directory knows, never
-/// what was tried.
+/// The audit record of a refused login, session or token: only what the directory knows, never what
+/// was tried.
 struct RefusedAttempt: Hashable, Sendable {
     enum Reason: String, Sendable {
         case unknownUser = "unknown-user"
@@ -28,15 +28,15 @@ struct RefusedAttempt: Hashable, Sendable {
     var subject: String = ""
     var application: String = ""
     var address: ClientAddress?
-    /// Whose personal data the address is.
+    /// The user whose personal data the address is.
     var user: UserID?
     /// A hint at somebody whom the provider vouched for, and who is no user.
     var newcomer: String?
 }
 
 extension RefusedAttempt {
-    /// Of somebody without a mapped role. The record has only the address's first letter and its
-    /// domain, because no deletion of a user would reach it.
+    /// A refused sign-in of somebody without a mapped role. The record has only the address's first
+    /// letter and its domain, because no deletion of a user would reach it.
     init(newcomer email: String, from address: ClientAddress) {
         self.init(.noRole, of: nil, application: "", from: address)
         let domain = email.unicodeScalars.drop { $0 != "@" }.prefix(100)

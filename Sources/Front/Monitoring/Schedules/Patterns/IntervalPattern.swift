@@ -29,7 +29,7 @@ struct IntervalPattern: Equatable, Sendable {
         return quiet.deferring(due, period: period)
     }
 
-    /// For a scheduler that adds the interval to the time on the clock.
+    /// The next due time for a scheduler that adds the interval to the time on the clock.
     func dueByClock(after base: Int) -> Int {
         guard seconds >= 90 * Seconds.minute else { return base + seconds }
         return clock.moment(showing: clock.reading(at: base) + seconds)

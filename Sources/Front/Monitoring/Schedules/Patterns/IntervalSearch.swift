@@ -92,7 +92,7 @@ struct IntervalSearch {
         return IntervalPattern.Durations(median: all.percentile(50) ?? 0, longest: all.max() ?? 0)
     }
 
-    /// What the next due time counts from; nil if that is the end of an open run.
+    /// The moment that the next due time counts from; nil if that is the end of an open run.
     private func base(_ index: Int) -> Int? {
         pattern.durations == nil ? times.starts[index] : times.end(index)
     }

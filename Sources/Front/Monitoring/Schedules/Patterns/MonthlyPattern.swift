@@ -42,7 +42,7 @@ struct MonthlySearch {
     private let delay: Int
     private let jitter: Int
     private let tolerance: Int
-    /// Of the runs at `time`, in ascending order.
+    /// The dates of the runs at `time`, in ascending order.
     private let dates: [CivilTime]
 
     static func fit(_ times: RunTimes, zone: ZoneRules) -> PatternFit? {

@@ -55,7 +55,7 @@ struct RunTimes {
             return nil
         }
         if gap(before: end) > Self.longestSeason { return end }
-        /// For how long runs had come without more than a long weekend between them.
+        /// The length of the period up to this run with no gap longer than a long weekend.
         func stretch(upTo index: Int) -> Int {
             let first: Int? = (1..<index + 1).last { gap(before: $0) > 4 * Seconds.day }
             return starts[index] - starts[first ?? 0]
@@ -80,7 +80,7 @@ extension RandomAccessCollection where Index == Int {
 }
 
 extension ArraySlice<CountedRun> {
-    /// Of runs in ascending order of starts.
+    /// The runs that started in this range. The slice must be sorted by start time.
     func started(
         from start: Timestamp, before end: Timestamp = Timestamp(microseconds: .max)
     ) -> ArraySlice<CountedRun> {

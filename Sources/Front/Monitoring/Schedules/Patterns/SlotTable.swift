@@ -1,4 +1,5 @@
-/// For each time of day at which runs gather: on which days it had a run, and on which weekdays one is due.
+/// A row for each time of day at which runs cluster: the days that had a run, and the weekdays on
+/// which one is due.
 struct SlotTable {
     /// Bit `n` stands for the day `n` after `firstDay`.
     typealias Days = UInt128
@@ -28,7 +29,7 @@ struct SlotTable {
     private(set) var rows: [Row] = []
     /// Whether some time of day had no run on its last two days, while others had.
     private(set) var hasEndedRows: Bool = false
-    /// By weekday.
+    /// The set of days that fall on each weekday.
     private let daysOfWeekday: [Days]
 
     init(_ clusters: TimeClusters, readings: [Int]) {
@@ -103,7 +104,8 @@ struct SlotTable {
             from: Seconds.dayNumber(start) + 1, through: Seconds.dayNumber(start + length) - 1)
     }
 
-    /// For each row, the days with a run so shortly before its time that it would have satisfied it.
+    /// Returns, for each row, the days with a run so shortly before its time that it would have
+    /// satisfied it.
     private func earlyDays(_ readings: [Int]) -> [Days] {
         var early: [Days] = rows.map { _ in 0 }
         guard !rows.isEmpty, let gap = WeeklySearch.closestGap(rows.map(\.time)) else {

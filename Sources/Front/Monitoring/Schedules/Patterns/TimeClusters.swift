@@ -12,7 +12,7 @@ struct TimeClusters {
     private static let leastMembers: Int = 3
     private static let dayBits: Int = 16
 
-    /// For each run its time of day and, in the low bits, its day. Sorted by time, beginning after the
+    /// Each run's time of day and, in the low bits, its day. Sorted by time, beginning after the
     /// longest time without runs: earlier times of day count as late times of the day before.
     private let keys: [Int]
     /// The day, from 1970, that has the number 0 here.

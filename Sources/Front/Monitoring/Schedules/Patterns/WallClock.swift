@@ -11,7 +11,7 @@ struct WallClock: Equatable, Sendable {
 
     func reading(at moment: Int) -> Int { moment + zone.period(at: moment).offset + shift }
 
-    /// Of moments in ascending order.
+    /// The clock's readings at `moments`, which must be in ascending order.
     func readings(at moments: ArraySlice<Int>) -> [Int] {
         var (end, offset): (Int, Int) = (.min, 0)
         return moments.map { (moment: Int) -> Int in

@@ -10,7 +10,8 @@ struct WeeklySearch {
     private let clusters: TimeClusters
     private let table: SlotTable
 
-    /// By the zone's clocks, or by UTC if that explains more runs around a clock change.
+    /// Fits a weekly pattern by the zone's clocks, or by UTC if that explains more runs around a
+    /// clock change.
     static func fit(
         _ times: RunTimes, from first: Int, isShortened: Bool, zone: ZoneRules
     ) -> PatternFit? {

@@ -6,7 +6,7 @@ import Records
 struct LoginAttempt: Sendable {
     let email: LimitKey
     let source: RequestSource
-    /// What the log is to say if it fails, apart from the reason.
+    /// The record to log if the login fails, still without the reason.
     private let description: RefusedAttempt
 
     /// Counts an attempt; refuses it if too many have failed.

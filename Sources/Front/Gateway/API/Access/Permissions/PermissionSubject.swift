@@ -10,7 +10,8 @@ struct PermissionSubject {
     /// The id; for a role, `application/role`.
     let name: String
     var email: String?
-    /// What its requests would have, in the application that is asked about.
+    /// The credential that the subject's requests would have, in the application that is asked
+    /// about.
     let credential: Credential
     /// If no application is named: one for each in which the user has a role.
     var perApplication: [Credential]?
@@ -82,7 +83,8 @@ struct PermissionSubject {
         return subject
     }
 
-    /// What the user would have after logging in. No request can use it: its id is nobody's.
+    /// The credential that the user would have after logging in. No request can use it: its id is
+    /// nobody's.
     private static func imaginedSession(
         of user: UserRow, in application: String, at now: Timestamp, _ directory: Directory
     ) -> Credential {

@@ -4,7 +4,8 @@ import Records
 
 /// The response of `GET /v1/permissions`.
 enum PermissionsJSON {
-    /// For one application; if none is named, for each in which a user has a role.
+    /// The schema of the permissions for one application; if none is named, for each in which a
+    /// user has a role.
     static let schema: Schema = .either([
         .object(subjectMembers + applicationMembers),
         .object(subjectMembers + [.required("applications", .array(.object(applicationMembers)))]),

@@ -1,7 +1,7 @@
 import Ledger
 import Records
 
-/// Whose data a permission reaches.
+/// The scope of the data that a permission covers.
 enum PermittedReach: String {
     /// The user's own sessions, and the events that the user wrote.
     case oneself = "self"

@@ -2,7 +2,7 @@ import JSON
 import Ledger
 import Records
 
-/// Who the caller is and what it may do, so that a program can offer only that.
+/// The caller's identity and permissions, so that a client can offer only permitted actions.
 enum SelfJSON {
     static let schema: Schema = .object([
         .required("kind", .words(["token", "session"])), .required("id", .id),

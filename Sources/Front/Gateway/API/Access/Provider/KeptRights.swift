@@ -2,7 +2,7 @@ import JSON
 import Ledger
 import Records
 
-/// What users hold whatever the provider of sign-in says of them.
+/// The rights that users keep regardless of the identity provider's claims.
 enum KeptRights {
     /// Users who are named; the others are counted.
     private static let limit: Int = 100

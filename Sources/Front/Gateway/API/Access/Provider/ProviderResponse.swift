@@ -28,7 +28,7 @@ enum ProviderResponse {
         .required("value", .text()), .required("application", .text()), .required("role", .text()),
     ])
 
-    /// What anybody may know.
+    /// The public login options.
     static func login(_ provider: IdentityProvider?) -> Response {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)

@@ -2,7 +2,7 @@ import JSON
 import Ledger
 import Records
 
-/// What a request sets of a role; nil where it says nothing.
+/// The fields of a role that a request sets; nil for those it omits.
 struct RoleSettings {
     static let declared: [RouteParameter] = [
         .required(.slug, .slug), .optional(.name, .name), .optional(.permissions, .texts),

@@ -1,7 +1,7 @@
 import JSON
 import Records
 
-/// What the provider says of somebody: in the ID token, and in UserInfo where that lacks something.
+/// The identity provider's claims about a user: from the ID token, with UserInfo as a fallback.
 struct ProviderClaims: Sendable {
     private let subject: String
     /// The one whose values are mapped to roles.

@@ -1,6 +1,6 @@
 package import Delivery
 
-/// What a provider's discovery document says (OpenID Connect Discovery, sections 3 and 4).
+/// A provider's parsed discovery document (OpenID Connect Discovery, sections 3 and 4).
 package struct ProviderMetadata: Sendable {
     package static let urlBytes: Int = 2_048
 

@@ -2,7 +2,7 @@ package import Records
 
 /// Requests to the provider of sign-in, to be made on another thread, and what follows on the loop.
 package struct ProviderWork: Sendable {
-    /// What it throws refuses the request.
+    /// Resumes the request after the call to the provider. Throwing refuses the request.
     package typealias Continuation =
         @Sendable (GatewayState, inout RateLimits, Moment) throws(Refusal) -> RequestPlan
 

@@ -18,7 +18,8 @@ enum MadeTokens {
         return Writer.user(maker.span, 0..<maker.count)
     }
 
-    /// What the response to `change` shows, if it deletes or suspends a user, or sets a user's `access`.
+    /// The tokens that the response to `change` shows, if it deletes or suspends a user, or sets a
+    /// user's `access`.
     static func reveal(
         of change: DirectoryCommand.Change, setsAccess: Bool, at time: Timestamp
     ) -> CommandPlan.Reveal? {
