@@ -52,7 +52,7 @@ extension Consensus {
     /// The least round trip of the last 10 to 20 s, in nanoseconds; nil when none was measured.
     package func roundTrip(to peer: NodeID) -> UInt64? { roundTrips.least(to: peer) }
 
-    /// For how many nanoseconds the peer may be silent before it is taken for gone.
+    /// Nanoseconds of silence after which the peer is considered down.
     package func electionTimeout(with peer: NodeID?) -> UInt64 {
         let configured: UInt64 = settings.electionTimeoutNanoseconds
         guard let peer, let roundTrip = roundTrip(to: peer) else { return configured }

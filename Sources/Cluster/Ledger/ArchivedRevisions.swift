@@ -1,18 +1,17 @@
 package import Bytes
 package import Records
 
-/// The index cannot be read: what it says is rebuilt from the log, and until then nothing is
-/// judged or applied.
+/// The revision index is unreadable. No event is validated or applied until it is rebuilt from the
+/// log.
 package struct IndexDamage: Error, Equatable, Sendable {
     package let reason: String
 
     package init(_ reason: String) { self.reason = reason }
 }
 
-/// The revisions of archived events, which are on disk. A seam, where a lookup may cost a system
-/// call.
+/// Looks up the revisions of archived events on disk. A lookup may cost a system call.
 package protocol ArchivedRevisions: AnyObject {
-    /// Shows the rows of `key` that are of events in `sequences` to `visit` until it returns false.
+    /// Calls `visit` with each row of `key` within `sequences`, until it returns false.
     func visit(
         _ key: RevisionKey, in sequences: Range<Sequence>, _ order: RevisionOrder,
         _ visit: (RevisionRow) -> Bool
@@ -28,12 +27,12 @@ package protocol ArchivedRevisions: AnyObject {
 /// A revision as the index found it.
 package struct IndexedRevision: Equatable, Sendable {
     package let row: RevisionRow
-    /// Where the record is; nil for an archived event, whose place its segment knows.
+    /// The record's location; nil for an archived event, which is located through its segment.
     package let place: RecordPlace?
-    /// Who wrote it, and whose the event is, as far as memory tells.
+    /// The revision's writer and the event's owner; `.unread` if they are not in memory.
     package let writer: NumberedWriter
     package let owner: NumberedWriter
-    /// False if memory tells that it has no stop_time.
+    /// False if the revision is known to have no stop_time without reading its record.
     package let mayBeStop: Bool
 
     init(

@@ -16,12 +16,13 @@ package struct CaseHolds: Equatable, Sendable {
 
     package subscript(name: [UInt8]) -> CaseHold? { rows.first { $0.hold.name == name }?.hold }
 
-    /// What a compaction step keeps whose entry is followed by the sequence `end`.
+    /// The scopes that a compaction step must keep. `end` is the first sequence after the step's
+    /// entry.
     func scopes(before end: Sequence) -> HeldScopes {
         isEmpty ? .empty : HeldScopes(rows.map(\.hold.scope), changedAt: changedAt, end: end)
     }
 
-    /// For a restored log that ends with the entry `last`.
+    /// Adjusts the holds to a restored log that ends with the entry `last`.
     mutating func restore(through last: LogIndex) { changedAt = min(changedAt, last) }
 }
 

@@ -1,6 +1,6 @@
 package import Records
 
-/// What a command does to the applied state, as its record tells it.
+/// A command's effect on the applied state, as described in its administrative event.
 package struct ChangeEffect {
     /// The application that it concerns: empty for the cluster, nil for the one that its author acts for.
     package var application: String?

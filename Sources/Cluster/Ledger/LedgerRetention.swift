@@ -2,8 +2,8 @@ package import Bytes
 import Crypto
 import Records
 
-// What commands of retention and entries of compactions mean. Those that are void where they stand
-// in the log change nothing.
+// Applies retention commands and compaction entries. Those that are void where they stand in the
+// log change nothing.
 
 extension Ledger {
     /// The mark of a unique_id, which stays of it when it is erased.
@@ -13,8 +13,8 @@ extension Ledger {
 
     var subjectKey: [UInt8]? { inheritedKey ?? genesis?.administrator.secretDigest }
 
-    /// What administrative events call the unique_id with this mark. Their readers know the key of marks,
-    /// so from rules 5 on it is keyed again, by a digest that no response has.
+    /// The name that administrative events use for the unique_id with this mark. Their readers know
+    /// the key of marks, so from rules 5 on it is keyed again, by a digest that no response has.
     package func subject(of mark: Digest) -> Digest {
         guard rules.version >= .v5, let key = subjectKey else { return mark }
         var bytes: [UInt8] = []
@@ -31,7 +31,7 @@ extension Ledger {
         isClosed(uniqueID.span, 0..<uniqueID.count)
     }
 
-    /// What is left of the unique_id, when it was erased.
+    /// The unique_id's erasure row; nil if it was not erased.
     package func erased(_ uniqueID: [UInt8]) -> Erased? {
         retention.hasClosed ? retention.erasures[mark(of: uniqueID)] : nil
     }

@@ -28,7 +28,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
 
     package static let current = StateFormat.sixthRules
 
-    /// What logs with these rules have: the same bytes on every replica, whatever its release.
+    /// The state format for these rules. Every replica writes the same bytes, whatever its release.
     package init(of rules: LogRules) {
         self =
             switch rules {

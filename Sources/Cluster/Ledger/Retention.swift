@@ -60,10 +60,10 @@ package struct OpenCompaction: Equatable, Sendable {
     package internal(set) var users: [UserID]?
     /// Whether the stubs that it leaves say who wrote their records.
     package internal(set) var keepsWriters = false
-    /// What entries up to this one say of subscriptions leaves the segments: both state tables that a node has
-    /// are newer.
+    /// Subscription updates in entries up to this index are dropped from the segments, because both
+    /// of a node's state tables are newer.
     package internal(set) var settled = LogIndex.zero
-    /// What a majority made, one for each input; empty until it is done.
+    /// The output digests that a majority agreed on, one per input; empty until the step is done.
     package internal(set) var outputs: [Digest] = []
 
     package var isDone: Bool { !outputs.isEmpty }
@@ -90,7 +90,7 @@ package struct RunResult: Equatable, Sendable {
     package let outcome: Outcome
 }
 
-/// What the log says of keeping and losing: holds, erased unique_ids, compactions.
+/// The replicated retention state: holds, erased unique_ids, compactions.
 package struct Retention: Equatable, Sendable {
     /// Holds of a cluster. One more is refused.
     package static let holdLimit = 10_000
@@ -178,8 +178,8 @@ package struct Retention: Equatable, Sendable {
         return erasures.rows.filter { row in row.removedBy.map { $0 <= index } ?? false }
     }
 
-    /// What a compaction of the pending erasures before `bound` has to reach: their events, and the
-    /// entries that name them.
+    /// The events of the pending erasures before `bound`, and the entries that name them. A
+    /// compaction must rewrite both.
     package func pendingPlaces(
         before bound: LogIndex
     ) -> (sequences: [Sequence], entries: [LogIndex]) {
@@ -276,7 +276,8 @@ package struct Retention: Equatable, Sendable {
         version += 1
     }
 
-    /// What an open compaction would make is another thing now: it is void, unless it is done.
+    /// Raises the version and cancels an unfinished compaction step, whose output would now differ.
+    /// A step that carries out erasures continues.
     mutating func change() {
         version += 1
         if let open, !open.isDone, open.compaction.erasureBound == nil { self.open = nil }

@@ -30,7 +30,8 @@ struct RevisionPiece {
         let revision: Revision
         /// The row of the key's revision before, or `noRow`.
         let previous: UInt32
-        /// Of a row that is not the newest of its key: the one before it with equal content.
+        /// The previous row with equal content. Set only once this row is no longer its key's
+        /// newest.
         var equal = RowSlots.noRow
 
         var writer: NumberedWriter {

@@ -1,31 +1,32 @@
 import Bytes
 import Records
 
-/// Who wrote a revision, or whose an event is, in the few bytes that a row of the index has for it.
+/// A revision's writer or an event's owner, in the compact form that index rows store.
 package struct NumberedWriter: Equatable, Sendable {
-    /// Memory does not tell: the log does.
+    /// The writer is not in memory and must be read from the log.
     package static let unread = NumberedWriter(application: 0, user: nil)
-    /// The log does not tell either.
+    /// The writer cannot be determined, even from the log.
     package static let nobody = NumberedWriter(application: 1, user: nil)
 
-    /// Given out by `WriterNumbers`; 0 and 1 stand for the two above.
+    /// The application's number from `WriterNumbers`; 0 means `unread` and 1 `nobody`.
     let application: UInt16
     let user: UserID?
 
-    /// Whether it may revise an event of `owner` by right: as a token of the owner's application, which
-    /// ends what a person's script began, or as the same person.
+    /// Whether this writer may revise an event of `owner` without further permission. It must act
+    /// for the same application, as the same user or as a token (which may finish a run that a
+    /// user's script began).
     package func isOnSide(of owner: NumberedWriter) -> Bool {
         application >= WriterNumbers.first && application == owner.application
             && (user == nil || user == owner.user)
     }
 }
 
-/// Numbers for the applications whose events were seen since the start: few, whatever is stored.
+/// Assigns small numbers to the applications whose events were seen since the node started.
 struct WriterNumbers {
     static let first: UInt16 = 2
 
     private var applications: [[UInt8]] = []
-    /// The place in `applications` of the one that was asked for last.
+    /// The index in `applications` of the most recent lookup.
     private var last = 0
 
     mutating func number(_ record: RecordView, in bytes: Span<UInt8>) -> NumberedWriter {
@@ -40,7 +41,7 @@ struct WriterNumbers {
             user: writer.user)
     }
 
-    /// nil for nobody's.
+    /// The slug of the writer's application; nil for `unread` and `nobody`.
     func application(of writer: NumberedWriter) -> [UInt8]? {
         let place = Int(writer.application) - Int(Self.first)
         return place < 0 ? nil : applications[place]
@@ -52,7 +53,7 @@ struct WriterNumbers {
                 applications.indices.first { isApplication($0, bytes, slug) } ?? applications.count
             if last == applications.count { applications.append(bytes.copy(slug)) }
         }
-        // An administrator makes each application, and a hundred are there at a time.
+        // Overflow is unlikely, because only administrators create applications.
         return UInt16(exactly: last + Int(Self.first)) ?? NumberedWriter.nobody.application
     }
 

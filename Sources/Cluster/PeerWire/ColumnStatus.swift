@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a node says of its column files.
+/// The status of a node's column files.
 package struct ColumnStatus: Equatable, Sendable {
     package let byteCount: UInt64
     /// Archived segments that have no valid file yet.

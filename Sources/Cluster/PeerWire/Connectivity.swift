@@ -18,7 +18,8 @@ package struct Connectivity: Equatable, Sendable {
         }
     }
 
-    /// By the node's monotonic clock. A reader sees from it that a status is new, and a restart.
+    /// The node's uptime, on its monotonic clock. A reader sees from it that a status is new, and a
+    /// restart.
     package var uptimeMilliseconds: UInt64
     /// The log has a change of members that is not applied yet.
     package var isChangingMembers = false

@@ -58,7 +58,7 @@ package enum SubscriptionUsesFrame {
     }
 }
 
-/// What a gateway says about uses of sessions.
+/// The frame in which a gateway reports session activity.
 package enum SessionUsesFrame {
     package static func uses(
         _ payload: Range<Int>, _ bytes: Span<UInt8>

@@ -1,7 +1,7 @@
 import Bytes
 package import Records
 
-/// What became of each unique_id of an `ErasureBatch`.
+/// The outcome for each unique_id of an `ErasureBatch`.
 package struct ErasureResults: Equatable, Sendable {
     package enum Outcome: Equatable, Sendable {
         /// It is erased, now or earlier. `newest` is its last event, for authors whose permission

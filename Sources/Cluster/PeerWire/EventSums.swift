@@ -1,10 +1,10 @@
 package import Bytes
 package import Records
 
-/// What many events come to, in place of their rows: the form `sums`, which `Aggregate` replaces from
-/// `PeerVersion.v6` on.
+/// Totals over many events, in place of their rows: the form `sums`, which `Aggregate` replaces
+/// from `PeerVersion.v6` on.
 package struct EventSums: Equatable, Sendable {
-    /// Whose values are told apart.
+    /// The attributes by which events are grouped.
     package static let attributes: [AttributeValue.Attribute] = [
         .scriptName, .hostName, .fileName, .application, .updatedIn,
     ]
@@ -15,12 +15,12 @@ package struct EventSums: Equatable, Sendable {
     /// Every time zone's clocks are a multiple of it ahead of UTC: hours and days anywhere are sums of these.
     package static let quarterMicroseconds: Int64 = 900 * 1_000_000
 
-    /// Of events that have something in common.
+    /// The totals of one group of events.
     package struct Sum: Equatable, Sendable {
         package var count: UInt64 = 0
         /// Without a stop_time.
         package var running: UInt64 = 0
-        /// Of the others. Frames carry the low 64 bits: see `exactCount`.
+        /// The total duration of the finished runs. Frames carry the low 64 bits: see `exactCount`.
         package var microseconds: UInt128 = 0
         package var longest: UInt64 = 0
         package var longestAt = Sequence.zero
@@ -114,17 +114,17 @@ package struct EventSums: Equatable, Sendable {
 /// Sums by the values of one attribute.
 package struct ValueSums: Equatable, Sendable {
     private struct Row: Equatable {
-        /// Of `text`.
+        /// The value's byte range in `text`.
         let value: Range<Int>
         var sum: EventSums.Sum
     }
 
-    /// By a checksum of the value. Where two have the same one, the next number is taken.
+    /// Row indexes, keyed by the value's checksum. A collision takes the next key.
     private var places: [UInt64: Int] = [:]
     private var rows: [Row] = []
     /// All values, so that none has memory of its own.
     private var text: [UInt8] = []
-    /// Of values that had no room.
+    /// The combined totals of the values beyond the limits.
     package private(set) var others = EventSums.Sum()
 
     package init() {}

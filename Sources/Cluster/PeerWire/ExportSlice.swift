@@ -29,7 +29,7 @@ package struct ExportOptions: Equatable, Sendable {
     }
 }
 
-/// What `Slice.rows` holds in the form `export`.
+/// The contents of `Slice.rows` in the form `export`.
 package struct ExportSlice: Equatable, Sendable {
     private static let headerBytes: Int = 16
 

@@ -5,7 +5,7 @@ package import Bytes
 package struct FilePart: Equatable, Sendable {
     /// Names the whole file, so that parts of two are not put together.
     package let digest: Digest
-    /// Of the whole file.
+    /// The size of the whole file.
     package let byteCount: UInt64
     /// Empty where the file ends before the offset.
     package let bytes: [UInt8]
@@ -30,8 +30,8 @@ package struct FilePart: Equatable, Sendable {
     }
 }
 
-/// What has come of a file whose parts are asked for one after the other, of one peer or of several.
-/// Whoever asks verifies the whole.
+/// Collects a file whose parts are requested in order, from one peer or several. The caller
+/// verifies the complete file.
 package struct GatheredFile: Sendable {
     package enum Progress: Equatable, Sendable {
         /// The part from `offset` on is to be asked for.

@@ -2,7 +2,7 @@ package import Bytes
 package import Records
 package import Transparency
 
-/// What nodes tell each other once a second.
+/// The health report that nodes exchange once a second.
 package struct NodeHealth: Equatable, Sendable {
     package let disk: DiskSpace
     /// The sender's wall clock; nil from who speaks less than `PeerVersion.v4`.
@@ -14,9 +14,9 @@ package struct NodeHealth: Equatable, Sendable {
     package let agreed: TreeRoot?
     /// These two are sent only with `agreed`, from `PeerVersion.v6` on.
     package var archive: ArchiveSummary?
-    /// What the sender wants its leader to record.
+    /// An integrity report that the sender wants its leader to record.
     package var report: IntegrityReport?
-    /// As in `SigningStatus`. Sent only with a tree, from `PeerVersion.v6` on.
+    /// The id of the sender's newest signing key. Sent only with a tree, from `PeerVersion.v6` on.
     package var keyID: UInt32?
 
     package init(
@@ -35,7 +35,7 @@ package struct NodeHealth: Equatable, Sendable {
             return
         }
         let clock = Timestamp(microseconds: try cursor.integer(bytes))
-        // What arithmetic must not meet.
+        // Reject values that could overflow later arithmetic.
         guard clock.microseconds.magnitude < 1 << 62 else {
             throw ByteDefect(offset: cursor.offset - 8)
         }

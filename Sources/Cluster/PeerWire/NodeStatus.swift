@@ -2,8 +2,7 @@ package import Bytes
 package import Ledger
 package import Records
 
-/// What a node says of itself, after the handshake, when its standing changes, and every 100 ms
-/// at least.
+/// A node's status, sent after the handshake, when its standing changes, and every 100 ms at least.
 package struct NodeStatus: Equatable, Sendable {
     package enum Role: UInt8, Sendable {
         case follower = 0
@@ -23,10 +22,11 @@ package struct NodeStatus: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
         package var id: NodeID
         package var address: String
-        /// What the leader knows this member to have on disk; zero when the sender does not lead.
+        /// The last entry that the leader knows this member to have on disk; zero when the sender
+        /// does not lead.
         package var durable: LogIndex
         package var role = Membership.Role.voter
-        /// Of its disk; unknown while it has not said.
+        /// The id of the member's disk; unknown until the member reports it.
         package var incarnation = Identifier.unknown
         /// It has answered the leader a moment ago.
         package var isReachable = false
@@ -170,7 +170,7 @@ package struct NodeStatus: Equatable, Sendable {
             let differed: UInt64 = try cursor.integer(bytes)
             differedFrom = differed == .max ? nil : Sequence(differed)
             certificateEnd = try cursor.integer(bytes)
-            // What arithmetic must not meet.
+            // Reject values that could overflow later arithmetic.
             guard certificateEnd.magnitude < 1 << 38 else {
                 throw ByteDefect(offset: cursor.offset - 8)
             }

@@ -1,7 +1,8 @@
 package import Bytes
 package import Records
 
-/// What each event loop of a gateway tells the nodes that it hears. `PeerVersion.v6`.
+/// The heartbeat that each event loop of a gateway sends to the nodes that it hears.
+/// `PeerVersion.v6`.
 package struct GatewayPresence: Equatable, Sendable {
     package static let periodNanoseconds: UInt64 = 500_000_000
 
@@ -68,7 +69,7 @@ package struct LeaderFitness: Equatable, Sendable {
 package struct FitnessReport: Equatable, Sendable {
     package let fitness: LeaderFitness
     package let clock: Timestamp
-    /// By the sender's monotonic clock.
+    /// The send time, on the sender's monotonic clock.
     package let sentAt: Instant
     /// `sentAt` of the receiver's latest report, or zero. `clock` was read after that moment.
     package let echo: Instant

@@ -24,7 +24,7 @@ package struct Probe: Equatable, Sendable {
 
     /// Differs for each start of the requester, whose clock may begin anew. A reply repeats it.
     package let nonce: UInt64
-    /// By the requester's clock. A reply repeats it.
+    /// The send time, on the requester's clock. A reply repeats it.
     package let sentAt: Instant
     package let body: Body
 

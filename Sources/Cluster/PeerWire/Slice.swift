@@ -6,7 +6,7 @@ package import Records
 
 /// A part of the log to be read: a stretch in either direction, or some events by their sequences.
 package struct SliceRequest: Equatable, Sendable {
-    /// What is told of each match.
+    /// The data returned for each match.
     package enum Form: UInt8, Sendable {
         /// Nothing: matches are counted alone.
         case count = 0
@@ -18,25 +18,23 @@ package struct SliceRequest: Equatable, Sendable {
         case summaries = 3
         /// Nothing of each: `EventSums` of all of them.
         case sums = 4
-        /// Of whatever is there, wanted or not, its place with when it was recorded. Nothing of
-        /// pruned runs, which have no times.
+        /// The place and recording time of every event, matching or not. Pruned runs have no times
+        /// and are skipped.
         case moments = 5
         /// Its place, and a row with the beginning of its notes.
         case listings = 6
-        /// Of whatever is there, its place and what makes its leaf: `EvidenceRow`.
+        /// The place and Merkle leaf data (`EvidenceRow`) of everything stored.
         case evidence = 7
         /// The same with only what follows from signed bytes. This form and the following ones need
         /// `PeerVersion.v6`.
         case signedEvidence = 8
-        /// Of each stub and each event that an erasure hides, its place and a `RemovalMark`.
+        /// The place and `RemovalMark` of each stub and each event that an erasure hides.
         case removed = 9
-        /// Of each removal or erasure record, its place with when it was recorded, and the stored
-        /// record.
+        /// The place, recording time and stored bytes of each removal or erasure record.
         case removalRecords = 10
         /// Its place and its whole row, within an `ExportSlice` that counts removed revisions.
         case export = 11
-        /// Of each event that is not removed, its place with when it was recorded, and the stored
-        /// record.
+        /// The place, recording time and stored record of each event that is not removed.
         case records = 12
         /// Nothing of each: an `Aggregate` of all of them.
         case aggregate = 13
@@ -203,7 +201,7 @@ extension EventFilter {
     }
 }
 
-/// What became of an event: the first byte of its row in the form `removed`.
+/// The way an event was removed: the first byte of its row in the form `removed`.
 package enum RemovalMark: UInt8, Sendable {
     case compacted = 1
     case erased = 2
@@ -230,7 +228,7 @@ package struct Slice: Equatable, Sendable {
     /// `next`: rising the sequence to go on from, falling the one behind what is left.
     package var head: RowsHead
     package var matchCount: UInt32 = 0
-    /// Of the matches in the order of the reading, unless they are counted alone.
+    /// The places of the matches, in reading order; empty if they are only counted.
     package var places: [EventPlace] = []
     /// Their rows, each ended by a line feed. Of damage a text that says where.
     package var rows: [UInt8] = []

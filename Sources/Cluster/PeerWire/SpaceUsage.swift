@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a node's directory takes on its disk, in bytes of allocated blocks, as `du` counts them.
+/// The disk usage of a node's directory, in bytes of allocated blocks, as `du` counts them.
 package struct SpaceUsage: Equatable, Sendable {
     package var segmentBytes: UInt64 = 0
     /// Index tables, column files, and the places of entries.

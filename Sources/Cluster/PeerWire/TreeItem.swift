@@ -1,7 +1,7 @@
 import Bytes
 package import Records
 
-/// What is asked of the tree over all events.
+/// An item that can be requested from the Merkle tree over all events.
 package enum TreeItem: Equatable, Sendable {
     /// The newest signed checkpoint.
     case checkpoint
@@ -9,7 +9,7 @@ package enum TreeItem: Equatable, Sendable {
     case key
     /// The first hashes of a tile.
     case tile(level: UInt32, number: UInt64, width: UInt32)
-    /// What the hashes of a tile of the lowest level are made of.
+    /// The leaf entries that the hashes of a tile of the lowest level are made of.
     case leafEntries(number: UInt64, width: UInt32)
     /// The proof that an event is in the newest checkpoint's tree.
     case inclusion(Sequence)
@@ -17,7 +17,8 @@ package enum TreeItem: Equatable, Sendable {
     case moment(Timestamp)
     /// The proof that these events are in the newest checkpoint's tree, as far as that reaches.
     case run(from: Sequence, count: UInt32)
-    /// What proves that the newest checkpoint continues the tree with so many leaves, and that checkpoint.
+    /// The proof that the newest checkpoint continues the tree with so many leaves, and that
+    /// checkpoint.
     case consistency(from: UInt64)
     /// The hashes that lead from an event to the root of the tree of this size. From `PeerVersion.v6` on.
     case inclusionPath(Sequence, size: UInt64)
@@ -82,11 +83,11 @@ extension Fetched {
         self.init(id: id, outcome: outcome, bytes: bytes)
     }
 
-    /// Of a reply about the tree; nil unless it says that the item has expired.
+    /// The minimum index in a reply about the tree; nil unless the item has expired.
     package var minimumIndex: UInt64? {
         outcome != .found && bytes.count == 8 ? bytes.span.littleEndian(UInt64.self, at: 0) : nil
     }
 
-    /// Of a reply about the tree.
+    /// Whether a reply about the tree says that the item has expired.
     package var isExpired: Bool { minimumIndex != nil }
 }

@@ -5,7 +5,7 @@ package import Records
 package import RevisionTables
 package import SegmentLog
 
-/// Entries of one disk, for one thread.
+/// Reads log entries from one disk. Each thread has its own instance.
 package struct ArchiveSource<D: Disk>: EntrySource {
     private let disk: D
     private let reader: LogReader<D>
@@ -19,7 +19,7 @@ package struct ArchiveSource<D: Disk>: EntrySource {
         self.init(disk: disk, sharing: settings.map { SharedColumns($0) })
     }
 
-    /// The source of one of several readers.
+    /// Creates the source for one of several readers that share column data.
     package init(disk: D, sharing shared: SharedColumns?) {
         self.disk = disk
         columns = shared.map { ColumnStore(disk: disk, sharing: $0) }

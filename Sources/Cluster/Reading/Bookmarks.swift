@@ -7,21 +7,21 @@ import SegmentLog
 //   and an entry is used only for its own `Place`, which a compaction changes
 // - a bookmark is used once, by a slice that begins where it was left
 
-/// The entries with which a rising read continues.
+/// Cached entries with which an ascending read continues in its next slice.
 struct Bookmark {
     private typealias Kept = (place: Place, entry: Entry)
 
     fileprivate var next: Sequence = .zero
-    /// The slice that left it, until its next entries are read ahead.
+    /// The job that saved this bookmark; nil once the following entries are read ahead.
     fileprivate var job: ReadJob?
-    /// The one that is needed first comes last.
+    /// The cached entries in reverse order: the next one needed is last.
     private var entries: [Kept] = []
 
     fileprivate init() {}
 
     fileprivate var heldBytes: Int { entries.reduce(0) { $0 + $1.place.byteCount } }
 
-    /// The entry at `place`, which is read unless it is kept. Those before it are dropped.
+    /// Returns the entry at `place` from the cache or the disk, and drops earlier cached entries.
     mutating func entry(at place: Place, _ source: any EntrySource) throws(ReadFailure) -> Entry {
         while let kept = entries.last, kept.place.header.index <= place.header.index {
             if kept.place == place { return kept.entry }
@@ -37,7 +37,7 @@ struct Bookmark {
         entries.removeAll { $0.place.header.nextSequence <= sequence }
     }
 
-    /// Reads on until it has `byteCount` bytes of entries, or the segment ends.
+    /// Reads ahead until the bookmark has `byteCount` bytes of entries, or the segment ends.
     fileprivate mutating func read(
         _ pieces: [ReadJob.Piece], upTo byteCount: Int, _ source: any EntrySource
     ) throws(ReadFailure) {
@@ -71,7 +71,8 @@ struct Bookmark {
 /// Where the last full slices ended, so that the next ones do not read and verify an entry again. For
 /// one thread.
 package final class Bookmarks {
-    /// With one more, the oldest is dropped, and its reader's next slice reads from the disk.
+    /// The maximum number of bookmarks. Beyond it the oldest is dropped, and its reader's next
+    /// slice reads from disk.
     package static let limit: Int = 4
     /// Gateways ask for so many bytes of rows only for a fast client, and while nobody posts. Smaller
     /// slices are not read ahead.
@@ -88,13 +89,15 @@ package final class Bookmarks {
     /// The sequences at which a slice would find a bookmark.
     package var positions: [Sequence] { saved.map(\.next) }
 
-    /// The position at which the job would use one.
+    /// The sequence at which the job would look for a bookmark.
     package static func position(for job: ReadJob) -> Sequence { job.request.from }
 
-    /// For when files are removed: the entries may have erased events.
+    /// Drops all bookmarks. Called when files are removed, because cached entries may hold erased
+    /// events.
     package func removeAll() { saved.removeAll() }
 
-    /// nil if the request cannot use one.
+    /// Takes the request's bookmark, or a new one; nil for descending reads and reads of named
+    /// events.
     func take(for request: SliceRequest) -> Bookmark? {
         guard !request.isFalling, request.named.isEmpty else { return nil }
         let index: Int? = saved.firstIndex { $0.next == request.from }

@@ -4,21 +4,21 @@ package import Records
 package import RevisionTables
 package import SegmentLog
 
-/// Reads back what this node's files hold; a seam where the call already costs a syscall.
+/// Read access to this node's files. Dynamic dispatch is cheap here beside the system calls.
 package protocol EntrySource {
-    /// nil if reads scan.
+    /// The column store; nil if reads scan the log instead.
     var columns: ColumnStore? { get }
     var stubs: StubCache { get }
 
     func entry(at place: Place) throws(ReadFailure) -> Entry
 
-    /// The places of a segment of the archive; `place` counts those of the manifest.
+    /// The entry offsets of an archived segment. `place` is the segment's index in the manifest.
     func places(of place: Int, in manifest: Manifest) throws(ReadFailure) -> SegmentCatalogue
 
-    /// What a filter needs to know to pass a segment of the archive by; nil when that is not known.
+    /// The summary that lets a filter skip an archived segment; nil if none is available.
     func summary(of place: Int, in manifest: Manifest) throws(ReadFailure) -> SegmentSummary?
 
-    /// nil if no event of the archive has expired.
+    /// The boundary of the expired events; nil if no event of the archive has expired.
     func horizon(of manifest: Manifest) -> ExpiryHorizon?
 
     /// The chunk digests of a segment of the archive.
@@ -27,17 +27,17 @@ package protocol EntrySource {
     /// Bytes of a file (nil range: all of them); nil when there is no such file.
     func contents(of file: String, range: Range<Int>?) throws(ReadFailure) -> [UInt8]?
 
-    /// nil when there is no such file.
+    /// The file's size; nil when there is no such file.
     func byteCount(of file: String) throws(ReadFailure) -> Int?
 
-    /// Whether `tables` have a revision of `key` among the events behind `sequence` and before `end`.
+    /// Whether `tables` have a revision of `key` after `sequence` and before `end`.
     func isFollowed(
         _ key: RevisionKey, _ sequence: Sequence, before end: Sequence, _ tables: IndexTables
     ) throws(IndexFailure) -> Bool
 }
 
 extension EntrySource {
-    /// An entry of the log, wherever it is.
+    /// Reads a log entry from the tail or the archive.
     package func entry(
         at index: LogIndex, in catalogue: Catalogue
     ) throws(ReadFailure) -> Entry {

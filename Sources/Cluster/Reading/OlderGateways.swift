@@ -1,6 +1,7 @@
 import PeerWire
 
-// What gateways of the last release ask for. Goes with `PageRequest` once none of them can be connected.
+// Converts the requests of older gateways. Remove it with `PageRequest` once they can no longer
+// connect.
 
 extension SliceRequest {
     init(_ page: PageRequest) {

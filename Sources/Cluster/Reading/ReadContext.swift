@@ -8,7 +8,8 @@ package import SegmentLog
 // Invariant: a job names whole pieces of the log in the order of its reading; what it would need more than a slice may
 // take is left for the next.
 
-/// What of a node a read is planned by. Made for a turn and given up in it: the log grows behind it.
+/// The node state from which reads are planned. Valid for one loop iteration only, because the log
+/// grows.
 package struct ReadContext {
     package let ledger: Ledger
     let catalogue: Catalogue

@@ -69,7 +69,7 @@ package struct ReadJob: Sendable {
     }
 
     package let client: ClientID
-    /// Of the answer, as it is when all pieces are read.
+    /// The response header, as it is when all pieces are read.
     package let head: RowsHead
     let request: SliceRequest
     let layout: Layout
@@ -85,7 +85,7 @@ package struct ReadJob: Sendable {
     /// Bytes of entries after which it ends.
     var entryLimit = ReadJob.entryBytes
     package private(set) var pieces: [Piece]
-    /// As it was when the pieces were chosen.
+    /// The manifest as it was when the pieces were chosen.
     private(set) var archive: Manifest
     /// nil if it only scans.
     var columns: ColumnPlan?
@@ -104,7 +104,7 @@ package struct ReadJob: Sendable {
     private var hasIntactMatches: Bool = false
     /// Where a reader can continue after the damage that the last run met, without missing a match.
     private var damageEnd: Sequence?
-    /// Of the query that it answers.
+    /// The fingerprint of the query that this job serves.
     package internal(set) var fingerprint: ReadFingerprint?
 
     init(
@@ -123,7 +123,7 @@ package struct ReadJob: Sendable {
         self.indexed = indexed
     }
 
-    /// What became of a job that was run.
+    /// The outcome of running a job.
     package enum Ending: Sendable {
         /// The answer's frame is there.
         case answered

@@ -22,9 +22,10 @@ struct FoundMatches: Sendable {
 
     struct Match: Sendable {
         let place: EventPlace
-        /// Of an audit event's unique_id, where it matters which revision is the newest.
+        /// The index key of an audit event's unique_id, where it matters which revision is the
+        /// newest.
         let key: RevisionKey?
-        /// Of `rows`.
+        /// The match's byte range in `rows`.
         let row: Range<Int>
         var kind: Kind
         /// Sequences from `place` on that it stands for. More than 1 only for expired events.
@@ -50,7 +51,7 @@ struct FoundMatches: Sendable {
 
 /// One job on its way through the files.
 struct SliceReading {
-    /// What ends it early.
+    /// An error that ends the read early.
     enum Obstacle: Error {
         /// An entry of the piece cannot be read.
         case entry(ReadJob.Piece, ReadDamage)
@@ -98,7 +99,8 @@ struct SliceReading {
         let isSettled = filter.newestBefore != nil
         let settled = ReadJob.settledMatches / (job.isUnindexed ? 16 : 1)
         let asked = Int(job.request.matchLimit)
-        // Of what is in memory the loop leaves out what was replaced: that may be most of it.
+        // The node's loop later drops matches that revisions in memory supersede, which may be most
+        // of them.
         let isOpen = filter.newestBefore.map { $0 > job.indexed } ?? false
         matchLimit = min(
             isOpen ? max(asked, ReadJob.openMatches) : asked,

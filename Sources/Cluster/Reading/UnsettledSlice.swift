@@ -3,23 +3,24 @@ package import Ledger
 package import PeerWire
 import Records
 
-/// Matches of which those are wanted alone that are the newest of their unique_ids. The thread that found them knows
-/// the archived revisions; those in memory belong to the node's loop.
+/// A slice whose matches must still be reduced to the newest revision of each unique_id. The reader
+/// thread has checked the archived revisions; only the node's loop can check those in memory.
 package struct UnsettledSlice: Sendable {
     package let client: ClientID
     let request: SliceRequest
     let layout: ReadJob.Layout
     var head: RowsHead
-    /// Later revisions were looked for among the events before this one.
+    /// The reader thread has already looked for later revisions before this sequence.
     let indexed: Sequence
     var found: FoundMatches
     package let fingerprint: ReadFingerprint?
-    /// Of the matches and their other revisions, if these are asked for.
+    /// The places of the matches and their other revisions, if these are asked for.
     var revisions: [EventPlace] = []
-    /// As in `ExportSlice`.
+    /// The sequence at which the next slice resumes an unfinished list of revisions.
     var revisionsFrom: Sequence = .zero
 
-    /// Leaves out what has a later revision, and what was erased meanwhile. Says how many look-ups that took.
+    /// Drops matches that have a later revision or were erased meanwhile. Returns the number of
+    /// lookups.
     package mutating func settle(_ ledger: Ledger) throws(IndexDamage) -> Int {
         let lookups: Int = try keepNewest(ledger)
         guard request.export.listsRevisions else { return lookups }
@@ -28,7 +29,7 @@ package struct UnsettledSlice: Sendable {
 
     private mutating func keepNewest(_ ledger: Ledger) throws(IndexDamage) -> Int {
         guard let before = request.filter.newestBefore, !found.matches.isEmpty else { return 0 }
-        // Once for each unique_id: one may have thousands of revisions here.
+        // Look up each unique_id only once: one may have thousands of revisions here.
         var newest: [RevisionKey: Sequence] = [:]
         var kept: [FoundMatches.Match] = []
         for var match in found.matches {
@@ -83,7 +84,7 @@ package struct UnsettledSlice: Sendable {
         return lookups
     }
 
-    /// Leaves what was not asked for to the next slice.
+    /// Leaves matches beyond the request's limit to the next slice.
     private mutating func cut(_ kept: inout [FoundMatches.Match]) {
         let limit = Int(request.matchLimit)
         guard kept.count > limit, limit > 0 else { return }
@@ -115,7 +116,7 @@ package struct UnsettledSlice: Sendable {
         return export.encoded
     }
 
-    /// Appends the answer's frame.
+    /// Appends the response frame.
     package func append(to output: inout [UInt8]) {
         let matches: [FoundMatches.Match] =
             request.form == .export ? found.matches.filter { !$0.isLeftOut } : found.matches

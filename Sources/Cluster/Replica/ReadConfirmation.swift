@@ -6,13 +6,13 @@ package import Reading
 package import Records
 import SegmentLog
 
-// Which node may answer a read, and when: linearizable by ReadIndex (Raft dissertation section 6.4), or of what this
-// node has. What is read, and how, is in `Reading`.
+// Decides which node may serve a read, and when: linearizably through ReadIndex (Raft dissertation
+// section 6.4), or from local state. The `Reading` module performs the read.
 
 extension Replica {
-    /// A query from a gateway.
+    /// Queues a gateway's query, or tells the gateway to ask another node.
     package mutating func query(_ query: Query, from client: ClientID, _ turn: inout Turn) {
-        // The leader lets such a read wait instead.
+        // A follower whose archive is too old redirects the read; the leader lets it wait instead.
         if !log.serves, query.needsNewerArchive(than: log.catalogue.archive, log.ledger) {
             return elsewhere(query.id, client, &turn)
         }
@@ -64,7 +64,7 @@ extension Replica {
         log.lookupCount += context.lookups
     }
 
-    /// What reads are planned by. It must not outlive the turn.
+    /// The state from which reads are planned. It must not outlive the loop iteration.
     package func readContext(now: Instant) -> ReadContext {
         let cache = log.cache
         var context = ReadContext(
@@ -76,7 +76,7 @@ extension Replica {
         return context
     }
 
-    /// Leadership was lost before the read was confirmed.
+    /// Redirects the reads that waited for `ticket`: leadership was lost before it was confirmed.
     mutating func failQueries(_ ticket: ReadTicket, _ turn: inout Turn) {
         for read in reads.fail(ticket) { elsewhere(read.id, read.client, &turn) }
     }
@@ -107,8 +107,8 @@ extension Replica {
         milliseconds(since: log.consensus.majorityHeardAt(now: now) ?? heardLeaderAt, now: now)
     }
 
-    /// Milliseconds by which what is applied here may be behind what was committed. A leader that
-    /// nobody follows any more may not know it yet.
+    /// An upper bound on how far the applied state lags the committed log, in milliseconds. It
+    /// applies to leaders too, which may have been deposed without knowing.
     func staleMilliseconds(now: Instant) -> UInt32 {
         milliseconds(since: freshness.time, now: now)
     }

@@ -55,7 +55,7 @@ package struct Replica {
     var refusalByLeader: String?
     /// Members that the driver reaches at another address than the log says; only told of.
     package var elsewhere: [Member] = []
-    /// As in `NodeStatus`; only told of.
+    /// The certificate's expiry time, used only for `NodeStatus`.
     package var certificateEnd: Int64 = 0
     /// The set-aside stores on this host, for the status.
     package var setAside: [FoundStore] = []
@@ -319,7 +319,7 @@ package struct Replica {
         log.beginLookups()
         var count = 0
         while count < log.settings.entriesPerTurn, log.applyNext(&turn) {
-            // Of each state: several compactions may be applied in one turn.
+            // Check after every entry: several compactions may be applied in one turn.
             archive.compacting.follow(log.ledger.retention, archive: log.catalogue.archive)
             count += 1
         }
@@ -364,7 +364,8 @@ package struct Replica {
         }
     }
 
-    /// What was proposed may still come to be committed.
+    /// Fails the pending requests after leadership is lost. Entries already proposed may still be
+    /// committed.
     private mutating func stopLeading(_ turn: inout Turn) {
         for submit in submits {
             let isUnknown = submit.proposed && !PlantedBug.unknownToldAsNone.isPlanted
@@ -382,7 +383,7 @@ package struct Replica {
 }
 
 extension Replica {
-    // What the driver, and tests, look at.
+    // Read-only accessors for the driver and tests.
 
     package var identity: DiskIdentity { log.identity }
     package var settings: ReplicaSettings { log.settings }
@@ -390,7 +391,7 @@ extension Replica {
     package var ledger: Ledger { _read { yield log.ledger } }
     package var catalogue: Catalogue { _read { yield log.catalogue } }
     package var serves: Bool { log.serves }
-    /// By which rules the applied log goes on.
+    /// The rules version in force at the last applied entry.
     package var rules: LogRules { log.ledger.rules.version }
 
     /// The members of the newest entry in the log, committed or not.
@@ -402,7 +403,7 @@ extension Replica {
         log.memberRows.map { Member(id: $0.id, address: $0.address) }
     }
 
-    /// What a compaction made has to come from a peer.
+    /// Whether a compaction's outputs must be fetched from a peer.
     package var lacksCompaction: Bool { archive.lacksCompaction(log) }
     /// Files of a takeover may be there that is not gone on with: they go once an entry was taken.
     package var mayHoldFetched: Bool { archive.mayHoldFetched }

@@ -6,7 +6,7 @@ import SegmentInspection
 import SegmentLog
 import Transparency
 
-/// What a restore learns from the events that it takes over, segment by segment.
+/// The facts that a restore learns from the events that it takes over, segment by segment.
 struct KeptEvents {
     /// Erased events whose bytes are still stored.
     private(set) var unremoved: Set<Sequence> = []

@@ -5,7 +5,7 @@ import Replica
 package import SegmentLog
 import Transparency
 
-/// What a restored log is.
+/// A description of a restored log.
 package struct Restored: Equatable, Sendable {
     package let manifest: Manifest
     package let parent: Parent
@@ -83,7 +83,7 @@ package struct Restored: Equatable, Sendable {
         }
     }
 
-    /// What the state of the parent had, and the new cluster lacks or has changed.
+    /// The parts of the parent's state that the new cluster lacks or has changed.
     package struct Losses: Equatable, Sendable {
         /// Sinks and subscriptions whose position was beyond the restored end, as they were.
         package let rewound: [SubscriptionRow]

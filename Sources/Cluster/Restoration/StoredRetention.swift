@@ -4,7 +4,7 @@ package import Records
 import Replica
 package import SegmentLog
 
-/// What a state table says about removed events. No signature covers it.
+/// A state table's data about removed events. No signature covers it.
 package struct StoredRetention {
     /// Older rounds of erasures are left out. A checkpoint usually covers their records.
     private static let roundLimit: Int = 4

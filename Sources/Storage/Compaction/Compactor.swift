@@ -21,7 +21,7 @@ package enum SalvagedEntry {
 /// Makes the next generation of one archived segment out of its bytes, which come in pieces. An
 /// expiry can make one output of several neighbouring segments.
 ///
-/// As a plan it only counts. When nothing changes, what `run` makes has no use: the output of such a
+/// A plan only counts. When nothing changes, what `run` makes has no use: the output of such a
 /// compaction is its input, in the generation that it has.
 package struct Compactor {
     package enum Mode: Sendable {
@@ -60,7 +60,7 @@ package struct Compactor {
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 
-    /// What is made and not yet taken away, from `outputOffset` of the file on.
+    /// Output bytes that are not drained yet. They start at `outputOffset` in the file.
     package private(set) var output: [UInt8] = []
     package private(set) var outputOffset = 0
 
@@ -180,7 +180,7 @@ package struct Compactor {
     /// The digests of what was made, after `finish`.
     package mutating func digests() -> ChunkDigests { hasher.finish() }
 
-    /// What the manifest says of the output, with these digests.
+    /// The output's manifest descriptor, with these digests.
     package func descriptor(_ digests: ChunkDigests) -> SegmentDescriptor {
         SegmentDescriptor(
             header: header, seal: input.seal, byteCount: digests.byteCount,

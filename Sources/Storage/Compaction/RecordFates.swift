@@ -2,28 +2,29 @@ import BugZoo
 import Bytes
 import Records
 
-/// What becomes of a stored record, stub or pruned run.
+/// The action that a compaction takes on a stored record, stub or pruned run.
 enum RecordFate {
     case stays
     case compacted
     case erased(mark: Digest)
-    /// Only its leaf entry stays.
+    /// Only the record's Merkle leaf entry is kept.
     case expired
-    /// It becomes part of a pruned run.
+    /// The record joins a pruned run: consecutive expired events of which only subtree hashes are
+    /// kept.
     case pruned
 
     var isPruned: Bool { if case .pruned = self { true } else { false } }
 }
 
-/// Decides the fates of one compaction, in the order of sequences.
+/// Decides which records a compaction keeps or removes. Records must be passed in sequence order.
 struct RecordFates {
     private let rules: CompactionRules
     private let superseded: SupersededBits
-    /// The place of the next erased event in `rules.erased`, and its sequence; the highest of all when
-    /// there is none.
+    /// The index of the next erased event in `rules.erased`, and its sequence (the maximum if there
+    /// is none).
     private var nextErased: Int
     private var nextErasedSequence: Sequence
-    /// Nothing that was recorded at or after it goes by the policy.
+    /// The policy removes nothing that was recorded at or after this time.
     private let latestBound: Timestamp
     private var boundsBySlug: [[UInt8]: Timestamp] = [:]
     private var boundsByNumber: [UInt32: Timestamp] = [:]
@@ -84,7 +85,8 @@ struct RecordFates {
         }
     }
 
-    /// Passes the erased events up to `sequence`; the mark if it is one itself.
+    /// Advances past the erased events up to `sequence`. Returns that event's erasure mark, if it
+    /// is erased.
     private mutating func erasedMark(at sequence: Sequence) -> Digest? {
         while nextErasedSequence.value <= sequence.value {
             let event: (sequence: Sequence, mark: Int) = rules.erased.events[nextErased]
@@ -102,7 +104,8 @@ struct RecordFates {
         if rules.held.contains(bytes, record.uniqueID) || superseded.pinned.contains(sequence) {
             return true
         }
-        // `pinned` has these too, but their safety should not depend on the index.
+        // `pinned` also has the records under case holds, but their safety should not depend on the
+        // index.
         for scope in rules.cases.scopes
         where scope.covers(record, in: bytes, recordedAt: recordedAt) {
             return true
@@ -142,7 +145,8 @@ struct RecordFates {
         }
     }
 
-    /// The owner's period counts, so that all revisions of a unique_id share one.
+    /// The expiry cutoff of the owner's application, so that all revisions of a unique_id share
+    /// one.
     private func bound(ofOwner foreignOwner: UInt16?, writer: [UInt8]) -> Timestamp {
         if let foreignOwner { return boundsByNumber[UInt32(foreignOwner)] ?? rules.timeBound }
         return boundsBySlug[writer] ?? rules.timeBound
@@ -158,12 +162,12 @@ struct RecordFates {
 }
 
 extension StoredHead {
-    /// Of an audit or administrative event.
+    /// Decodes the record of an audit or administrative event.
     func view(_ bytes: Span<UInt8>) throws(EntryDefect) -> RecordView {
         try RecordView(decoding: bytes, at: range.lowerBound, end: range.upperBound)
     }
 
-    /// Of a stub.
+    /// Decodes the Merkle leaf entry of a stub.
     func leafEntry(_ bytes: Span<UInt8>) throws(EntryDefect) -> [UInt8] {
         try RecordStub(decoding: bytes, in: range).leafEntry
     }

@@ -13,21 +13,21 @@ package import SegmentLog
 /// segment where there is one: to allocate and to discard blocks holds up the disk, and every flush of
 /// the log, for longer than to write them.
 package struct SegmentCompaction<D: Disk> {
-    /// Bytes read, and about as many written, at a time; more where an entry is longer. A client's
-    /// event waits behind one or two of them.
+    /// The bytes read, and roughly written, at a time; more for a longer entry. A posted event
+    /// waits for at most one or two such disk operations.
     package static var pieceBytes: Int { 256 * 1_024 }
 
-    /// What `run` made.
+    /// The result of compacting one segment.
     package struct Output: Sendable {
-        /// The input's own where nothing changed.
+        /// The output's descriptor, or the input's if nothing changed.
         package let descriptor: SegmentDescriptor
-        /// What stands beside the output, nil where nothing changed.
+        /// The output's chunk digests and entry offsets; nil if nothing changed.
         package let written: (digests: ChunkDigests, catalogue: SegmentCatalogue)?
-        /// With the bytes on this node's disk.
+        /// The compaction's counts. Sizes are as stored on this node's disk, after compression.
         package let tally: SegmentTally
         package let removals: RemovalBitmaps
         package let readers: RemovedRanges
-        /// The leaf hashes of what was written.
+        /// The Merkle leaf hashes of the output.
         package let leaves: [Subtree]
     }
 
@@ -39,8 +39,8 @@ package struct SegmentCompaction<D: Disk> {
     private let superseded: SupersededBits
     private let recycled: String?
 
-    /// `before` is the segment in front of the input, nil in front of the first; `recycled` a file
-    /// that nobody needs, and that the output may become. `merged` follow the input into its output.
+    /// `before` is the segment preceding the input, if any. `recycled` is an unused file that the
+    /// output may overwrite. The `merged` segments follow the input into the same output.
     package init(
         disk: D, input: SegmentDescriptor, merging merged: [SegmentDescriptor] = [],
         after before: SegmentDescriptor?,
@@ -55,14 +55,16 @@ package struct SegmentCompaction<D: Disk> {
         self.recycled = recycled
     }
 
-    /// Reads and verifies the input and says what would become of it. Writes nothing.
+    /// Reads and verifies the input, and counts the changes that a compaction would make. Writes
+    /// nothing.
     package func plan() throws(ReadFailure) -> SegmentTally {
         var compactor = compactor(.plan)
         try read(into: &compactor) { _ throws(ReadFailure) in true }
         return try compactor.finish()
     }
 
-    /// The same for a segment that may still grow: reads `byteCount` bytes, and expects no SEAL.
+    /// Like `plan`, for a segment that may still grow: reads `byteCount` bytes, and expects no
+    /// SEAL.
     package func planPrefix() throws(ReadFailure) -> SegmentTally {
         var compactor = compactor(.plan)
         try read(into: &compactor, limit: input.byteCount) { _ throws(ReadFailure) in true }
@@ -203,7 +205,7 @@ package struct SegmentCompaction<D: Disk> {
         return compactor
     }
 
-    /// What compression saves of the inputs.
+    /// The bytes that compression saves in the input files.
     private func savedByteCount() throws(ReadFailure) -> Int {
         var saved: Int = 0
         for segment in [input] + merged {
@@ -219,7 +221,7 @@ package struct SegmentCompaction<D: Disk> {
             input, merging: merged, after: before, rules: rules, superseded: superseded, mode: mode)
     }
 
-    /// Brings the files to `compactor`, piece by piece, as long as `goOn` says so behind each.
+    /// Feeds the input files to `compactor` piece by piece, until `goOn` returns false.
     private func read(
         into compactor: inout Compactor, limit: Int = .max, checksDigest: Bool = false,
         goOn: (inout Compactor) throws(ReadFailure) -> Bool
@@ -230,7 +232,7 @@ package struct SegmentCompaction<D: Disk> {
         }
     }
 
-    /// false if `goOn` ended it.
+    /// Feeds one file to `compactor`. Returns false if `goOn` stopped it.
     private func read(
         _ input: SegmentDescriptor, into compactor: inout Compactor, _ limit: Int,
         _ checksDigest: Bool, _ goOn: (inout Compactor) throws(ReadFailure) -> Bool
@@ -238,14 +240,14 @@ package struct SegmentCompaction<D: Disk> {
         var offset = 0
         var hasher = ChunkHasher()
         while offset < input.byteCount {
-            // With the head of the entry behind a long one, which says how much to read next.
+            // After a long entry, also read the next header, which says how much to read next.
             let count = max(
                 Self.pieceBytes, compactor.neededByteCount + EntryHeader.encodedSize)
             let piece: [UInt8]
             do {
                 piece = try disk.read(input.file, at: offset, count: min(count, limit - offset))
             } catch { throw .disk(error) }
-            // The end of a file that was cut.
+            // A short read means that the file is truncated.
             guard piece.count >= compactor.neededByteCount else {
                 throw .corrupt(file: input.file, offset: offset, defect: .unsealed)
             }

@@ -12,7 +12,7 @@ package enum ColumnTask: Equatable, Sendable {
     case remove([SegmentDescriptor])
 }
 
-/// What a `ColumnTask` found or did for one segment.
+/// The result of a `ColumnTask` for one segment.
 package enum ColumnOutcome: Equatable, Sendable {
     case valid(byteCount: Int)
     case written(byteCount: Int)

@@ -47,7 +47,7 @@ package enum CompactionTask: Equatable, Sendable {
     case pruneTree
 }
 
-/// What came of such a part, durably.
+/// The durable result of a `CompactionTask`.
 package enum CompactionTaskReport: Equatable, Sendable {
     /// More of the index has to be read before an output can be made: the task wants to be handed
     /// over again, behind what waits.
@@ -302,7 +302,7 @@ extension Maintainer {
                     return true
                 }
                 guard read.header.kind == .directory else { continue }
-                // What cannot be read may have anything.
+                // An unreadable command could contain anything, so it counts as a match.
                 guard let command = try? read.directoryCommand() else { return true }
                 if let user = command.describedUser, !knownUsers.contains(user) { return true }
                 if erasesQuotes, command.withoutQuotedText != nil { return true }

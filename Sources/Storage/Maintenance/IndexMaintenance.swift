@@ -101,7 +101,8 @@ extension Maintainer {
         try onDisk { disk throws(DiskError) in try disk.remove(files) }
     }
 
-    /// What to say of `failure`. A damaged table is removed, so that the next start makes it again.
+    /// Converts `failure` to a `ReadFailure`. A damaged table is removed, so that the next start
+    /// makes it again.
     func discarding(_ failure: IndexFailure) throws(ReadFailure) -> ReadFailure {
         if let file = failure.file {
             try onDisk { disk throws(DiskError) in try disk.remove(file) }
@@ -111,12 +112,12 @@ extension Maintainer {
 }
 
 extension IndexTables {
-    /// What `open` found.
+    /// The result of `open`.
     package struct Start: Sendable {
         package let tables: IndexTables
-        /// What was made again from the segments.
+        /// The ranges whose tables were rebuilt from the segments.
         package let rebuilt: [Range<Sequence>]
-        /// What was wrong with tables that were there.
+        /// The defects found in existing tables.
         package let damaged: [IndexFailure]
     }
 

@@ -4,7 +4,7 @@ import SegmentLog
 import Transparency
 import TreeFiles
 
-/// What a node's tree says of the events in files that are about to replace its own.
+/// Uses a node's Merkle tree to check the events in files that are about to replace its own.
 struct KnownLeaves<D: Disk> {
     /// The tree's newest root, from memory.
     let root: TreeRoot

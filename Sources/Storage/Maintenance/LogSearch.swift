@@ -10,11 +10,11 @@ package import SegmentLog
 /// One step of a search for the first audit event that is neither compacted nor erased.
 package struct EventSearch: Equatable, Sendable {
     package enum Purpose: Sendable {
-        /// For the status.
+        /// The search serves the status report.
         case oldest
-        /// For a scheduled run by age.
+        /// The search serves a scheduled run by age.
         case expired
-        /// For a scheduled run of `latest`: first revisions do not count.
+        /// The search serves a scheduled run of `latest`: first revisions do not count.
         case revised
     }
 

@@ -4,14 +4,14 @@ package import SegmentLog
 import Transparency
 import TreeFiles
 
-/// What comparing an archived segment's events with the tree has found.
+/// The result of comparing an archived segment's events with the Merkle tree.
 package struct SegmentAudit: Equatable, Sendable {
     package let segment: SegmentDescriptor
     /// Empty if the file is the manifest's, and each event has its leaf.
     package let alterations: Alterations
     /// Events of pruned runs count too.
     package let stubCount: UInt64
-    /// What a removal record has to say of it; nil without stubs.
+    /// The range that a removal record must state for this segment; nil without stubs.
     package let stubs: RemovalRange?
     /// The removal records in it, which are about earlier segments.
     package let removals: [RecordedRemoval]
@@ -89,7 +89,8 @@ extension Maintainer {
         return try SegmentEvents(segment.file, byteCount: byteCount, on: disk)
     }
 
-    /// Who edits a segment of a running node may have edited the manifest too.
+    /// Rewrites the stored manifest if its segments differ from those in memory: someone who edited
+    /// a segment may have edited the manifest too.
     private func restoreManifest() throws(DiskError) {
         do throws(DiskError) {
             guard let stored = try Manifest.load(from: disk, hash),

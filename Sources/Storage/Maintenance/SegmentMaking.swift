@@ -25,7 +25,7 @@ package struct CompactionInput: Equatable, Sendable {
     }
 }
 
-/// What a compaction made of one input; its own descriptor where nothing changed.
+/// A compaction's output for one input. It has the input's descriptor if nothing changed.
 package struct MadeSegment: Equatable, Sendable {
     package let descriptor: SegmentDescriptor
     package let tally: SegmentTally

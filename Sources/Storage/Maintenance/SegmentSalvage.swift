@@ -13,11 +13,12 @@ import TreeFiles
 
 /// Sorts a damaged segment into intact and lost entries, for the policy `drop-damaged` and for restores.
 package struct SegmentSalvage<D: Disk> {
-    /// Of one pruned entry, which has to stay below `Limits.entryBytes`.
+    /// The maximum number of subtrees in one pruned entry, which has to stay below
+    /// `Limits.entryBytes`.
     private static var subtreeLimit: Int { Limits.entryBytes / 64 }
 
     let input: CompactionInput
-    /// For the terms of lost entries.
+    /// The manifest supplies the terms of lost entries.
     let manifest: Manifest
     let tree: TreeRoot
     let disk: D

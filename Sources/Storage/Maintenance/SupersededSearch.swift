@@ -4,8 +4,8 @@ import Records
 import RevisionTables
 import SegmentLog
 
-/// What a compaction or an estimate has to know about other revisions of its events. One pass over
-/// the index serves all steps of a run.
+/// Finds what a compaction or an estimate has to know about other revisions of its events. One pass
+/// over the index serves all steps of a run.
 struct SupersededSearch {
     /// All that the result depends on, besides the rows.
     struct Question: Equatable {
@@ -96,7 +96,7 @@ struct SupersededSearch {
 }
 
 extension Maintainer {
-    /// What the index says about the events of `inputs`; nil when that takes another step.
+    /// The index's revision data about the events of `inputs`; nil when that takes another step.
     mutating func supersededBits(
         for rules: CompactionRules, of inputs: [SegmentDescriptor], tail: [SegmentDescriptor]
     ) throws(ReadFailure) -> SupersededBits? {

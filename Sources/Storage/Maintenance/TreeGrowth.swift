@@ -4,12 +4,12 @@ package import SegmentLog
 package import Transparency
 import TreeFiles
 
-/// What the tree over all events has, after a task that went on with it.
+/// The state of the Merkle tree after a `growTree` task.
 package struct TreeReport: Equatable, Sendable {
     /// The last entry whose events are leaves.
     package let lastIndex: LogIndex
     package let root: TreeRoot
-    /// Of the sizes that were asked for.
+    /// The tree's roots at the requested sizes.
     package let roots: [TreeRoot]
     /// Those sizes that lie inside a subtree of expired events, and have no root any more.
     package var prunedSizes: [UInt64] = []
@@ -21,7 +21,7 @@ package struct TreeReport: Equatable, Sendable {
 
 extension Maintainer {
     /// Takes committed entries into the tree, and says which roots it had with some numbers of leaves.
-    /// What the archive has comes first, one segment at a time; of `entries` those that follow. `anew`: what
+    /// Archived entries come first, one segment at a time, then the `entries` after them. `anew`: what
     /// the tree has is not right.
     mutating func growTree(
         with entries: [Place], roots sizes: [UInt64], anew: Bool

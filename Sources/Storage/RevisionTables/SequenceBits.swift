@@ -5,7 +5,8 @@ package struct SequenceBits: Equatable, Sendable {
     private static let wordsPerPage: UInt64 = 64
     private static let sequencesPerPage: UInt64 = 64 * wordsPerPage
 
-    /// By page number. Bit `i` of word `w` stands for sequence 64 `w` + `i` of the page.
+    /// The non-empty pages, keyed by page number. Bit `i` of word `w` stands for sequence 64 `w` +
+    /// `i` of the page.
     private var pages: [UInt64: [UInt64]] = [:]
 
     package init() {}
@@ -32,7 +33,7 @@ package struct SequenceBits: Equatable, Sendable {
         return (Sequence(first * Self.sequencesPerPage), words)
     }
 
-    /// In ascending order.
+    /// The elements within `range`, in ascending order.
     package func elements(in range: Range<Sequence>) -> [Sequence] {
         var elements: [Sequence] = []
         for page in pageNumbers(in: range) {

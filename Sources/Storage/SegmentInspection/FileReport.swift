@@ -1,10 +1,10 @@
 import SegmentLog
 
-/// What was found of one file.
+/// The result of inspecting one file.
 package struct FileReport: Equatable, Sendable {
     package let file: String
     package let byteCount: Int
-    /// What the file is and holds, in a few words.
+    /// A short description of the file's kind and contents.
     package let contents: String
     package let damage: [Damage]
 

@@ -1,17 +1,18 @@
 import Bytes
 import Records
 
-/// What turns one manifest into a later one. A copy begins with the change from an empty manifest.
+/// The difference between two manifests. A manifest file begins with the change from an empty
+/// manifest.
 struct ManifestChange {
     let version: UInt64
     let compactedThrough: LogIndex
-    /// The places of the segments that `segments` replace.
+    /// The indexes of the segments that `segments` replace.
     let replaced: Range<Int>
     let segments: [SegmentDescriptor]
-    /// Those that are added at the end.
+    /// The term runs to append to the manifest.
     let termRuns: [Manifest.TermRun]
 
-    /// `later` begins with the terms of `earlier`.
+    /// Computes the difference. The term runs of `earlier` must be a prefix of those of `later`.
     init(from earlier: Manifest, to later: Manifest) {
         let (old, new): ([SegmentDescriptor], [SegmentDescriptor]) = (
             earlier.segments, later.segments

@@ -31,7 +31,7 @@ struct LeafFiles {
         return found
     }
 
-    /// Of a file that has one hash after the other.
+    /// Reads a range of hashes from a file that stores them consecutively.
     func hashes(in file: String, _ range: Range<UInt64>) throws(ReadFailure) -> [Digest] {
         // A checkpoint can name more hashes than any file has room for.
         guard range.upperBound <= UInt64(Int.max / Digest.byteCount) else {

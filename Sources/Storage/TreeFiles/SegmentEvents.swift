@@ -20,7 +20,7 @@ package struct SegmentEvents {
     /// The same, as the tree has them.
     package private(set) var nodes: [TreeNode] = []
     package private(set) var removals: [RecordedRemoval] = []
-    /// Of the file; nil unless all of it was read, up to its SEAL.
+    /// The digest of the file; nil unless all of it was read, up to its SEAL.
     package private(set) var digest: Digest?
 
     /// Reads the first `byteCount` bytes of `file`. Throws only for errors that are no damage.
@@ -34,7 +34,7 @@ package struct SegmentEvents {
         }
     }
 
-    /// What stands for the event with this sequence.
+    /// The stored item that covers this sequence; nil if there is none.
     package subscript(sequence: Sequence) -> Event? {
         let index: Int = nodes.index(endingAfter: sequence.value)
         return index < events.count && nodes[index].first <= sequence.value ? events[index] : nil

@@ -21,7 +21,7 @@ package struct TreeComparison {
     private var missing: [Range<UInt64>] = []
     private var entryNodes: EntryNodes = .init()
 
-    /// Of the first `size` events; `hashes` are those of a tree with as many.
+    /// Starts a comparison of the first `size` events; `hashes` are those of a tree with as many.
     package init(size: UInt64, hashes: StoredHashes) {
         self.size = size
         self.hashes = hashes

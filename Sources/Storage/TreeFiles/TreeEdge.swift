@@ -4,14 +4,15 @@ import Records
 import SegmentLog
 import Transparency
 
-/// Of each level of a tree the nodes that do not fill a tile yet. Together they make the root.
+/// The right edge of a tree: each level's nodes that do not fill a tile yet. Together they make the
+/// root.
 struct TreeEdge {
     private(set) var levels: [[TreeNode]] = []
     private(set) var size: UInt64 = 0
 
     init() {}
 
-    /// As the files have it for a tree of `size` leaves.
+    /// Loads the edge of a tree of `size` leaves from its files.
     init(size: UInt64, _ stored: StoredHashes) throws(ReadFailure) {
         self.size = size
         while case let shift = 8 * levels.count, case let count = size >> shift, count > 0 {

@@ -3,7 +3,7 @@ import Crypto
 package import SegmentLog
 import Transparency
 
-/// What the files of a tree say of each other.
+/// Checks a tree's files against each other.
 package struct TreeFileCheck {
     /// Files that contradict each other: one of them is damaged.
     package private(set) var damaged: [String] = []

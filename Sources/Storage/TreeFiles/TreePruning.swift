@@ -68,7 +68,8 @@ package struct TreePruning {
         }
     }
 
-    /// What a crash or a full disk has left, and what the head no longer names.
+    /// Removes leaf files that the head does not name, including those left by a crash or a full
+    /// disk.
     private static func removeUnusedFiles(on disk: some Disk) throws(ReadFailure) {
         do throws(DiskError) {
             guard let head = try TreeHead.load(from: disk) else { return }

@@ -17,7 +17,7 @@ package final class VerifiedHashes: PrunableHashes {
     private let stored: StoredHashes
     private let root: TreeRoot
     private var hash = TreeHash()
-    /// Of the levels from 1 up.
+    /// The verified tiles of the levels from 1 up.
     private var tiles: [Tile: [Digest]] = [:]
     /// The unfinished tile of level 0; nil until the edge is checked.
     private var lastNodes: [TreeNode]?

@@ -1,6 +1,6 @@
 package import Records
 
-/// What the users who have a role gain by its creation or change.
+/// The permissions that a role's users gain when it is created or changed.
 package struct AccessGain: Equatable, Sendable {
     /// With only those permissions that at least one of the users lacked at its reach.
     package let role: RoleRow
@@ -9,14 +9,15 @@ package struct AccessGain: Equatable, Sendable {
 }
 
 extension Directory {
-    /// What decides a user's roles in one application.
+    /// The attributes that determine a user's roles in one application.
     private struct Holding: Hashable {
         let records: PersonRecords.RawValue
         let given: [String]
     }
 
-    /// Who gains what once one application has the roles `changed`. If they `areNew`, roles of their
-    /// names do not count as held, so that a repeated request gets the same result.
+    /// The permissions that users gain once one application has the roles `changed`. If they
+    /// `areNew`, roles of their names do not count as held, so that a repeated request gets the
+    /// same result.
     ///
     /// Cluster administrators gain nothing, and neither do users without a record.
     package func gains(from changed: [RoleRow], areNew: Bool) -> [AccessGain] {

@@ -1,17 +1,18 @@
 package import Records
 
-// Who a credential's id stands for, and what that may do. The same at gateways and at the leader.
+// Resolves a credential's id to its holder and permissions. Gateways and the leader share this
+// code.
 
 /// A token or session as it acts for one application.
 package struct Authority: Equatable, Sendable, PermissionHolder {
     package let id: TokenID
     package let kind: TokenKind
-    /// Of a session.
+    /// The session's user; nil for a token.
     package let user: UserID?
     /// Empty for an administrator's token that names none.
     package let application: String
     package let permissions: [String]
-    /// Of those the ones that are good for the events of all applications.
+    /// The subset of `permissions` that covers the events of all applications.
     package let reaching: [String]
     package let isOfCluster: Bool
 
@@ -28,7 +29,7 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
         self.isOfCluster = isOfCluster
     }
 
-    /// Whose events it may do `action` on; nil: nobody's.
+    /// The scope in which `action` is permitted on `resource`; nil if it is not permitted.
     package func reach(_ resource: String, _ action: String) -> Reach? {
         guard permits(resource, action) else { return nil }
         let isWide = Permission.covers(reaching, resource, action, ofCluster: isOfCluster)
@@ -44,7 +45,8 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
     /// Whether it may give `permission` for events of such a reach.
     func mayGrant(_ permission: String, _ reach: Reach) -> Bool {
         guard mayGrant(permission) else { return false }
-        // By its name it is good for passwords and records too, which an application's `*` is not.
+        // An explicit `users/update` also covers passwords and records; an application's `*` does
+        // not.
         if permission == "users/update", !permitsForCluster("users", "update") { return false }
         return reach == .own
             || Held(permissions: reaching, isOfCluster: isOfCluster).mayGrant(permission)
@@ -73,7 +75,7 @@ package struct Authority: Equatable, Sendable, PermissionHolder {
 }
 
 extension Directory {
-    /// What a credential's id is good for at some time.
+    /// A credential's validity at a given time.
     package enum Standing: Equatable, Sendable {
         case usable
         /// Not there, revoked, deleted, or of a user who is gone.
@@ -103,8 +105,8 @@ extension Directory {
             session.usedAt.advanced(byMicroseconds: SessionRules.idleTime))
     }
 
-    /// What the credential may do for `application`; empty: the one it belongs to. nil when there is
-    /// no such credential. Its standing is judged apart.
+    /// The credential's permissions in `application`, or in its own if that is empty; nil for an
+    /// unknown credential. Validity is checked separately.
     package func authority(of id: TokenID, application: String) -> Authority? {
         if let token = token(id) {
             return Authority(
@@ -119,7 +121,7 @@ extension Directory {
         )
     }
 
-    /// What the user may do for the application with a session of this id.
+    /// The user's permissions in the application, for the session `id`.
     package func authority(
         of user: UserRow, with id: TokenID, application: String
     ) -> Authority {
@@ -138,7 +140,7 @@ extension Directory {
             of: roles(of: user, in: application), with: id, user: user.id, application: application)
     }
 
-    /// What roles of one application permit together.
+    /// The combined permissions of several roles of one application.
     package func authority(
         of roles: [RoleRow], with id: TokenID, user: UserID?, application: String
     ) -> Authority {

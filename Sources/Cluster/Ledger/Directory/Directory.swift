@@ -8,7 +8,7 @@ package import Records
 // - a session's user and application are in the directory
 // - indexes are derived from the rows, and are neither stored nor sent
 
-/// Who may do what: applications, tokens, roles, users, sessions, and which routes are deployed.
+/// Access metadata: applications, tokens, roles, users, sessions, and which routes are deployed.
 package struct Directory: Equatable, Sendable {
     package internal(set) var tokenTable: IndexedTable<TokenRow> = IndexedTable()
     package internal(set) var userTable: IndexedTable<UserRow> = IndexedTable()
@@ -38,7 +38,7 @@ package struct Directory: Equatable, Sendable {
     /// The version that brought the provider's settings; 0 without a provider.
     package internal(set) var providerVersion: UInt64 = 0
     package internal(set) var subscriptionTable: IndexedTable<SubscriptionRow> = IndexedTable()
-    /// Of those with a sink, in ascending order: gateways ask for them at every turn.
+    /// The ids of subscriptions with a sink, ascending. Gateways need them in every loop iteration.
     package internal(set) var sinkIDs: [SubscriptionID] = []
     /// In the order in which they came.
     package internal(set) var doubts: [ReportedWarning] = []

@@ -1,8 +1,9 @@
 package import Bytes
 package import Records
 
-// What `LogRules.v3` brought to the directory: reach, administrators of the cluster, makers of tokens, who may
-// still register, and how applications write times. It stands behind what releases before it wrote.
+// The directory section added by `LogRules.v3`: reach, cluster administrators, token creators, who
+// may still register, and applications' time formats. It follows the data that earlier releases
+// wrote.
 
 extension Directory {
     /// Reads a directory as nodes tell it to gateways: with this part where events have owners.

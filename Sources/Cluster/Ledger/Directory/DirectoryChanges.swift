@@ -1,6 +1,6 @@
 package import Records
 
-// What changes of the directory do. The leader judged them by the state that they meet (one command
+// Applies changes to the directory. The leader judged them by the state that they meet (one command
 // at a time), so one that does not fit means that the log is not what it says.
 
 extension Directory {
@@ -137,7 +137,7 @@ extension Directory {
         }
         if let identity = change.identity { link(change.id, to: identity) }
         if let remembers = change.remembersMe { setRemembersMe(remembers, of: change.id) }
-        // Whoever knew the old one is not to stay.
+        // A new password ends the user's sessions, to lock out anyone who knew the old one.
         if change.password != nil { removeSessions(in: .user(change.id)) }
         endSessions(ifLockedOut: change.id)
         return true

@@ -7,7 +7,7 @@ package import Records
 // - a doubt stands until its setting is changed, be it to what it was, its application is
 //   deleted, or its host's name is erased
 
-/// What developers were told of a setting that is probably wrong.
+/// A warning sent to developers about a setting that is probably wrong.
 package struct ReportedWarning: Equatable, Sendable {
     package let doubt: SettingWarning
     package let since: Timestamp

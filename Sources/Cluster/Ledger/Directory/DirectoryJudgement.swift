@@ -22,7 +22,7 @@ package enum DirectoryObjection: UInt8, CaseIterable, Error, Sendable {
     case full = 11
     /// The user is a client already.
     case registered = 12
-    /// What is needed to deploy it again cannot be withdrawn.
+    /// A service or route that is needed for redeploying cannot be withdrawn.
     case needed = 13
     case expired = 14
     case unknownNotification = 15
@@ -227,7 +227,7 @@ extension Directory {
         if let identity = change.identity { try validate(linking: row, to: identity, author) }
         if knowsOwners, change.isOfRoles { return try grantChange(of: row, to: change, author) }
         if knowsOwners, !author.permitsForCluster("users", "update") { throw .permission }
-        // Whoever may change a password may become that user.
+        // An author who can change a user's password can log in as that user.
         try grantRoles(of: row, author)
         row.records = change.records ?? row.records
         row.roles = change.roles ?? row.roles

@@ -49,8 +49,8 @@ extension Directory {
             && Set(roles.map(\.slug)).count == roles.count
     }
 
-    /// Whoever makes a user, or changes the password, may become that user: with all that a
-    /// registration adds.
+    /// Checks that the author may grant all of the user's roles, including those that registration
+    /// adds. Creating a user or setting the password lets the author log in as that user.
     func grantRoles(of user: UserRow, _ author: Authority) throws(DirectoryObjection) {
         guard !author.administersCluster else { return }
         guard !user.standing.contains(.administersCluster) else { throw .beyondAuthor }
@@ -70,7 +70,8 @@ extension Directory {
         guard old != new || mayUpdate(user, author) else { throw .unknownUser }
         for name in old.symmetricDifference(new) {
             guard let role = role(name) else { continue }
-            // What the author holds there as a client, say, is not for the author to give.
+            // Merely holding a role in that application, say as a client, does not let the author
+            // grant it.
             let there = authority(of: author.id, application: name.application)
             guard there?.permits("users", "update") ?? false else { throw .beyondAuthor }
             try grant(role, author)

@@ -19,7 +19,7 @@ extension Directory {
         users.filter { $0.password != nil && !$0.standing.contains(.administersCluster) }
     }
 
-    /// Of the key that new secrets need; nil while none is stored.
+    /// The id of the key that new secrets must use; nil while no secret is stored.
     package var secretKeyID: UInt64? {
         targets.keyID ?? provider?.secret.keyID ?? mailServer?.login?.password.keyID
     }

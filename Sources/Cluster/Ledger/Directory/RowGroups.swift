@@ -1,6 +1,6 @@
 package import Records
 
-// What the rows of the directory are looked up by, besides their ids.
+// Secondary index keys of the directory's rows.
 
 extension TokenRow: IndexedRow {
     package enum Group: Comparable, Hashable, Sendable {

@@ -48,7 +48,7 @@ extension Directory {
         return use.position > row.position || isHalfOver
     }
 
-    /// Whoever comes while another reads changes nothing.
+    /// Renews the reader's lease and advances the position, unless another reader holds the lease.
     mutating func note(_ use: SubscriptionUse, at time: Timestamp) {
         subscriptionTable.update(use.subscription) { row in
             guard row.reader == use.reader || row.readUntil <= time else { return }

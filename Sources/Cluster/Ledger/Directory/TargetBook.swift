@@ -29,7 +29,7 @@ package struct TargetBook: Equatable, Sendable {
 
     /// In the order of their names.
     package private(set) var rows: [TargetRow] = []
-    /// Of the key that new secrets need: that of the newest one. nil without rows.
+    /// The id of the newest secret's key, which new secrets must use. nil without rows.
     package private(set) var keyID: UInt64?
     /// Oldest first, one for each name.
     private var deliveries: [Delivery] = []
@@ -93,7 +93,7 @@ package struct TargetBook: Equatable, Sendable {
 }
 
 extension Directory {
-    /// Whose data compactions keep, in ascending order: users, and the stored secrets.
+    /// The ids whose data compactions keep, in ascending order: users, and the stored secrets.
     package var subjects: [UserID] {
         let secrets =
             targets.rows.map(\.secret)

@@ -13,7 +13,7 @@ struct AlertUse: Equatable, Sendable {
     var count: UInt32
 }
 
-/// What the alert rules remember besides mail that is owed. Gateways do not need it.
+/// The state of the alert rules, apart from pending mail. Gateways do not need it.
 struct Alerts: Equatable, Sendable {
     private(set) var watches: WatchTable = .init()
     private(set) var uses: [AlertUse] = []

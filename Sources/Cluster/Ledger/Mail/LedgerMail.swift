@@ -1,7 +1,7 @@
 package import Records
 
-// What entries mean for mail. What follows from them is carried out as changes of the directory, so
-// that gateways, which do not see events, follow it too.
+// The effects of log entries on mail. They are applied as directory changes, so that they also
+// reach gateways, which do not see events.
 
 extension Ledger {
     /// When time alone changes what mail is owed: the leader proposes an entry for it.

@@ -255,7 +255,8 @@ package struct MailBook: Equatable, Sendable {
         }
     }
 
-    /// For a new cluster on the log of an old one, which writes its mail itself.
+    /// Drops pending mail, pauses and leases in a restored cluster: the old cluster sends its own
+    /// mail.
     mutating func restart() {
         removeOwed { _ in true }
         (targetPauses, targetLeases) = ([], [])
@@ -391,7 +392,7 @@ package struct MailBook: Equatable, Sendable {
         return notification.id
     }
 
-    /// What the notification tells of is mended: nobody has to read it any more.
+    /// Marks the notification as read, because its problem is resolved.
     mutating func settle(_ id: UInt64, at time: Timestamp) {
         guard let place = notifications.firstIndex(where: { $0.id == id }) else { return }
         notifications[place].updatedAt = time

@@ -1,6 +1,6 @@
 package import Records
 
-/// What developers are told.
+/// A notification for developers.
 package struct Notification: Equatable, Identifiable, Sendable {
     package enum State: UInt8, Sendable {
         /// Mail could not be handed over and is tried again.
@@ -63,9 +63,9 @@ package struct Notification: Equatable, Identifiable, Sendable {
     /// 0 where it is about no single mail.
     package internal(set) var mail: UInt64
     package internal(set) var recipient = ""
-    /// Of a welcome.
+    /// The user, if the notification is about a welcome mail.
     package internal(set) var user: UserID?
-    /// Of an alert. Where it is about a sink, the sink's name; likewise for a witness.
+    /// The name of the alert rule, sink or witness that the notification is about.
     package internal(set) var rule = ""
     package internal(set) var sequence: Sequence?
     package internal(set) var attempts: UInt32 = 0

@@ -19,7 +19,7 @@ struct AlertWatch: Equatable, Sendable {
 struct WatchTable: Equatable, Sendable {
     /// One for each unique_id, compared as bytes.
     private(set) var runs: [WatchedRun] = []
-    /// What watches refer to. An edit removes the rules that are gone.
+    /// The rules that watches refer to. An edit removes the rules that are gone.
     private(set) var rules: [WatchingRule] = []
     /// Offsets in `runs` by key.
     private var offsets: [UInt64: Int] = [:]
@@ -28,7 +28,7 @@ struct WatchTable: Equatable, Sendable {
     private var keys: [String: [[UInt8]: UInt64]] = [:]
     private(set) var nextSerial: UInt64 = 0
     private(set) var count: Int = 0
-    /// Of watches.
+    /// The number of watches in each application.
     private(set) var countsByApplication: [String: Int] = [:]
     /// Runs that were looked up, compared or moved; tests bound it.
     private(set) var visitCount: Int = 0

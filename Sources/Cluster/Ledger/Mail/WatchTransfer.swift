@@ -5,7 +5,7 @@ import Records
 // - watches move in the order of the old rules, then of their deadlines, then of the new rules. That
 //   order decides which of them have room, and is part of the replicated state
 
-/// What becomes of the watches when the rules are edited.
+/// Migrates the watches when the rules are edited.
 ///
 /// The watch of a rule that is gone moves to every new `no stop_time` rule that is known to match
 /// its event, with that rule's recipients and time. A watch that moves nowhere is counted.
@@ -26,7 +26,7 @@ struct WatchTransfer {
         let newConditions: UInt8
     }
 
-    /// For each rule that lost watches, in the order of the old rules.
+    /// A report for each rule that lost watches, in the order of the old rules.
     private(set) var losses: [MailChange] = []
     /// How often the texts of an event were compared with a rule; tests bound it.
     private(set) var comparisonCount: Int = 0
@@ -37,15 +37,15 @@ struct WatchTransfer {
     private var runs: [WatchedRun]
     private var nextSerial: UInt64
     private var count: Int = 0
-    /// For each run, the bits of the new rules that watch it.
+    /// One bit mask per run: the new rules that watch it.
     private var moved: [UInt64]
-    /// For each run, the number of events in the runs before it.
+    /// The offset of each run's first event among the events of all runs.
     private var firstEvents: [Int] = []
-    /// For each event and added rule, the bits of the conditions that the event is known to meet.
+    /// One bit mask per event and added rule: the conditions that the event is known to meet.
     private var met: [UInt8] = []
     /// Likewise, conditions of which it is known to miss one; 0 if none is known.
     private var missed: [UInt8] = []
-    /// Of `count`.
+    /// The maximum number of watches.
     private let limit: Int
     private let reportsLimit: Bool
     /// The report about the first watch that had no room.

@@ -3,7 +3,7 @@ import Records
 
 // Invariant: `watches` is sorted by priority, and each names an element of `events`
 
-/// What all watches of one rule have in common.
+/// The data that all watches of one rule have in common.
 struct WatchingRule: Sendable {
     let text: String
     /// The text as alerts quote it.

@@ -327,9 +327,9 @@ package struct MonitorBook: Equatable, Sendable {
 
     // MARK: A restore
 
-    /// For a new cluster on a log that ends before `end`: later sequences will belong to other events.
-    /// No time stays after `time`, because the old log's clock may have been ahead. Incidents whose
-    /// first message is among `unsent` will be announced again.
+    /// Rewinds the monitors for a new cluster on a log that ends before `end`: later sequences will
+    /// belong to other events. No time stays after `time`, because the old log's clock may have
+    /// been ahead. Incidents whose first message is among `unsent` will be announced again.
     mutating func rewind(to end: Sequence, at time: Timestamp, unsent: [OwedMail]) {
         guard revision > 0 else { return }
         revision += 1

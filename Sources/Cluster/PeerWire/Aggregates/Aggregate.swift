@@ -39,7 +39,7 @@ package struct Aggregate: Sendable {
     private var cells: [Cell: UInt32] = [:]
     /// Runs come almost in the order of time, so most are in the bucket of the previous one.
     private var lastBucket: (microseconds: Range<Int64>, group: Int) = (0..<0, 0)
-    /// By a value's group: the bucket and the cell of its previous run.
+    /// The bucket and cell of each value's previous run, indexed by the value's group.
     private var lastCells: [(bucket: UInt32, cell: UInt32)] = []
 
     package init(_ grouping: Grouping) {
@@ -127,7 +127,7 @@ package struct Aggregate: Sendable {
 
     package var cellCount: Int { cells.count }
 
-    /// For each of the groups of `values`, the groups of its cells by their buckets.
+    /// Maps each group in `values` to the groups of its cells, keyed by bucket.
     package func cells(of values: [Int]) -> [Int: [TimeBuckets.Key: Int]] {
         var found: [Int: [TimeBuckets.Key: Int]] = [:]
         for value in values { found[value] = [:] }

@@ -2,7 +2,7 @@ import Bytes
 package import Records
 package import Times
 
-/// What an `Aggregate` groups runs by: the options of a slice in the form `aggregate`.
+/// The keys that an `Aggregate` groups runs by: the options of a slice in the form `aggregate`.
 package struct Grouping: Equatable, Sendable {
     /// Each one groups all runs by itself. None occurs twice, and `uniqueID` is not among them.
     package var attributes: [AttributeValue.Attribute] = []

@@ -1,7 +1,7 @@
 import Bytes
 package import Records
 
-/// What an aggregate needs to know of an event's newest revision, apart from its values.
+/// The facts that an aggregate needs to know of an event's newest revision, apart from its values.
 ///
 /// It holds plain numbers, because other modules can inline only code without the types of `Records`.
 @usableFromInline
@@ -52,7 +52,7 @@ package struct CountedRun: Equatable, Sendable {
 
 /// The figures of a group of runs, in 64 bytes. The order in which runs and sums are added does not matter.
 package struct RunSum: Equatable, Sendable {
-    /// Of the finished runs.
+    /// The total duration of the finished runs.
     package internal(set) var microseconds: UInt128 = 0
     package internal(set) var longest: UInt64 = 0
     /// The lowest sequence among the longest runs.

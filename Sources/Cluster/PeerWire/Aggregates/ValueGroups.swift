@@ -11,7 +11,7 @@ package struct ValueGroups: Sendable {
 
     private static let seed: RevisionKey.Seed = .init(0)
 
-    /// By a hash of the value. Where two have the same one, the next number is taken.
+    /// Row indexes, keyed by the value's hash. A collision takes the next key.
     private var indexes: [UInt64: Int32] = [:]
     private var rows: [Row] = []
     /// All values, so that none needs an allocation.

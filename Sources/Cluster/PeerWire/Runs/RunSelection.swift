@@ -18,7 +18,8 @@ package struct RunSelection: Equatable, Sendable {
     /// More periods make the request malformed.
     package static let periodLimit: Int = 50_000
 
-    /// For the keys of series. Writers do not know it, so they cannot choose names with the same key.
+    /// The hash seed for the keys of series. Writers do not know it, so they cannot choose names
+    /// with the same key.
     package var seed: UInt64 = 0
     /// Without `periods`: the earliest start that is listed, for every series.
     package var since: Timestamp = .absent

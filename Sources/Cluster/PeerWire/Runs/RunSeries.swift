@@ -1,7 +1,7 @@
 package import Bytes
 package import Records
 
-/// What a slice in the form `runs` has of one script on one host.
+/// The runs of one script on one host, in a slice of the form `runs`.
 package struct RunSeries: Equatable, Sendable {
     /// On the wire: the length of the name, the earlier runs and the number of listed ones.
     static let headBytes: Int = 20

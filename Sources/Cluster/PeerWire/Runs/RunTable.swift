@@ -8,7 +8,7 @@ package import Records
 /// Collects the runs of a slice in the form `runs`. `RunSeries` reads its encoding.
 package struct RunTable: Sendable {
     private struct Series {
-        /// Of `names`.
+        /// The name's byte range in `names`.
         let name: Range<Int>
         /// The first and the last start that is listed.
         let first: Int64

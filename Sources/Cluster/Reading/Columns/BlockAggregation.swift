@@ -9,7 +9,7 @@ struct BlockAggregation: BlockConsumer {
     private struct Attribute {
         let codes: IntegerColumn
         let dictionary: ValueDictionary
-        /// By code; -1 until the value gets its first run.
+        /// The group of each dictionary code; -1 until the value gets its first run.
         var groups: [Int]
     }
 

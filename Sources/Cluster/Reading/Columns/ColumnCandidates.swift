@@ -13,7 +13,7 @@ final class ColumnCandidates {
     private enum Candidates {
         case all
         case none
-        /// Of a block with this `base`.
+        /// The candidate rows of a block with this `base`.
         case rows(RowSet, base: UInt64)
     }
 

@@ -5,14 +5,14 @@ import Records
 import RevisionTables
 import SegmentLog
 
-/// How a job may use columns.
+/// The plan for serving a read job from column data.
 struct ColumnPlan: Sendable {
-    /// For a count, which needs no pieces.
+    /// The inputs of a count or aggregate, which needs none of the job's pieces.
     struct Count: Sendable {
-        /// What the request asks for, and the part of it in which events can match.
+        /// The requested range, and the part of it in which events can match.
         let whole: Range<Sequence>
         let stretch: Range<Sequence>
-        /// Erased events.
+        /// The erased events, which must not be counted.
         let hidden: SortedSequences
     }
 
@@ -21,7 +21,8 @@ struct ColumnPlan: Sendable {
 }
 
 extension ReadContext {
-    /// nil if columns cannot help: they know only whole audit events, and no unique_ids.
+    /// Plans the request's use of columns; nil if columns cannot help: they know only whole audit
+    /// events, and no unique_ids.
     func columnPlan(
         for request: SliceRequest, whole: Range<Sequence>, stretch: Range<Sequence>
     ) -> ColumnPlan? {
@@ -45,7 +46,8 @@ extension ReadContext {
         return ColumnPlan(view: view, count: tail == nil ? nil : count)
     }
 
-    /// nil if an entry is neither in its file nor in memory.
+    /// The applied entries after the archive, by segment; nil if an entry is neither in its file
+    /// nor in memory.
     func appliedTail() -> [SegmentEntrySource]? {
         var sources: [SegmentEntrySource] = []
         for segment in catalogue.tail where segment.firstIndex <= ledger.applied {
@@ -71,12 +73,12 @@ extension ReadContext {
 }
 
 extension Range<Sequence> {
-    /// What remains when a reading has passed `part`, with which the range begins or ends.
+    /// The rest of the range after a read has passed `part`, with which the range begins or ends.
     func after(_ part: Range<Sequence>, isFalling: Bool) -> Range<Sequence> {
         isFalling ? lowerBound..<part.lowerBound : part.upperBound..<upperBound
     }
 
-    /// What a reading passes before it comes to `sequence`.
+    /// The part of the range that a read passes before it reaches `sequence`.
     func before(_ sequence: Sequence, isFalling: Bool) -> Range<Sequence> {
         isFalling ? sequence.advanced(by: 1)..<upperBound : lowerBound..<sequence
     }

@@ -21,7 +21,8 @@ struct StubSearch {
     private let job: ReadJob
     private let plan: MissingPlan
     private let source: any EntrySource
-    /// As in `StubCache.Scope`. A compaction judges only by archived revisions, and so does this.
+    /// Only revisions before this sequence count, as in `StubCache.Scope`. A compaction judges only
+    /// by archived revisions, and so does this.
     private let moment: Sequence
     /// The only sequences that the request can match, in ascending order; nil if it names none.
     private let named: [Sequence]?

@@ -9,7 +9,7 @@ import SegmentLog
 //   led after the request came
 // - one directory command is in the log and not applied at a time, or one step of a batch of erasures
 
-/// What clients want of a leader beside events: commands of the directory, and commands about the cluster.
+/// The leader's queue of administrative requests: directory commands and cluster commands.
 struct Administration {
     /// Requests that wait at once. One more is answered `none`, and its sender asks again.
     static let limit = 512
@@ -25,7 +25,7 @@ struct Administration {
 
         enum Stage {
             case arrived
-            /// What keeps it from being done may pass until then.
+            /// The request is blocked, and waits until this deadline for the obstacle to clear.
             case waits(until: Instant)
             /// It is in the log. `answer` says what to tell when that is applied, where that is known.
             case proposed(LogIndex, answer: ClusterReply.Outcome?)
@@ -45,9 +45,9 @@ struct Administration {
         /// nil once a majority has confirmed that this node led after the request came.
         var ticket: ReadTicket?
         var stage = Stage.arrived
-        /// Of a single erasure.
+        /// The coverage check of a single erasure.
         var coverage: CoverageCheck = .init()
-        /// Of the gateway.
+        /// The protocol version of the gateway.
         var version: PeerVersion = .newest
     }
 
@@ -185,7 +185,7 @@ struct Administration {
         }
     }
 
-    /// What an applied entry has done.
+    /// The response to a request whose entry has been applied.
     private func result(
         of wish: Request.Wish, at index: LogIndex, _ log: ReplicatedLog, _ now: Instant
     ) -> Answer {
@@ -306,7 +306,7 @@ struct Administration {
         self.answer(request, with: answer, &turn)
     }
 
-    /// What is known of a request that this node does not go on with.
+    /// The outcome reported for a request that this node abandons.
     private enum Loss {
         /// Nothing was begun.
         case none
@@ -315,7 +315,7 @@ struct Administration {
 }
 
 extension Administration.Request {
-    /// Whoever leads next may find it done.
+    /// Whether the request has started, so that the next leader may find it done.
     fileprivate var isBegun: Bool {
         switch stage {
         case .proposed, .handsOver, .erasing: true

@@ -5,7 +5,7 @@ import PeerWire
 import Records
 import SegmentLog
 
-// What a leader does with requests about case holds.
+// The leader's handling of requests about case holds.
 
 extension ReplicatedLog {
     /// Why the hold is not proposed. The same name with another scope would be reported as held,

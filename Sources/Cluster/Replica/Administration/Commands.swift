@@ -34,8 +34,8 @@ extension Administration {
         // The index is opened anew, and then the command is judged.
         guard turn.failure == nil else { return nil }
         if request.coverage.takeUnfinished() { return nil }
-        // What was done is in every later leader's log. Of the rest another leader may know better, until a
-        // majority has confirmed that there was none when the command came.
+        // A success is in every later leader's log. A refusal may be stale, so it waits until a
+        // majority confirms that this node still led when the command arrived.
         if case .done = result { return .command(result) }
         if request.ticket == nil { return .command(result) }
         request.stage = .refused(result)
@@ -50,7 +50,7 @@ extension Administration {
         if progress.lastEntry != nil { compactions.continueBatch(now: turn.now) }
         guard progress.lastEntry ?? .zero <= log.ledger.applied else { return nil }
         if progress.isProposed {
-            // As with other refusals, a majority has to confirm that no other leader knew better.
+            // A majority must confirm that this node still leads, as for other refusals.
             return request.ticket == nil ? .command(.erasures(progress.results(log.ledger))) : nil
         }
         guard log.serves, log.openCommand == nil else { return nil }

@@ -9,7 +9,7 @@ import SegmentLog
 // The leader's part in compactions: it proposes the entries. Everything is decided on applied state,
 // one entry at a time, so that a new leader goes on where the last one was.
 
-/// What a leader knows of the compaction that is open, and when it begins the next.
+/// The leader's state for tracking the open compaction and starting the next.
 struct CompactionLead {
     /// The compaction of erasures that is being prepared.
     private var round: ErasureRound?

@@ -25,7 +25,7 @@ struct ErasureProgress {
     private var remaining: [Int]
     /// Why a unique_id was not erased, by its offset.
     private var refusals: [Int: ErasureResults.Outcome] = [:]
-    /// Of the next unique_id.
+    /// The coverage check of the next unique_id.
     private var coverage: CoverageCheck = .init()
     /// The newest entry that was proposed for the batch.
     private(set) var lastEntry: LogIndex?

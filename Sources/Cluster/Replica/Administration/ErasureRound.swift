@@ -13,12 +13,14 @@ import SegmentLog
 /// Which segments describe deleted users: their commands are in no index, and may be older than what
 /// the log remembers of deletions.
 private struct DeletedUserSearch {
-    /// Of the retention when it began: tells its results from those of an earlier search.
+    /// The retention version when the search began. It distinguishes the results from an earlier
+    /// search's.
     let version: UInt32
     let knownUsers: Set<UserID>
-    /// Of waiting erasures: the state forgets their holds when they are first carried out.
+    /// The marks of pending erasures: the state forgets their holds when they are first carried
+    /// out.
     let erasedMarks: Set<Digest>
-    /// Of the segment that is looked at next.
+    /// The manifest index of the next segment to search.
     private(set) var place = 0
     private(set) var found: [Int] = []
     var isAsked = false
@@ -89,7 +91,7 @@ struct ErasureRound {
 
     /// The newest erasure when the round began.
     let target: LogIndex
-    /// Of the retention at that time.
+    /// The retention version when the round began.
     private let version: UInt32
     private var bound: LogIndex?
     private var userSearch: DeletedUserSearch?

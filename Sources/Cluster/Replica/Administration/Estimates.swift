@@ -7,9 +7,9 @@ import Records
 import RevisionTables
 import SegmentLog
 
-// What an administrator asks the leader about retention. Nothing here changes the log.
+// Administrators' queries to the leader about retention. Nothing here changes the log.
 
-/// What a compaction would do, while the maintainer looks at the segments of one page.
+/// A compaction preview in progress, while the maintainer looks at the segments of one page.
 struct RunningEstimate {
     /// A page takes no further segment this long after its first, so that it meets a request's deadline.
     static let pageNanoseconds: UInt64 = 500_000_000
@@ -31,7 +31,7 @@ struct RunningEstimate {
     var change: DirectoryBytes
     var wholeEvents: Int = 0
     var deadline: Instant?
-    /// Whose holds the requester may see.
+    /// The applications whose holds the requester may see.
     let reader: ObjectReach
 }
 

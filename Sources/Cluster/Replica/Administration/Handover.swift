@@ -61,7 +61,7 @@ extension Replica {
     /// False when it does not lead or nobody can: then there is nothing to wait for.
     package mutating func handOver(_ turn: inout Turn) -> Bool {
         if log.consensus.transferTarget != nil { return true }
-        // What it adds may be more than a candidate may lack.
+        // Close the batch first: its entry may put a candidate too far behind.
         log.closeBatch(&turn)
         let candidates: [HandoverPolicy.Candidate] = log.handoverCandidates(turn)
         let rank: (NodeID) -> Int = { id in candidates.first { $0.id == id }?.rank ?? -1 }

@@ -2,7 +2,7 @@ import Ledger
 import PeerWire
 import Records
 
-// What a leader does with requests about the holds of single events.
+// The leader's handling of requests about the holds of single events.
 
 /// An event's owner cannot be read now. The gateway asks again.
 struct UnreadOwner: Error {}

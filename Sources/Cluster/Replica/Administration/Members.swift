@@ -90,7 +90,7 @@ extension Administration {
 }
 
 extension MemberChange {
-    /// Of its record.
+    /// The action in the change's administrative event.
     fileprivate var action: String {
         switch self {
         case .add: "members/create"
@@ -257,7 +257,7 @@ extension Administration {
         }
     }
 
-    /// By how much a member lags, as a sentence.
+    /// A sentence that says how far a member lags.
     private func lagText(_ id: NodeID, _ log: ReplicatedLog) -> String {
         guard let follower = log.consensus.progress.first(where: { $0.id == id }) else {
             return "Nothing is known of node \(id)."

@@ -7,16 +7,18 @@ import Records
 // - removal records stand in the COMPACT_DONE of their step, so neither is committed without the other
 // - a COMPACT_DONE with records is never void: no entry between the applied state and it can void its step
 
-/// What a majority made in a compaction step, and the COMPACT_DONE entry that says so.
+/// The outputs of a compaction step that a majority agreed on. Builds the step's COMPACT_DONE
+/// entry.
 struct StepCompletion {
     private let open: OpenCompaction
     private let outputs: [Digest]
-    /// nil under rules without removal records.
+    /// The ranges for the step's removal records; nil under rules without removal records.
     private let removals: [RemovalRange]?
-    /// The ranges follow from inputs and outputs, so any member of the majority may supply them.
+    /// The removed ranges, by who may read them. They follow from inputs and outputs, so any member
+    /// of the majority may supply them.
     private let readers: RemovedRanges?
 
-    /// nil unless `quorum` of the reported stages have the same files and the same stubs.
+    /// Fails unless `quorum` of the reported stages have the same files and the same stubs.
     init?(_ open: OpenCompaction, agreedAmong reports: [CompactionReport], quorum: Int) {
         let stages = reports.map(\.stage)
         for case .made(let outputs, let removals) in stages
@@ -116,7 +118,8 @@ extension ReplicatedLog {
 }
 
 extension CompactionReport.Stage {
-    /// false for the report of a node that has yet to apply the UPGRADE to removal records.
+    /// Whether the report counts towards a majority; false for the report of a node that has yet to
+    /// apply the UPGRADE to removal records.
     func counts(under rules: LogRules) -> Bool {
         guard case .made(_, let removals) = self else { return true }
         return (removals != nil) == (rules >= .v4)

@@ -2,10 +2,10 @@ import Ledger
 import Records
 import SegmentLog
 
-/// The segments of the next step of a run or a baseline.
+/// The input segments of the next step of a compaction run or a removal baseline.
 struct StepInputs {
     private(set) var segments: [SegmentDescriptor]
-    /// How far the step gets, in segments as they were sealed.
+    /// The progress that the step makes, counted in segments as sealed, before any merging.
     private(set) var sealCount: UInt64
 
     /// At most `limit` segments after the first `doneCount` of `segmentCount` sealed ones; nil while
@@ -22,8 +22,9 @@ struct StepInputs {
         sealCount = min(sealed, segmentCount) - doneCount
     }
 
-    /// nil until the archive has a segment behind those of the run. An expiry also visits the
-    /// segments of `releasedHolds`, which are entries in log order. The step passes over `lost` ones.
+    /// Selects the inputs of the run's next step; nil until the archive has a segment after those
+    /// of the run. An expiry also visits the segments of `releasedHolds`, which are entries in log
+    /// order. The step passes over `lost` ones.
     init?(
         of run: CompactionRun, limit: Int, mergedByteLimit: Int, releasedHolds: [LogIndex],
         lost: [SegmentDescriptor] = [], _ archive: Manifest
@@ -33,7 +34,8 @@ struct StepInputs {
         if run.policy == .expire { limitToExpiry(run, mergedByteLimit, releasedHolds, archive) }
         guard segments.contains(where: lost.contains) else { return }
         let intact = segments.filter { !lost.contains($0) }
-        // A step needs an input. Any other of the run will do, at the nearest place before if there is one.
+        // A step needs an input. Use another intact segment of the run, preferably the nearest
+        // earlier one.
         let others = archive.segments.prefix(archive.segmentCount(sealCount: run.segmentCount))
             .filter { !lost.contains($0) }
         let other = others.last { $0.firstIndex < segments[0].firstIndex } ?? others.first
@@ -58,7 +60,7 @@ struct StepInputs {
             }
             sealCount = end - run.doneCount
         }
-        // The previous step's last output takes more while it is small.
+        // Merge into the previous step's last output while that is small.
         if first.seal.timestamp < run.timeBound,
             let place = archive.place(holding: first.firstIndex.previous),
             archive.segments[place].byteCount < mergedByteLimit / 2

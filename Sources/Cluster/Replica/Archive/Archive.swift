@@ -21,7 +21,8 @@ struct Archive {
     /// At most one of these two is under way.
     var transfer: ArchiveTransfer?
     var outputs: OutputTransfer?
-    /// What they fetch, and have fetched. It outlives them for as long as the files do.
+    /// The files that transfers fetch or have fetched. The plan outlives a transfer as long as its
+    /// files do.
     var plan = TransferPlan()
     /// `resumeFetching` tasks that are not done. Until they are, reports about fetched files are
     /// of earlier rounds.

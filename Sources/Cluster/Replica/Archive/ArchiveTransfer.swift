@@ -23,7 +23,7 @@ struct ArchiveTransfer {
         case swapping
     }
 
-    /// Who sent the newest hint; it is asked first.
+    /// The node that sent the newest hint; it is asked first.
     var leader: NodeID
     /// The peer that sent the manifest.
     var source: NodeID?

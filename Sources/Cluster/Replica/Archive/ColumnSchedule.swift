@@ -40,7 +40,8 @@ struct ColumnSchedule {
     }
 
     private var states: [Digest: State] = [:]
-    /// Of the manifest that the queues were made from; nil if they have to be made again.
+    /// The version of the manifest that the queues were made from; nil if they have to be made
+    /// again.
     private var manifestVersion: UInt64?
     private var compactedThrough: LogIndex = .zero
     /// The newest last.

@@ -15,7 +15,7 @@ import SegmentLog
 // - a manifest names outputs only when a majority has made them
 // - files that a manifest named stay until the compaction that replaced them is collected
 
-/// What this node has to do for the compactions of the log, and what it knows of other nodes'.
+/// This node's share of the log's compactions, and its knowledge of other nodes' compactions.
 struct Compacting {
     /// One compaction as this node sees it.
     struct Part {
@@ -69,7 +69,7 @@ struct Compacting {
             (outputs, tally, removals, readers) = ([], SegmentTally(), [], RemovedRanges())
         }
 
-        /// What to tell the leader; nil while there is nothing to tell.
+        /// The stage to report to the leader; nil while there is nothing to report.
         func stage(under rules: LogRules) -> CompactionReport.Stage? {
             switch phase {
             case .waiting, .making: nil
@@ -95,13 +95,14 @@ struct Compacting {
     /// Where the log ended at the start, or when the last takeover began: files that were fetched
     /// may be there. A follower that has taken an entry since needs none of them.
     var fetchedLeft: LogIndex?
-    /// What was told last, and to whom.
+    /// The last report sent, and the leader that it went to.
     var told: (leader: NodeID, report: CompactionReport)?
     var reportDeadline = Instant.zero
     /// The version of the retention when a status was last sent because of it.
     var announcedVersion: UInt32 = 0
 
-    /// What this node made for the run of this entry, and in all, since it started.
+    /// This node's totals for one compaction run, with the index of the run's entry. A restart
+    /// resets them.
     var figures: (run: LogIndex, CompactionFigures) = (.zero, CompactionFigures())
     var total = CompactionFigures()
     /// The events that lost their current revision in that run.
@@ -172,7 +173,8 @@ extension CompactionRules {
         let pending = step.compaction.sparesErasures ? retention.erased(by: step) : []
         let pendingMarks = Set(pending.map(\.mark))
         let removed = earlier.filter { !pendingMarks.contains($0.mark) }
-        // What earlier rounds removed are stubs already, so a round costs only its own erasures.
+        // Events that earlier rounds removed are stubs already, so a round costs only its own
+        // erasures.
         let erased: [Erased] =
             step.compaction.erasureBound == nil ? removed : retention.erased(by: step)
         self.init(

@@ -24,7 +24,7 @@ extension CompactionFigures {
 }
 
 extension Archive {
-    /// What this node says of its part.
+    /// This node's compaction status.
     func compactionStatus(_ log: ReplicatedLog, _ measurement: RunMeasurement?) -> CompactionStatus
     {
         var status = CompactionStatus()

@@ -23,7 +23,8 @@ struct CompressionSchedule {
         let startedAt: Instant
     }
 
-    /// Of the manifest that the queues were made from; nil if they have to be made again.
+    /// The version of the manifest that the queues were made from; nil if they have to be made
+    /// again.
     private var version: UInt64?
     private var unmeasured: ArraySlice<SegmentDescriptor> = []
     private var waiting: ArraySlice<SegmentDescriptor> = []

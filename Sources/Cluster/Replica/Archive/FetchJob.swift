@@ -7,7 +7,7 @@ package import SegmentLog
 
 /// Answering what a peer or a gateway asks of this node's files: a value that a reader thread runs.
 package struct FetchJob: Sendable {
-    /// What came up beside the answer, for `Replica.noteFetch`.
+    /// A problem found while serving the fetch, for `Replica.noteFetch`.
     package enum Finding: Equatable, Sendable {
         /// A piece of the segment is not what the manifest says.
         case damaged(SegmentName)
@@ -17,8 +17,8 @@ package struct FetchJob: Sendable {
         case damagedTree
         /// These events, or their hashes, do not lead to the tree's root.
         case unproven(Range<UInt64>)
-        /// Whoever asked wants a file whole, as before `PeerVersion.v5`, and it fits into no frame: the
-        /// answer is that it is not there.
+        /// The requester wants a file whole, as before `PeerVersion.v5`, and it fits into no frame:
+        /// the answer is that it is not there.
         case tooLong(FetchItem, byteCount: Int)
     }
 
@@ -115,7 +115,8 @@ package struct FetchJob: Sendable {
             guard let place = place(of: name) else { return nil }
             let segment = manifest.segments[place]
             guard Int(number) < ChunkDigests.chunkCount(of: segment.byteCount) else { return nil }
-            // Who asks has others to ask, and this node its own copy to mend.
+            // If the chunk is damaged, the requester tries another peer and this node repairs its
+            // copy.
             let range = ChunkDigests.range(of: Int(number), byteCount: segment.byteCount)
             let digest = try source.digests(of: place, in: manifest).chunks[Int(number)]
             guard let bytes = try source.contents(of: segment.file, range: range),

@@ -34,7 +34,8 @@ struct FetchLine {
         let byteCount: Int
         let version: PeerVersion
         let sentAt: Instant
-        /// What the line had delivered, and since when, as the request was sent.
+        /// The bytes that the connection had delivered, and since when, at the time the request was
+        /// sent.
         fileprivate var deliveredBefore = 0
         fileprivate var measuredFrom = Instant.zero
         fileprivate var wasAlone = false

@@ -13,7 +13,7 @@ struct Fetcher {
     static let pieceBytes = 64 * 1_024
     /// The expected size of a reply whose size is not known.
     static let unknownBytes = 16 * 1_024
-    /// What the rate allows at once, at least.
+    /// The minimum burst size of the rate limit.
     static let burstBytes: UInt64 = 512 * 1_024
     /// How long an item that no peer has is left alone.
     static let pauseNanoseconds: UInt64 = 1_000_000_000
@@ -21,7 +21,7 @@ struct Fetcher {
     private struct Wanted {
         var serial: UInt64 = 0
         let item: FetchItem
-        /// Of the part, where the item comes in parts.
+        /// The byte offset of the part, where the item comes in parts.
         var offset: UInt64 = 0
         var byteCount: Int
         /// In the order of preference.
@@ -47,7 +47,7 @@ struct Fetcher {
     private var wanted: [Wanted] = []
     private var assemblies: [FileAssembly] = []
     private var lines: [FetchLine] = []
-    /// What `take` returned last, and who sent it.
+    /// The item that `take` returned last, and who sent it.
     private var taken: (wanted: Wanted, peer: NodeID)?
     private var nextID: UInt64
     private var nextSerial: UInt64 = 0
@@ -235,8 +235,8 @@ struct Fetcher {
         lines[line].extendDeadlines(now: now)
     }
 
-    /// What was asked for, and its bytes; nil when it is not wanted any more, or is a part and not
-    /// the last. What turns out to be wrong is given back by `reject`.
+    /// Returns the requested item and its bytes; nil if it is no longer wanted or still incomplete.
+    /// Call `reject` if the bytes turn out to be wrong.
     mutating func take(
         _ answer: Fetched, from peer: NodeID, now: Instant
     ) -> (item: FetchItem, bytes: [UInt8])? {
@@ -328,7 +328,7 @@ extension FetchItem {
         if case .chunk = self { true } else { false }
     }
 
-    /// Of the archive; nil for other items.
+    /// The archived segment that the item belongs to; nil for other items.
     var segment: SegmentName? {
         switch self {
         case .chunkDigests(let name), .chunk(let name, _): name

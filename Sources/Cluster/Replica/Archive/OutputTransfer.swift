@@ -13,7 +13,7 @@ import SegmentLog
 struct OutputTransfer {
     enum Phase {
         case manifest
-        /// What the compactions made through this entry.
+        /// Fetching the outputs of the compactions through this entry.
         case segments([SegmentDescriptor], through: LogIndex)
         /// The maintainer has it.
         case swapping
@@ -75,8 +75,8 @@ extension Archive {
         return true
     }
 
-    /// What majorities made in all compactions that this node lacks, through that entry; nil where
-    /// the log's state does not name them any more.
+    /// The agreed output digests of all compactions that this node lacks, through that entry; nil
+    /// where the log's state does not name them any more.
     private func agreedOutputs(through index: LogIndex, _ log: ReplicatedLog) -> [Digest]? {
         let done = compacting.parts.prefix { $0.open.isDone && $0.open.index <= index }
         guard done.last?.open.index == index, let first = done.first,

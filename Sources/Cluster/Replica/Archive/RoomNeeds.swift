@@ -4,13 +4,14 @@ import Records
 import RevisionTables
 import SegmentLog
 
-/// The free bytes that each piece of waiting work needs; 0 where none waits.
+/// The free disk space, in bytes, that each kind of blocked work needs; 0 if it is not blocked.
 struct RoomNeeds {
-    /// For the files beside a new segment, and for a new manifest: blocks that are only partly used.
+    /// An allowance for partly used disk blocks in a new segment's companion files and a new
+    /// manifest.
     private static let roundingBytes: Int = 32 * 1_024
 
     var archiving: UInt64 = 0
-    /// For the outputs of the last step, which failed, or for its manifest.
+    /// The space needed for the outputs or the manifest of the last compaction step, which failed.
     var step: (work: RoomShortage.Work, free: UInt64) = (.compaction, 0)
     var purge: UInt64 = 0
     var catchUp: UInt64 = 0
@@ -21,14 +22,14 @@ struct RoomNeeds {
         roundingBytes + 2 * 200 * manifest.segments.count + 8 * erasedCount
     }
 
-    /// At most the bytes of index rows, hashes and places of a segment.
+    /// An upper bound on the bytes of a segment's index rows, tree hashes and entry offsets.
     static func bytes(besideEvents events: Int, entries: Int = 0) -> Int {
         12 * 1_024 + 96 * events + 21 * entries
     }
 }
 
 extension Archive {
-    /// The work that lacks most room; nil if none waits for any.
+    /// The blocked work that needs the most disk space; nil if there is enough for all.
     func shortage(_ log: ReplicatedLog) -> RoomShortage? {
         let retention = log.ledger.retention
         let hasErasedRows = !log.index.tables.expired.erased.isEmpty

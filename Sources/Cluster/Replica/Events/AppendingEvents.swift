@@ -5,17 +5,19 @@ import PeerWire
 import Records
 import SegmentLog
 
-// One event: judged against applied state and the overlay, put into the open batch, and told of once it is
-// committed and applied.
+// The leader validates each event against the applied state and the overlay of proposed revisions,
+// and adds it to the open batch. The receipt is sent once the event is committed and applied.
 
 extension ReplicatedLog {
-    /// Decides about one event; nil with a failure set when the index cannot be read.
+    /// Decides whether to append one event. Returns nil and sets `turn.failure` if the index or a
+    /// record is damaged.
     mutating func decide(_ item: Submit.Item, _ bytes: Span<UInt8>, _ turn: inout Turn)
         -> PendingSubmit.Decision?
     {
         let mayWrite = mayWrite(item.record, bytes, turn.wall)
         if isClosed(bytes, item.record.uniqueID) {
-            // Whatever the token, as with a duplicate: it may have been recorded and erased since.
+            // Report the erasure even to a revoked token, as with a duplicate: this may be a retry
+            // of a post that was recorded and then erased.
             guard isForeign(toErased: item.record, bytes, &turn) else { return .erased }
             return mayWrite ? .foreign : .tokenRefused
         }
@@ -24,8 +26,8 @@ extension ReplicatedLog {
             var owner = NumberedWriter.unread
             var foreignOwner: UInt16?
             if let newest {
-                // Before equality and `expected_revision`: who may not revise the event learns that
-                // it is there, and nothing else.
+                // Check ownership before content and `expected_revision`, so that a writer who may
+                // not revise the event learns only that it exists.
                 switch try claim(item.record, bytes, on: newest, &turn) {
                 case .revise(let whose, let foreign): (owner, foreignOwner) = (whose, foreign)
                 case .repeats(let first): return duplicate(of: first, current: nil, &turn)
@@ -37,8 +39,8 @@ extension ReplicatedLog {
                 on: item.record, bytes, expected: item.expected, after: newest, &turn)
             {
             case nil: return turn.failure == nil ? .unread : nil
-            // Whatever the token: what is recorded is recorded, and a gateway may be asking again for
-            // an event whose token was revoked since.
+            // Report a duplicate even to a revoked token: the gateway may be retrying an event that
+            // was recorded before the revocation.
             case .duplicate(let first):
                 let current = try current(upTo: newest)?.revision ?? .zero
                 let isTold = ledger.rules.version >= .v6 && current != first.revision
@@ -107,7 +109,8 @@ extension ReplicatedLog {
         return entry(holding: sequence, &turn)
     }
 
-    /// False for a stub, which has no times.
+    /// Whether the record at `offset` stops the run that began at `start`; false for a stub, which
+    /// has no times.
     private static func isStop(
         at offset: Int, in bytes: [UInt8], ofRunAt start: Timestamp
     ) throws(EntryDefect) -> Bool {
@@ -117,9 +120,9 @@ extension ReplicatedLog {
         return record.stopTime != nil && record.startedAt == start
     }
 
-    /// Where events expire, the receipt of an archived one is read at once: its record may be gone when
-    /// the answer is due. A leader that lacks a finished compaction does not know whether an old event
-    /// is still recorded, and has the post repeated.
+    /// Builds the decision for a duplicate. Where events expire, the receipt of an archived one is
+    /// read at once: its record may be gone when the answer is due. A leader that lacks a finished
+    /// compaction does not know whether an old event is still recorded, and has the post repeated.
     private mutating func duplicate(
         of first: IndexedRevision, current: Revision?, _ turn: inout Turn
     )
@@ -135,8 +138,8 @@ extension ReplicatedLog {
         return found.verdict == .unjudged || mayBeGone ? .unread : .repeated(found)
     }
 
-    /// Copies the record into the open batch, fills in what the leader decides, and takes it into
-    /// the overlay.
+    /// Copies the record into the open batch, fills in the fields that the leader assigns, and adds
+    /// it to the overlay of proposed revisions.
     private mutating func take(
         _ record: RecordView, _ bytes: Span<UInt8>, revision: Revision, owner: NumberedWriter,
         foreignOwner: UInt16?, isLateStart: Bool
@@ -184,7 +187,7 @@ extension ReplicatedLog {
 
     // MARK: Receipts
 
-    /// What to tell of one event; nil with a failure set when its entry cannot be read.
+    /// The receipt for one event; nil if its entry cannot be read.
     mutating func receipt(_ decision: PendingSubmit.Decision, _ turn: inout Turn)
         -> Receipt?
     {
@@ -213,7 +216,7 @@ extension ReplicatedLog {
                 entry(holding: revision.sequence, &turn)
             }
         guard let entry else { return nil }
-        // Behind a compaction the record has moved.
+        // The offset is valid only in the tail: a compaction may have moved an archived record.
         let isHeld = catalogue.place(of: entry.header.index) != nil
         do {
             var found = try receipt(

@@ -11,7 +11,7 @@ import Records
 enum EqualContent {
     case found(IndexedRevision)
     case absent
-    /// A candidate's record cannot be read now, or a failure is set.
+    /// A candidate's record cannot be read now, or `turn.failure` is set.
     case unread
 }
 
@@ -49,7 +49,7 @@ extension ReplicatedLog {
         return .absent
     }
 
-    /// nil if the event cannot be read now.
+    /// Whether the stored event has this content digest; nil if it cannot be read now.
     private mutating func hasContent(
         _ digest: Digest, _ sequence: Sequence, _ turn: inout Turn
     ) -> Bool? {

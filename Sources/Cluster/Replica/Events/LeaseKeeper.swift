@@ -12,7 +12,7 @@ import SegmentLog
 // - a grant goes only to the applied holder, never while its release is proposed, and only after a
 //   majority has confirmed this leader since the request arrived
 
-/// What a leader knows about leases beyond the log, from `LogRules.v4` on.
+/// The leader's lease state that is not in the log, from `LogRules.v4` on.
 struct LeaseKeeper {
     /// Subjects with a waiting change, and grants that wait. Gateways repeat what is dropped.
     static let limit: Int = 65_536
@@ -74,7 +74,8 @@ struct LeaseKeeper {
         }
     }
 
-    /// Of two claimants the first one stays. A holder's later change replaces its earlier one.
+    /// Queues a lease change. The first of two claimants wins. A holder's later change replaces its
+    /// earlier one.
     private mutating func queue(_ change: LeaseChange) {
         var merged: LeaseChange = change
         if let earlier = waiting[change.subject] {
@@ -116,7 +117,7 @@ struct LeaseKeeper {
         }
         for change in changes {
             if change.action == .release { releasing.insert(change.subject) }
-            // Whoever holds it after a release or a claim starts a new term.
+            // The lease's next holder after a release or a claim starts a new tenure.
             let isHeld: Bool = directory.lease(of: change.subject)?.until == .untilReleased
             if change.action == .release || !isHeld { tenures[change.subject] = nil }
         }

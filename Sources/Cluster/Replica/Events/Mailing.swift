@@ -6,7 +6,7 @@ import SegmentLog
 // Mail: bookkeeping that gateways report and the leader writes down, and the clock of the log where
 // nothing else is written. Gateways report again what the directory does not show.
 
-/// What a leader has yet to write down of mail.
+/// Mail updates that the leader has yet to propose.
 struct PendingMail {
     /// Reports that wait. More are reported again.
     static let limit = 4_096
@@ -47,7 +47,7 @@ extension Replica {
         }
     }
 
-    /// What counts of a gateway's report about sinks.
+    /// The part of a gateway's report that the leader accepts; nil if it is ignored.
     private func admitted(_ report: MailReport) -> MailReport? {
         switch report {
         case .compactionPassed: nil

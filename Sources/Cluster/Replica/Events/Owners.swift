@@ -4,8 +4,8 @@ import Ledger
 import PeerWire
 import Records
 
-// Whose an event is, and who may put another revision over it. The leader alone judges it, by the third
-// rules; by older ones everybody may.
+// Event ownership, and who may add a revision. Only the leader checks this, from rules 3 on; under
+// older rules everybody may.
 //
 // Invariants:
 // - an event belongs to the writer of its first revision; where a compaction of an earlier release took
@@ -14,7 +14,7 @@ import Records
 // - from rules 6 on, a new revision has its owner's application, whichever one its writer acts for
 // - what cannot be read now is never guessed: the event is not judged
 
-/// What somebody may do about an event that is there.
+/// A writer's rights over an existing event.
 enum Claim {
     /// Put a revision over it. `foreignOwner`: as the record has it.
     case revise(owner: NumberedWriter, foreignOwner: UInt16?)
@@ -30,8 +30,8 @@ extension ReplicatedLog {
     /// wrote: each but the first was a wish to go back.
     private static var equalRevisions: Int { 16 }
 
-    /// What the writer of `record` may do about the event whose newest revision is `newest`; nil where an
-    /// entry that tells cannot be read now, or a failure is set.
+    /// The rights of `record`'s writer over the event whose newest revision is `newest`; nil if a
+    /// needed entry cannot be read now, or `turn.failure` is set.
     mutating func claim(
         _ record: RecordView, _ bytes: Span<UInt8>, on newest: IndexedRevision, _ turn: inout Turn
     ) throws(IndexDamage) -> Claim? {
@@ -108,7 +108,7 @@ extension ReplicatedLog {
         ledger.rules.version >= .v5 ? try? application(ofEvent: id, &turn) : nil
     }
 
-    /// Whose event it is that `newest` is the newest revision of; nil as of `claim`.
+    /// The owner of the event whose newest revision is `newest`; nil in the same cases as `claim`.
     mutating func owner(of newest: IndexedRevision, _ turn: inout Turn) throws(IndexDamage)
         -> NumberedWriter?
     {
@@ -168,7 +168,8 @@ extension ReplicatedLog {
         try ledger.index.revisions(of: key, in: sequences, limit: 1).first
     }
 
-    /// Who wrote a revision; `unread` where a compaction took that away, nil as of `claim`.
+    /// The revision's writer; `unread` if a compaction removed it, nil in the same cases as
+    /// `claim`.
     private mutating func writer(of revision: IndexedRevision, _ turn: inout Turn)
         -> NumberedWriter?
     {

@@ -6,30 +6,31 @@ package import PeerWire
 import Records
 import SegmentLog
 
-// Submits from gateways, event after event. What one turn has no time for goes on in the next, so that
-// heartbeats leave and answers are taken in between. What is decided is answered when all it rests on is
-// committed and applied.
+// Processes submits (batches of events from gateways), one event at a time. Events left over at the
+// end of a loop iteration wait for the next, so that heartbeats and responses are not delayed. A
+// submit is answered once every entry that its decisions depend on is committed and applied.
 //
 // Invariants:
-// - events are judged in the order in which their submits came: nothing overtakes `openSubmits`
-// - of those the first alone may have been begun
+// - events are validated in the order in which their submits came: nothing overtakes `openSubmits`
+// - only the first of `openSubmits` can be partly validated
 
-/// A submit whose events are not all judged.
+/// A batch from a gateway that still has events to validate.
 struct OpenSubmit {
     let client: ClientID
     let batch: UInt64
-    /// Submits of the client before this one were given up.
+    /// The client no longer waits for batches before this one.
     let oldest: UInt64
-    /// Of the next event in the payload.
+    /// Byte offset of the next event in the payload.
     var offset: Int
     var isBegun = false
     var proposed = false
     var decisions: [PendingSubmit.Decision] = []
-    /// Kept when it waits for another turn.
+    /// A copy of the frame's payload, made only if the submit must wait for another loop iteration.
     var payload: [UInt8] = []
 }
 
-/// A submit that waits until all it rests on is committed and applied.
+/// A validated batch whose response waits until the entries that it depends on are committed and
+/// applied.
 struct PendingSubmit {
     enum Decision {
         /// `current` is `Receipt.currentRevision`, here and in the next case.
@@ -40,7 +41,7 @@ struct PendingSubmit {
         case conflict(Revision)
         case tokenRefused
         case erased
-        /// The event is somebody else's.
+        /// The event belongs to another writer.
         case foreign
         /// A record that decides about the event cannot be read now, or an earlier event waits for one.
         case unread
@@ -48,31 +49,31 @@ struct PendingSubmit {
 
     let client: ClientID
     let batch: UInt64
-    /// Everything that the decisions rest on is at or before this entry.
+    /// The last log entry that the decisions depend on.
     let await: LogIndex
-    /// Confirmation that this node still led after the submit came; nil when what it appended
-    /// says so by being committed.
+    /// The pending check that this node still led after the submit arrived; nil once confirmed, or
+    /// if committing the appended events proves it.
     var ticket: ReadTicket?
     let proposed: Bool
     let decisions: [Decision]
 }
 
 extension Replica {
-    /// Whether this turn has bytes left to read for judging. Half of them are for applying and answering,
-    /// which would never go on otherwise.
+    /// Whether validation may read more in this loop iteration. Half of the read budget is reserved
+    /// for applying and responding, which would otherwise starve.
     private var mayReadToJudge: Bool {
         log.bytesReadInTurn < (log.settings.readBytesPerTurn + 1) / 2
     }
 
-    /// A submit from a gateway. It is answered in this turn or a later one; nothing is answered
-    /// when the frame is malformed, for then the driver closes the connection.
+    /// Handles a submit from a gateway. It is answered in this turn or a later one; nothing is
+    /// answered when the frame is malformed, for then the driver closes the connection.
     package mutating func submit(
         _ payload: Range<Int>, in bytes: Span<UInt8>, from client: ClientID, _ turn: inout Turn
     ) throws(ByteDefect) {
         let (id, oldest) = try Submit.head(payload, bytes)
         log.placement.gateways.heard(client, now: turn.now)
         let items = Submit.items(payload)
-        // Before any event is acted on, so that a malformed frame changes nothing.
+        // Decode all events before acting on any, so that a malformed frame changes nothing.
         var offset = items.lowerBound
         while offset < items.upperBound {
             let (item, next) = try Submit.item(at: offset, end: items.upperBound, bytes)
@@ -94,9 +95,9 @@ extension Replica {
         openSubmits.append(submit)
     }
 
-    /// Goes on with the submits that earlier turns had no time for.
+    /// Continues validating the submits left over from earlier loop iterations.
     mutating func judgeOpenSubmits(_ turn: inout Turn) {
-        // While leadership is handed over none is taken.
+        // No submit is accepted during a leadership transfer.
         guard log.serves else { return refuseOpenSubmits(&turn) }
         while !openSubmits.isEmpty, turn.failure == nil {
             var submit = openSubmits.removeFirst()
@@ -110,8 +111,8 @@ extension Replica {
         }
     }
 
-    /// Judges the events that are left of `submit`, whose payload ends at `end` of `bytes`. False when
-    /// this turn has no time for all of them.
+    /// Validates the remaining events of `submit`, whose payload ends at `end` in `bytes`. Returns
+    /// false if this loop iteration's budget runs out first.
     private mutating func judge(
         _ submit: inout OpenSubmit, _ bytes: Span<UInt8>, end: Int, _ turn: inout Turn
     ) -> Bool {
@@ -149,7 +150,7 @@ extension Replica {
         return decision
     }
 
-    /// Whether the events of `submit` may be judged at all; else it is refused.
+    /// Whether this node can accept `submit` now. If not, sends the refusal.
     private mutating func admit(_ submit: OpenSubmit, _ turn: inout Turn) -> Bool {
         let (client, id) = (submit.client, submit.batch)
         guard log.serves, log.consensus.role == .leader,
@@ -173,7 +174,7 @@ extension Replica {
             + log.batch.bytes.count < log.settings.uncommittedBytes
     }
 
-    /// Has a submit whose events are judged wait until it may be answered.
+    /// Queues a validated submit until its response may be sent.
     private mutating func holdAnswer(to submit: OpenSubmit, _ turn: inout Turn) {
         var ticket: ReadTicket?
         if !submit.proposed, !PlantedBug.duplicateBeforeCommit.isPlanted {
@@ -193,11 +194,12 @@ extension Replica {
             PendingSubmit(
                 client: submit.client, batch: submit.batch, await: isEarly ? .zero : last,
                 ticket: ticket, proposed: submit.proposed, decisions: submit.decisions))
-        // Behind it: where one node is the majority, the read is confirmed at once.
+        // This must follow the append: with a single voter, the read is confirmed at once.
         if ticket != nil { log.carryOut(&turn) }
     }
 
-    /// Refuses what is not judged: this node takes no events any more.
+    /// Refuses all submits that are not fully validated, because this node no longer accepts
+    /// events.
     mutating func refuseOpenSubmits(_ turn: inout Turn) {
         for submit in openSubmits {
             note(submit.client, submit.batch)
@@ -208,7 +210,7 @@ extension Replica {
 
     // MARK: Answering
 
-    /// Answers the submits whose events, and all that they rest on, are committed and applied.
+    /// Sends receipts for the submits whose entries and dependencies are committed and applied.
     mutating func answerSubmits(_ turn: inout Turn) {
         var waiting: [PendingSubmit] = []
         for submit in submits {
@@ -219,7 +221,7 @@ extension Replica {
                 continue
             }
             if answer(submit, &turn) { continue }
-            // An entry that it needs is being repaired.
+            // An entry that the response needs is being repaired.
             if archive.isRepairOverdue(now: turn.now) {
                 refuse(batch: submit.batch, .unknown, submit.client, &turn)
             } else {
@@ -230,7 +232,7 @@ extension Replica {
         if log.bytesReadInTurn >= log.settings.readBytesPerTurn { turn.wantsTurn = true }
     }
 
-    /// False when an entry that it needs cannot be read.
+    /// Sends the submit's receipts. Returns false if a needed entry cannot be read.
     private mutating func answer(_ submit: PendingSubmit, _ turn: inout Turn) -> Bool {
         var receipts: [Receipt] = []
         receipts.reserveCapacity(submit.decisions.count)
@@ -248,7 +250,7 @@ extension Replica {
         return true
     }
 
-    /// Remembers that a submit of the client was refused, as long as it is there.
+    /// Remembers that the batch was refused, if its client is still connected.
     mutating func note(_ client: ClientID, _ batch: UInt64) {
         if isConnected(client) { refusals.note(client, batch) }
     }

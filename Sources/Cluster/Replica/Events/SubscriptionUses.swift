@@ -6,7 +6,7 @@ import SegmentLog
 // Uses of subscriptions under rules 3: gateways report them and the leader logs all of a second in one entry,
 // so that thousands of readers cost little. Gateways report again what the directory does not show.
 
-/// What a leader has yet to write down of subscriptions.
+/// Subscription positions that the leader has yet to propose.
 struct PendingSubscriptionUses {
     /// Subscriptions whose use waits. More are reported again.
     static let limit = 65_536
@@ -20,7 +20,7 @@ struct PendingSubscriptionUses {
     /// When they have to be written down; nil where none waits.
     var deadline: Instant? { uses.isEmpty ? nil : nextAt }
 
-    /// Of two readers the one that came first has a chance.
+    /// Queues a use. If two readers report the same subscription, the first one wins.
     mutating func add(_ use: SubscriptionUse) {
         guard var waiting = uses[use.subscription] else {
             if uses.count < Self.limit { uses[use.subscription] = use }

@@ -2,26 +2,27 @@ import Bytes
 import PeerWire
 import Records
 
-// An event that cannot be judged while its owner is being repaired is `not-ready`. Its client sends it
-// again, and behind it all later ones of its unique_id. Those may be on their way already: taken now,
-// they would stand in the log before it, and be duplicates when they come again.
+// An event is `not-ready` while a record needed to validate it is being repaired. Its client
+// resends it, followed by all later events of its unique_id. Those may already be in flight and
+// must be held back, or they would precede it in the log and count as duplicates when resent.
 
-/// Events that were not judged, until their gateway knows.
+/// Tracks events that could not be validated, until their gateway has the response.
 struct UnjudgedEvents {
     /// Events remembered for one client. Beyond it, later ones of their unique_ids may be taken first.
     static let limit = 16_384
 
-    /// For each client the submits that the events came in, by unique_id.
+    /// The batch that each such event arrived in, keyed by client and unique_id.
     private var batches: [ClientID: [[UInt8]: UInt64]] = [:]
 
-    /// The client's submit `batch` comes, perhaps again; it has the answers to all before `oldest`.
+    /// Called when `batch` arrives, perhaps again. Keeps only the events of earlier batches from
+    /// `oldest` on, whose responses the client still lacks.
     mutating func begin(_ client: ClientID, _ batch: UInt64, oldest: UInt64) {
         guard let known = batches[client] else { return }
         let left = known.filter { $0.value >= oldest && $0.value < batch }
         batches[client] = left.isEmpty ? nil : left
     }
 
-    /// Whether an earlier event of the client with this unique_id was not judged.
+    /// Whether the client has an earlier event with this unique_id that could not be validated.
     func holdsBack(_ record: RecordView, in bytes: Span<UInt8>, of client: ClientID) -> Bool {
         guard let known = batches[client] else { return false }
         return known[bytes.copy(record.uniqueID)] != nil

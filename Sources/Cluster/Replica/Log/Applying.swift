@@ -31,7 +31,7 @@ extension ReplicatedLog {
             turn.notices.append(.rulesRaised(ledger.rules))
             catalogue.namesVoters = ledger.rules.version >= .v2
             turn.hasNews = true
-        // The ledger has just read these records.
+        // Decoding cannot fail: the ledger has just read these records.
         case .compactDone: removals.insert((try? RecordedRemoval.all(in: entry)) ?? [])
         case .seal: endSegment(at: entry.header.index, &turn)
         case .compactAbandoned where ledger.retention.compactedThrough == entry.header.index:
@@ -42,14 +42,14 @@ extension ReplicatedLog {
         return true
     }
 
-    /// A SEAL was applied: the state after it is written, and its segment is for the archive.
+    /// Snapshots the state after an applied SEAL, and queues the segment for archiving.
     private mutating func endSegment(at seal: LogIndex, _ turn: inout Turn) {
         let bytes = StateTable.encode(ledger, clusterID: identity.clusterID)
         let state = StateTableFile(seal: seal, bytes: bytes)
         let digest = StateTableFile.digest(of: bytes, hash)
         ledger.wroteStateTable(digest)
         if let place = catalogue.archive.place(holding: seal) {
-            // Applied again, from an older table: this one was not whole.
+            // The SEAL was replayed from an older state table, because its own table was damaged.
             guard catalogue.archive.segments[place].stateTable == digest else {
                 turn.failure = .ledger("the state at \(seal) is not what it was")
                 return

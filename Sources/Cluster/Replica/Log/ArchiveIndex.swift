@@ -4,17 +4,15 @@ package import Records
 package import RevisionTables
 package import SegmentLog
 
-/// The index tables of a node's archive, as its loop has them; a seam where a lookup may cost a
-/// system call.
+/// The event loop's view of the archive's index tables. A lookup may cost a system call.
 package protocol ArchiveIndex: ArchivedRevisions {
     var seed: RevisionKey.Seed { get }
-    /// What another thread may look into.
+    /// A snapshot of the tables that another thread may read.
     var tables: IndexTables { get }
-    /// Whether neighbours are to be merged.
+    /// Whether adjacent tables are due to be merged.
     var isMergeDue: Bool { get }
     var hasWideTables: Bool { get }
-    /// Takes in a table that is durable; returns those that it replaces, which nobody here uses
-    /// any more.
+    /// Adds a durable table. Returns the tables that it replaces, which this index no longer uses.
     func adopt(_ table: IndexTable) -> [IndexTable]
     /// Look-ups skip these rows from now on.
     func adopt(_ expired: ExpiredRows)
@@ -22,7 +20,7 @@ package protocol ArchiveIndex: ArchivedRevisions {
     var blockCount: Int { get }
 }
 
-/// The tables on a disk. Owned by one thread.
+/// The archive's index tables on disk. Owned by one thread.
 package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
     private let disk: D
     package private(set) var tables: IndexTables
@@ -61,7 +59,8 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
         }
     }
 
-    /// A damaged table is removed, so that the next start builds it again from its segments.
+    /// Runs a lookup. A damaged table is removed, so that the next start builds it again from its
+    /// segments.
     private func looking<Found>(
         _ look: () throws(IndexFailure) -> Found
     ) throws(IndexDamage) -> Found {

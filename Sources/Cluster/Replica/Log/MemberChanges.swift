@@ -6,7 +6,7 @@ import SegmentLog
 
 // Members as the log says them. The newest MEMBERSHIP entry counts, committed or not.
 
-/// What is known of the members beyond the applied log.
+/// Membership state that is ahead of the applied log.
 struct MemberChanges {
     struct Unapplied {
         let index: LogIndex
@@ -107,7 +107,7 @@ extension ReplicatedLog {
         return (known == .unknown || known == disk) && !isDistrusted(peer, disk: disk)
     }
 
-    /// What a SEAL says of its voters: how far each one's disk was, as this leader knows it.
+    /// The voters to list in a SEAL, each with its durable log position as this leader knows it.
     var sealedVoters: [Seal.Voter] {
         memberRows.filter { $0.role == .voter }.compactMap { row in
             var durable = consensus.durablePosition

@@ -6,12 +6,12 @@ import PeerWire
 import Records
 import SegmentLog
 
-// What a leader puts into the log. Events wait in the open batch until the turn ends or another entry is
-// proposed.
+// The leader's proposal of log entries. Events wait in the open batch until the turn ends or
+// another entry is proposed.
 
 /// The events that the next entry will hold.
 struct OpenBatch {
-    /// Room for the header, then stored records.
+    /// Space reserved for the entry header, followed by the stored records.
     var bytes: [UInt8] = []
     var count = 0
 
@@ -19,7 +19,7 @@ struct OpenBatch {
 }
 
 extension ReplicatedLog {
-    /// Makes an entry the log's next, behind the events that wait, and returns its index.
+    /// Proposes an entry after any events in the open batch, and returns its index.
     @discardableResult
     mutating func propose(
         _ kind: EntryKind, records: Int = 0, body: [UInt8] = [], _ turn: inout Turn
@@ -39,7 +39,7 @@ extension ReplicatedLog {
         return propose(payload.kind, body: body, &turn)
     }
 
-    /// Bookkeeping in the directory, which no administrative event tells of.
+    /// Proposes an internal directory change, for which no administrative event is recorded.
     @discardableResult
     mutating func propose(_ change: DirectoryChange, _ turn: inout Turn) -> LogIndex {
         var body: [UInt8] = []
@@ -96,7 +96,8 @@ extension ReplicatedLog {
     mutating func seal(_ turn: inout Turn) {
         closeBatch(&turn)
         guard catalogue.lastHeader?.kind != .seal else { return }
-        // The table of the SEAL before is this state's only when that SEAL is applied.
+        // The ledger has the digest of the previous SEAL's state table only once that SEAL is
+        // applied.
         let isKnown = catalogue.end().segment.previous <= ledger.applied
         ledger.proposeSeal(before: catalogue.nextSequence)
         let index = propose(
@@ -107,7 +108,7 @@ extension ReplicatedLog {
 
     // MARK: Gaining and losing leadership
 
-    /// The core leads from `position` on, with an entry of no meaning.
+    /// Starts this node's term as leader by proposing a no-op entry at `position`.
     mutating func beginLeading(at position: LogPosition, _ turn: inout Turn) {
         leadership = position.term
         placement.electedAt = turn.now
@@ -118,8 +119,8 @@ extension ReplicatedLog {
                 timestamp: timestamp(after: previous, wall: .absent)), &turn)
     }
 
-    /// Serves once an entry of this term is committed and applied, and not while it hands over or
-    /// checks its clock.
+    /// Starts serving clients once an entry of this term is committed and applied, unless the node
+    /// is transferring leadership or checking its clock.
     mutating func startServing(_ turn: inout Turn) {
         guard !serves, leadership != nil, consensus.transferTarget == nil,
             !placement.isCheckingClock(now: turn.now), !awaitsClocks(turn),
@@ -132,7 +133,7 @@ extension ReplicatedLog {
         turn.notices.append(.serving(consensus.term))
     }
 
-    /// Forgets what only a leader may know. What was proposed may still come to be committed.
+    /// Clears the leader-only state. Entries already proposed may still be committed.
     mutating func stopLeading(_ turn: inout Turn) {
         batch = OpenBatch()
         openCommand = nil
@@ -143,7 +144,7 @@ extension ReplicatedLog {
         signal(.stoppedLeading)
     }
 
-    /// Begins to hand leadership to `node`: from then on nothing new is taken.
+    /// Starts transferring leadership to `node`, and stops accepting requests.
     mutating func handOver(to node: NodeID, _ turn: inout Turn) throws(TransferRefusal) {
         let isNew = consensus.transferTarget == nil
         closeBatch(&turn)
@@ -156,7 +157,8 @@ extension ReplicatedLog {
         carryOut(&turn)
     }
 
-    /// A confirmation that this node led when it was asked for; nil when it does not lead.
+    /// Asks a majority to confirm that this node still leads (ReadIndex); nil if it is not the
+    /// leader.
     mutating func requestRead(_ turn: inout Turn) -> ReadTicket? {
         consensus.requestRead(now: turn.now, into: &core)
     }

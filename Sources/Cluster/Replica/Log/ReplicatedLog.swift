@@ -36,7 +36,7 @@ struct ReplicatedLog {
     /// Changes of the members that are not applied, and the disks of the peers.
     var changes = MemberChanges()
     var speakers = Speakers()
-    /// What is known of the room on the disks of this node and its peers.
+    /// The free space on the disks of this node and its peers.
     var disks = DiskWatch()
     var storedSizes: StoredSizes = .init()
     var placement: Placement = .init()
@@ -59,7 +59,7 @@ struct ReplicatedLog {
     private var lookupsBefore = 0
 
     var core = Outcome()
-    /// What the log writer still owes, in the order of its tasks.
+    /// The completions pending from the log writer, in the order of its tasks.
     var owed: [Completion] = []
     /// Sealed segments whose SEAL is applied, for the archive.
     var sealed: [SealedSegment] = []
@@ -228,9 +228,10 @@ struct ReplicatedLog {
     }
 }
 
-/// What those who wait for the log have to hear, in the order in which it happened.
+/// A notification for the parts of the replica that wait on the log. Signals are delivered in
+/// order.
 enum LogSignal {
-    /// What was proposed may still come to be committed.
+    /// This node lost leadership. Entries already proposed may still be committed.
     case stoppedLeading
     /// This node led when the read was asked for; all that was committed then is through an entry.
     case confirmed(Outcome.ConfirmedRead)

@@ -1,7 +1,7 @@
 import PeerWire
 import Records
 
-/// What the other nodes speak, as they said last.
+/// The protocol versions that the other nodes last announced.
 struct Speakers {
     private var nodes: [(id: NodeID, versions: ClosedRange<UInt16>)] = []
 
@@ -15,7 +15,7 @@ struct Speakers {
         nodes.first { $0.id == node }?.versions
     }
 
-    /// What frames to the node are written in: the oldest while it has not said what it speaks.
+    /// The protocol version for frames to the node; the oldest until it announces its versions.
     func version(of node: NodeID) -> PeerVersion {
         versions(of: node).flatMap { PeerVersion(common: $0) } ?? .v3
     }

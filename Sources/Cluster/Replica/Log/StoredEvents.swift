@@ -3,12 +3,12 @@ import Ledger
 import PeerWire
 import Records
 
-// Entries of the archive may have been compacted: where a record was, a stub may be, and what
-// follows has moved.
+// Reads single events from entries. In a compacted entry a stub may replace a record, which shifts
+// the records after it.
 
 extension ReplicatedLog {
-    /// What to tell of an event of `entry`, from its record or from what a compaction left of it.
-    /// `offset`: where the record is, when that is known.
+    /// Builds the receipt for an event of `entry` from its record or stub. `offset` is the record's
+    /// position, if known.
     mutating func receipt(
         _ verdict: Receipt.Verdict, _ revision: Revision, of sequence: Sequence, in entry: Entry,
         at offset: Int?
@@ -26,13 +26,14 @@ extension ReplicatedLog {
             place = try self.offset(of: sequence, in: entry)
             let stored = try StoredHead(decoding: bytes, at: place, end: end)
             if stored.resource == .expired || stored.resource == .pruned {
-                // It expired after this was decided. Posted again, it is recorded as new.
+                // The event expired after the post was validated. Posted again, it is recorded as
+                // new.
                 return Receipt(verdict: .unjudged, revision: .zero)
             }
             if stored.resource == .stub || stored.resource == .erased {
                 let stub = try RecordStub(decoding: bytes, in: stored.range)
                 guard case .compacted(let leafEntry, _, let salt, _, _, _) = stub else {
-                    // It was erased after this was decided.
+                    // The event was erased after the post was validated.
                     return Receipt(verdict: .erased, revision: .zero)
                 }
                 receipt.salt = Identifier(salt.span, at: 0)
@@ -66,7 +67,8 @@ extension ReplicatedLog {
         return stored.hasContent(digest, in: bytes, hash)
     }
 
-    /// Who wrote an event of `entry`; nil where a compaction of an earlier release took that away.
+    /// The writer of an event of `entry`; nil where a compaction of an earlier release took that
+    /// away.
     mutating func storedWriter(
         of sequence: Sequence, in entry: Entry
     ) throws(EntryDefect) -> Writer? {

@@ -9,9 +9,9 @@ package struct StoredSizes: Sendable {
         let savedByteCount: Int
     }
 
-    /// By the segment's digest.
+    /// The measured sizes, keyed by the segment's digest.
     private var rows: [Digest: Row] = [:]
-    /// What compression saves in the whole archive.
+    /// The bytes that compression saves in the whole archive.
     package private(set) var savedByteCount: Int = 0
 
     package func byteCount(of segment: SegmentDescriptor) -> Int {

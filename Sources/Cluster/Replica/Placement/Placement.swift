@@ -14,7 +14,7 @@ package enum HandoverReason: Equatable, Sendable {
     case clock(aheadSeconds: Int64)
 }
 
-/// What a node knows about its own fitness to lead and that of its peers.
+/// A node's view of its own and its peers' fitness to lead.
 struct Placement {
     static let periodNanoseconds: UInt64 = 250_000_000
     /// An older report says nothing.
@@ -40,7 +40,7 @@ struct Placement {
     var gateways: GatewayCensus = .init()
     var clocks: PeerClocks = .init()
     var policy: HandoverPolicy = .init()
-    /// As last reported.
+    /// This node's fitness, as last reported.
     private(set) var own: LeaderFitness = .init()
     private(set) var nextReport: Instant = .zero
     /// Those with a current report.

@@ -7,7 +7,7 @@ import SegmentLog
 // The watermark: events stop before the disk is full, so that what makes room (sealing, compaction,
 // erasure, votes) always can be written. Reads go on, and it clears by itself.
 
-/// What this node knows of the cluster's disks.
+/// This node's view of the cluster's disk space.
 struct DiskWatch {
     /// How often peers are told.
     static let periodNanoseconds: UInt64 = 1_000_000_000
@@ -15,10 +15,10 @@ struct DiskWatch {
     var own = DiskSpace.unknown
     /// Bytes of the log that were on it when that was measured.
     var measuredByteCount = 0
-    /// What peers said last, and when.
+    /// Each peer's last disk report, and when it arrived.
     var peers: [(id: NodeID, disk: DiskSpace, heard: Instant)] = []
     var healthDeadline = Instant.zero
-    /// What this node's files take; nil until they are measured.
+    /// The disk usage of this node's files; nil until they are measured.
     var space: SpaceSurvey.Result?
 
     mutating func note(_ disk: DiskSpace, of peer: NodeID, now: Instant) {
@@ -29,7 +29,7 @@ struct DiskWatch {
     /// Whether a peer said so lately.
     func isLow(_ peer: NodeID, now: Instant) -> Bool { recent(peer, now: now)?.isLow ?? false }
 
-    /// What the peer said of its disk, unless that is long ago.
+    /// The peer's last disk report; nil if there is no recent one.
     func recent(_ peer: NodeID, now: Instant) -> DiskSpace? {
         guard let known = peers.first(where: { $0.id == peer }),
             now.nanoseconds(since: known.heard) < 5 * Self.periodNanoseconds
@@ -39,8 +39,8 @@ struct DiskWatch {
 }
 
 extension ReplicatedLog {
-    /// What the sealed segments will take more once they are archived. A burst of events can be far ahead
-    /// of that.
+    /// The extra bytes that the sealed segments will take once archived. Archiving can lag far
+    /// behind a burst of events.
     var bytesToArchive: UInt64 {
         catalogue.tail.lazy.filter(\.isSealed).reduce(0) { sum, segment in
             let events = Int(segment.nextSequence.value - segment.header.firstSequence.value)
@@ -48,7 +48,8 @@ extension ReplicatedLog {
         }
     }
 
-    /// What the log has grown since the disk was measured. None of it counts as preallocated.
+    /// The bytes by which the log has grown since the disk was measured. None of it counts as
+    /// preallocated.
     var unmeasuredBytes: UInt64 { UInt64(max(0, catalogue.byteCount - disks.measuredByteCount)) }
 
     private func knownDisks(now: Instant) -> [DiskSpace] {
@@ -86,7 +87,7 @@ extension Replica {
         log.disks.own = DiskSpace(
             free: free, total: total,
             watermark: log.settings.budget.watermark(total: total) + log.bytesToArchive)
-        // What the log writer has still to write is not gone from the free bytes yet.
+        // The measured free space does not yet reflect entries that are still to be written.
         log.disks.measuredByteCount =
             log.catalogue.byteCount
             - log.consensus.log.byteCount(

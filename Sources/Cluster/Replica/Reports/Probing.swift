@@ -4,8 +4,8 @@ package import PeerWire
 package import Records
 import SegmentLog
 
-// What a node learns about its lines: round trips, which fit timeouts and date its state, and bytes
-// of unfinished frames, which show that the leader is alive.
+// Monitors a node's connections. Round trips tune timeouts and date the node's state; bytes of
+// unfinished frames show that the leader is alive.
 //
 // Invariants:
 // - a probe is never a sign of life: a leader whose disk hangs still replies to it
@@ -17,17 +17,17 @@ struct ProbeSchedule {
     static let idleNanoseconds: UInt64 = 1_000_000_000
 
     let nonce: UInt64
-    /// Of probes between a leader and its followers.
+    /// The time of the next probes between a leader and its followers.
     var deadline: Instant = .zero
-    /// Of probes to all peers.
+    /// The time of the next probes to all peers.
     var idleDeadline: Instant = .zero
     /// The leader when the last ones were sent.
     var leader: NodeID?
 }
 
 extension Replica {
-    /// For how long after the leader's last append pieces of files may stand in for heartbeats.
-    /// A node serves files also when it no longer leads.
+    /// The period after the leader's last append in which file chunks count as heartbeats. A node
+    /// serves files also when it no longer leads.
     static let fetchGraceNanoseconds: UInt64 = 5_000_000_000
 
     /// Bytes of a frame have come from the peer, and more are missing. Heartbeats wait behind them.

@@ -7,7 +7,7 @@ package import Records
 import SegmentLog
 import Transparency
 
-// What gateways are told: the node's status and the directory.
+// Sends the node's status and the directory to gateways.
 
 /// A gateway or tool that hears the directory and the status.
 struct ConnectedClient {
@@ -74,7 +74,7 @@ extension Replica {
         for client in clients { send(status, to: client.id, &turn) }
     }
 
-    /// What this node says of itself.
+    /// This node's current status.
     package func status(now: Instant) -> NodeStatus {
         var status = NodeStatus(node: log.identity.nodeID)
         switch log.consensus.role {

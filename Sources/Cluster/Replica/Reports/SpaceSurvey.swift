@@ -10,7 +10,7 @@ import TreeFiles
 package struct SpaceSurvey: Sendable {
     package struct Result: Equatable, Sendable {
         package var usage: SpaceUsage = .init()
-        /// What new entries add, before a compaction removes any; 0 if unknown.
+        /// The daily growth from new entries, before a compaction removes any; 0 if unknown.
         package var bytesPerDay: UInt64 = 0
     }
 
@@ -88,7 +88,7 @@ package struct SpaceSurvey: Sendable {
         UInt64(clamping: now.microseconds / 1_000_000 - time.microseconds / 1_000_000)
     }
 
-    /// What the log from this archived segment on takes, once all of it is compressed and indexed.
+    /// The size of the log from this archived segment on, once all of it is compressed and indexed.
     private func bytes(from first: Int, _ files: [String: UInt64]) -> Double {
         func compressedBytes(_ segment: SegmentDescriptor) -> Double? {
             files[segment.file].flatMap { $0 < segment.byteCount ? Double($0) : nil }

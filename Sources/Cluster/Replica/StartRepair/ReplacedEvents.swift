@@ -6,7 +6,8 @@ import TreeFiles
 
 /// Compares the segments that a node gives up with those that replace them, for the record.
 struct ReplacedEvents {
-    /// By the segment's first index; a later round may compare a segment again.
+    /// The alterations, keyed by the segment's first index; a later round may compare a segment
+    /// again.
     private var found: [LogIndex: Alterations] = [:]
 
     var alterations: Alterations {

@@ -111,7 +111,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
     }
 
     package mutating func endTurn(now: Instant, into outcome: inout RepairOutcome) {
-        // What no peer has any more was compacted or replaced meanwhile.
+        // A file that no peer has any more was compacted or replaced meanwhile.
         switch phase {
         case .done: return outcome.isMended = true
         case .state where fetcher.missesStateTable:

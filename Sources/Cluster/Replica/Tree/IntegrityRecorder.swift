@@ -12,7 +12,7 @@ import TreeFiles
 struct IntegrityRecorder {
     /// This node's repairs that are not in the log yet.
     private(set) var repairs: [IntegrityReport]
-    /// For a leader to propose: at most one of each node.
+    /// Reports for a leader to propose: at most one of each node.
     private var received: [IntegrityReport] = []
 
     init(repairs: [IntegrityReport]) { self.repairs = repairs }

@@ -12,7 +12,7 @@ import SegmentLog
 // - a finding stands until the same segment passes an audit, or the tree is made again
 // - one urgent audit is with the maintainer at a time
 
-/// What happened to the integrity of a node's files, for its log.
+/// A change in the integrity of a node's files, for its log.
 package enum IntegrityNotice: Equatable, Sendable {
     case altered(Alterations)
     case repaired(Alterations)
@@ -110,7 +110,7 @@ struct IntegrityWatch {
         continueAudits(log, &turn)
     }
 
-    /// What contradicted a tree that was given up says nothing about the events.
+    /// Drops the findings that rested on the old tree alone, once the tree is rebuilt.
     private mutating func follow(_ tree: TreeWatch) {
         guard treeRebuilds != tree.rebuilds else { return }
         treeRebuilds = tree.rebuilds

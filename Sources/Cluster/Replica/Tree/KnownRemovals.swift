@@ -6,7 +6,7 @@ struct KnownRemovals {
     /// Older records of a segment are forgotten. Each names all stubs, so one would do.
     static let keptPerSegment = 4
 
-    /// By the segment's first sequence, newest first.
+    /// The removal records, keyed by the segment's first sequence, newest first.
     private var records: [Sequence: [RecordedRemoval]] = [:]
 
     mutating func insert(_ removals: [RecordedRemoval]) {

@@ -8,9 +8,9 @@ import SegmentLog
 import Transparency
 import TreeFiles
 
-/// What a node tells those who check the log: checkpoints, tiles, leaf entries and proofs.
+/// The data that a node serves to verifiers: checkpoints, tiles, leaf entries and proofs.
 package struct PublishedLog: Sendable {
-    /// What the tree's files have; nil before that is known.
+    /// The root and size of the tree on disk; nil before that is known.
     let tree: TreeRoot?
     let checkpoint: TreeRoot?
     /// nil where this node has no key.
@@ -253,7 +253,7 @@ package struct PublishedLog: Sendable {
 }
 
 extension ReplicatedLog {
-    /// What is told of the tree; `tree`: how far its files are.
+    /// The view needed to serve `item`. `tree` is the root of the tree on disk.
     func publishedLog(_ item: TreeItem, _ tree: TreeRoot?) -> PublishedLog {
         PublishedLog(
             tree: tree, checkpoint: ledger.checkpoint, signer: settings.signer,

@@ -9,8 +9,8 @@ import Transparency
 // Invariant: a size that is reported to a client is at least that of every checkpoint that any node
 // had applied when the request arrived.
 
-/// What a node knows about the signing of checkpoints: who has a key, whether signing has stalled,
-/// and which clients wait for the size of the newest checkpoint.
+/// A node's view of the signing of checkpoints: who has a key, whether signing has stalled, and
+/// which clients wait for the size of the newest checkpoint.
 struct SigningWatch {
     /// Signing has stalled when a checkpoint is late by this many periods, or by `graceNanoseconds`.
     private static let gracePeriods: UInt64 = 15

@@ -26,8 +26,9 @@ struct TreeWatch {
         let id: NodeID
         /// The newest root that is the own tree's, too.
         var agreed: TreeRoot?
-        /// What it told of its own tree and of a majority's, until that is compared. Newer roots do not
-        /// replace these: those of a peer that is always a little ahead would never be reached.
+        /// The roots that the peer reported for its own tree and a majority's, kept until they are
+        /// compared. Newer roots do not replace these: those of a peer that is always a little
+        /// ahead would never be reached.
         var told: TreeRoot?
         var vouched: TreeRoot?
         /// The last root of a majority that it told, and the own tree has.
@@ -140,7 +141,7 @@ struct TreeWatch {
         if self.report == nil || report.failure != nil, !Self.fits(report, log.catalogue) {
             return isWrong = true
         }
-        // What the archive has, and what one step had no room for, follows soon.
+        // Continue sooner while the tree lags the archive, or the last step left entries over.
         let isFar = report.failure == nil && report.lastIndex < Self.end(log)
         let pause = log.settings.treeNanoseconds
         due = turn.now.advanced(byNanoseconds: isFar ? pause / 16 : pause)
@@ -284,7 +285,7 @@ struct TreeWatch {
 
     /// A leader puts what a majority has into the log, from time to time.
     mutating func proposeCheckpoint(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        // Whoever serves again has applied what it proposed before, or that is gone.
+        // A node that serves again has either applied or lost its earlier proposals.
         guard log.serves else { return (proposed, proposedAnchor) = (0, .zero) }
         // A complete export waits for the records of erasures to be signed, so these hasten it.
         let erasure = log.ledger.retention.erased.last?.index ?? .zero

@@ -4,8 +4,8 @@ package import Records
 /// The columns with one number for each row. The first six hold codes of a dictionary.
 package enum Column: Int, CaseIterable, Sendable {
     case scriptName, hostName, fileName, application, updatedIn
-    /// What `EventReach` judges by: whether the revision is foreign (1), the owner's number (2), and
-    /// the application.
+    /// The fields that `EventReach` checks: whether the revision is foreign (1), the owner's number
+    /// (2), and the application.
     case owner
     case startedAt
     /// In microseconds; 0 without a stop_time.
@@ -93,9 +93,9 @@ struct BlockHeader: Equatable, Sendable {
     static let farLinkBytes: Int = 12
 
     let sequences: Range<Sequence>
-    /// By `Column`.
+    /// The layout of each column, indexed by `Column`.
     var layouts: [IntegerLayout] = []
-    /// Of the folded unique_ids.
+    /// The byte values that occur in the folded unique_ids.
     var idBytes: ByteSet = .init()
     var pages: [NotesPage] = []
     var sections: [Section] = []

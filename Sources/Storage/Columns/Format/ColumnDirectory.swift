@@ -16,7 +16,7 @@ struct ColumnDirectory: Equatable, Sendable {
     private static let footerBytes: Int = 16
 
     let digest: Digest
-    /// Of the manifest that the links were looked up with.
+    /// The `compactedThrough` of the manifest that the links were looked up with.
     private var compactedThrough: LogIndex = .zero
     /// The first sequences of the earlier segments that links lead into.
     private var linked: [Sequence] = []

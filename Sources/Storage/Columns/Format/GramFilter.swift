@@ -31,7 +31,8 @@ enum GramFilter {
         }
     }
 
-    /// What `mayContain` takes. A text of less than four bytes has none, and passes every filter.
+    /// The hashes of the text's 4-grams, for `mayContain`. A text of less than four bytes has none,
+    /// and passes every filter.
     static func hashes(of text: [UInt8]) -> [Int] {
         (0..<max(text.count - 3, 0)).map { hash(text.span.littleEndian(at: $0)) }
     }

@@ -77,7 +77,7 @@ struct IntegerLayout: Equatable, Sendable {
 /// A decoded column: one number for each row of a block.
 @usableFromInline
 package struct IntegerColumn {
-    /// As `IntegerLayout.interleave` returns them.
+    /// The packed values, as `IntegerLayout.interleave` returns them.
     @usableFromInline let packed: [UInt8]
     @usableFromInline let minimum: UInt64
     @usableFromInline let scale: UInt64

@@ -3,16 +3,16 @@ package import Records
 package import RevisionTables
 package import SegmentLog
 
-/// The applied log at one moment, as the node's loop describes it to the reader.
+/// A snapshot of the applied log, which the node's loop passes to a reader thread.
 package struct ColumnView: Sendable {
     let archive: Manifest
-    /// They cover the archive.
+    /// The index tables, which cover the whole archive.
     let tables: IndexTables
     /// The segments after the archive. Empty for a read that uses only files.
     let tail: [SegmentEntrySource]
     let files: ColumnFileState
 
-    /// nil if the tables do not cover the archive.
+    /// Fails if the tables do not cover the archive.
     package init?(
         archive: Manifest, tables: IndexTables, tail: [SegmentEntrySource], files: ColumnFileState
     ) {
@@ -26,13 +26,13 @@ package struct ColumnView: Sendable {
     var nextSequence: Sequence { tail.last?.sequences.upperBound ?? archive.nextSequence }
 }
 
-/// What the node knows of its column files.
+/// The state of the node's column files.
 package struct ColumnFileState: Equatable, Sendable {
-    /// Rises with each file that is written.
+    /// A counter that increases with each column file written.
     package let version: UInt64
-    /// Archived segments without a file.
+    /// The number of archived segments without a column file.
     package let missingCount: Int
-    /// As in `ColumnRecipe`.
+    /// Whether a unique_id's revision numbers may start over; see `ColumnRecipe`.
     let mayRevisionsRestart: Bool
 
     package init(version: UInt64, missingCount: Int, mayRevisionsRestart: Bool) {
@@ -44,7 +44,8 @@ package struct ColumnFileState: Equatable, Sendable {
 
 /// The segments whose files a reader found missing, damaged or outdated.
 package struct UnusableColumnFiles: Equatable, Sendable {
-    /// As in `ColumnFileState`. With another one the files may have been written since.
+    /// The `ColumnFileState.version` that the reader saw. If it has changed, the files may have
+    /// been rewritten.
     package let version: UInt64
     package let segments: [Digest]
 }
@@ -56,12 +57,12 @@ package struct SegmentEntrySource: Sendable {
     let firstIndex: LogIndex
     let file: String
     let sequences: Range<Sequence>
-    /// The entries in the file.
+    /// The byte range of the entries in the segment's file.
     let written: Range<Int>
-    /// Those that follow them, and may be nowhere but in memory.
+    /// The entries after `written`, which may exist only in memory.
     let unwritten: [Entry]
 
-    /// A segment of the tail.
+    /// Describes a segment that is not archived yet.
     package init(
         firstIndex: LogIndex, sequences: Range<Sequence>, written: Range<Int>, unwritten: [Entry]
     ) {
@@ -81,7 +82,8 @@ package struct SegmentEntrySource: Sendable {
         unwritten = []
     }
 
-    /// The entry at `offset`, and perhaps more; nothing if it cannot be read. Not verified.
+    /// Reads the entry at `offset`, and perhaps more bytes, without verifying them; empty if it
+    /// cannot be read.
     func window(at offset: Int, disk: any Disk) -> [UInt8] {
         let bytes: [UInt8] = read(at: offset, count: Self.windowBytes, disk: disk)
         do { _ = try EntryHeader(decoding: bytes.span, at: 0) } catch {

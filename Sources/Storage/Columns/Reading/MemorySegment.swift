@@ -10,7 +10,7 @@ struct MemorySegment {
 
     private let firstSequence: Sequence
     private var encoder: SegmentEncoder
-    /// Of the next entry in the segment's file.
+    /// Byte offset of the next entry in the segment's file.
     private var offset: Int
     /// The entries with events.
     private var entries: [(first: Sequence, bytes: Range<Int>)] = []

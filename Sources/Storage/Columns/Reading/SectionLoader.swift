@@ -42,7 +42,7 @@ final class SectionLoader {
     func release(_ blocks: [StoredBlock]) { cache.withLock { $0.release(blocks.map(\.id)) } }
 }
 
-/// What a reader has done with columns since its start.
+/// Counters of a reader's column work since it started.
 package struct ColumnStatistics: Equatable, Sendable {
     /// Blocks in which a filter was evaluated.
     package internal(set) var filteredBlocks: Int = 0

@@ -36,7 +36,7 @@ struct SegmentColumns {
     private let settings: ColumnSettings
     private var files: [Digest: OpenFile] = [:]
     private var directoryBytes: Int = 0
-    /// By the segment's first index.
+    /// The in-memory columns, keyed by the segment's first index.
     private var memory: [LogIndex: MemorySegment] = [:]
     /// Files that are not tried again until `filesVersion` changes, and those not reported yet.
     private var unusable: Set<Digest> = []

@@ -36,7 +36,7 @@ struct BlockBuilder {
     private var linkRows: [Int32] = [0]
     private var linkDistances: [UInt64] = [0]
     private var farLinks: [UInt8] = []
-    /// For each 64 rows, a word of each `RowFlag`.
+    /// The flag bitmaps: one word per `RowFlag` for every 64 rows.
     private var flags: [UInt64] = []
     private var notes: NotesBuilder = .init()
     private var idBytes: ByteSet = .init()

@@ -8,7 +8,7 @@ struct NotesBuilder {
     private(set) var sections: [[UInt8]] = []
     private(set) var filters: [UInt8] = []
     private(set) var byteCount: Int = 0
-    /// Of the open page.
+    /// The first row of the open page.
     private var firstRow: Int = 0
     private var lengths: [UInt8] = []
     private var text: [UInt8] = []

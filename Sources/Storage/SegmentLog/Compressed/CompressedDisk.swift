@@ -7,7 +7,7 @@ import Compression
 // - a bad block reads as filler (`BadBlocks`), or damages the chunks that it touches
 // - a whole chunk is always read from the disk, so that scrubbing never checks the cache
 
-/// What tells a file from the one that had its name before.
+/// The attributes that distinguish a file from an earlier one with the same name.
 package struct FileStatus: Equatable, Sendable {
     /// The inode.
     package let number: UInt64
@@ -251,7 +251,8 @@ package final class CompressedDisk<Files: StoredFiles>: Disk {
         try files.writeOverBadBlocks(parts, to: name, at: offset, isSynced: false)
     }
 
-    /// What to write in the stored file, and where.
+    /// Translates a write into bytes and an offset in the stored file, decompressing the file if
+    /// necessary.
     private func stored(
         _ parts: [[UInt8]], of name: String, at offset: Int
     ) throws(DiskError) -> ([[UInt8]], Int) {

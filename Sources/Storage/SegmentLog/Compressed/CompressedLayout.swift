@@ -38,7 +38,7 @@ struct CompressedLayout: Equatable {
         Header.encodedSize + rowBytes * ChunkDigests.chunkCount(of: byteCount)
     }
 
-    /// Of a file whose frames follow each other from `copyBytes` on.
+    /// The layout of a file whose frames follow each other from `copyBytes` on.
     init(byteCount: Int, frames: [Frame]) {
         self.frames = frames
         header = Header(
@@ -88,7 +88,7 @@ struct CompressedLayout: Equatable {
 
     static func checksum(of bytes: [UInt8]) -> UInt32 { CRC32C.checksum(bytes.span) }
 
-    /// What stands before and after the frames.
+    /// The two copies of the header and frame table, before and after the frames.
     var copies: [(offset: Int, bytes: [UInt8])] {
         let table: [UInt8] = Self.table(of: frames)
         let offset: Int = header.storedByteCount - table.count - Header.encodedSize

@@ -1,7 +1,7 @@
 import Bytes
 import Crypto
 
-/// What came of compressing one segment.
+/// The result of compressing one segment.
 package enum CompressionOutcome: Equatable, Sendable {
     /// The file takes this many bytes now: it is compressed, or would not get smaller.
     case stored(byteCount: Int)
