@@ -221,21 +221,23 @@ package struct SegmentCompaction<D: Disk> {
             input, merging: merged, after: before, rules: rules, superseded: superseded, mode: mode)
     }
 
-    /// Feeds the input files to `compactor` piece by piece, until `goOn` returns false.
+    /// Feeds the input files to `compactor` piece by piece, until `continues` returns false.
     private func read(
         into compactor: inout Compactor, limit: Int = .max, checksDigest: Bool = false,
-        goOn: (inout Compactor) throws(ReadFailure) -> Bool
+        continues: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) {
         for (place, segment) in ([input] + merged).enumerated() {
             if place > 0 { try compactor.beginNextInput() }
-            guard try read(segment, into: &compactor, limit, checksDigest, goOn) else { return }
+            guard try read(segment, into: &compactor, limit, checksDigest, continues) else {
+                return
+            }
         }
     }
 
-    /// Feeds one file to `compactor`. Returns false if `goOn` stopped it.
+    /// Feeds one file to `compactor`. Returns false if `continues` stopped it.
     private func read(
         _ input: SegmentDescriptor, into compactor: inout Compactor, _ limit: Int,
-        _ checksDigest: Bool, _ goOn: (inout Compactor) throws(ReadFailure) -> Bool
+        _ checksDigest: Bool, _ continues: (inout Compactor) throws(ReadFailure) -> Bool
     ) throws(ReadFailure) -> Bool {
         var offset = 0
         var hasher = ChunkHasher()
@@ -254,7 +256,7 @@ package struct SegmentCompaction<D: Disk> {
             let taken: Int = try compactor.take(piece.span)
             if checksDigest { hasher.update(piece.span, in: 0..<taken) }
             offset += taken
-            guard try goOn(&compactor) else { return false }
+            guard try continues(&compactor) else { return false }
         }
         if checksDigest, hasher.finish().root(SHA256()) != input.digest {
             throw .corrupt(file: input.file, offset: 0, defect: .digest)

@@ -43,8 +43,8 @@ extension ReplicatedLog {
             // was recorded before the revocation.
             case .duplicate(let first):
                 let current = try current(upTo: newest)?.revision ?? .zero
-                let isTold = ledger.rules.version >= .v6 && current != first.revision
-                return duplicate(of: first, current: isTold ? current : nil, &turn)
+                let reportsCurrent = ledger.rules.version >= .v6 && current != first.revision
+                return duplicate(of: first, current: reportsCurrent ? current : nil, &turn)
             case .conflict(let current): return mayWrite ? .conflict(current) : .tokenRefused
             case .append(let revision):
                 guard mayWrite else { return .tokenRefused }

@@ -46,7 +46,7 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
         _ key: RevisionKey, in sequences: Range<Sequence>, _ order: RevisionOrder,
         _ visit: (RevisionRow) -> Bool
     ) throws(IndexDamage) {
-        try looking { () throws(IndexFailure) in
+        try removingDamagedTable { () throws(IndexFailure) in
             try tables.visit(key, in: sequences, order, &blocks, visit)
         }
     }
@@ -54,14 +54,14 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
     package func newest(
         of key: RevisionKey, with digest: Digest, before end: Sequence
     ) throws(IndexDamage) -> RevisionRow? {
-        try looking { () throws(IndexFailure) in
+        try removingDamagedTable { () throws(IndexFailure) in
             try tables.newest(of: key, with: digest, before: end, &blocks)
         }
     }
 
     /// Runs a lookup. A damaged table is removed, so that the next start builds it again from its
     /// segments.
-    private func looking<Found>(
+    private func removingDamagedTable<Found>(
         _ look: () throws(IndexFailure) -> Found
     ) throws(IndexDamage) -> Found {
         do throws(IndexFailure) {
