@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClusterClient
 
-/// What nodes are asked that know no slices. Goes with them.
+/// Tests of queries to nodes that predate slices. Remove them when those lose support.
 struct OlderNodesTests {
     @Test(arguments: [Query.Consistency.stale, .after(.zero)])
     func `an older follower is passed over for a read that it does not know`(

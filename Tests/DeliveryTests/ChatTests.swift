@@ -9,7 +9,7 @@ import Testing
 
 @Suite struct ChatEncoderTests {
     private static let url: String = "https://hooks.example.com/services/T0psecret?sig=a%2Fb"
-    /// What markup, escapes and cutting are sensitive to.
+    /// Strings that markup, escapes and cutting are sensitive to.
     private static let pieces: [String] = [
         "<", ">", "&", "@", "\"", "\\", "\n", "\u{0}", "\u{202E}", "{", "[", "](", "://", "www.",
         "a", " ", "ü", "👩‍💻", "\u{301}", "*", "!here", ":", "/", "\r", "whsec_", "https://",
@@ -23,7 +23,8 @@ import Testing
             return state ^ (state >> 29)
         }
 
-        /// Of up to three different pieces, so that some texts are all of the worst kind.
+        /// Random text from up to three different pieces, so that some texts are all of the worst
+        /// kind.
         mutating func text(count: Int) -> String {
             let some: [String] = Array(ChatEncoderTests.pieces.shuffled(using: &self).prefix(3))
             let choice: [String] = Array(some.prefix(Int.random(in: 1...3, using: &self)))

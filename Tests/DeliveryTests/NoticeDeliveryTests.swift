@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct NoticeReaderTests {
     private var reader: NoticeReader = .init()
-    /// Of the newest query.
+    /// The exchange id of the newest query.
     private var exchange: ExchangeID = .init(0)
     private var queryCount: Int = 0
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Delivery
 
-/// What the replies of an SMTP server mean for a mail.
+/// Tests of how an SMTP server's replies decide a mail's outcome.
 @Suite struct SMTPDialogueTests {
     private static let password: [String] = ["PLAIN", "LOGIN"]
     private static let opening: [String] = ["220 mail", "250 mail"]

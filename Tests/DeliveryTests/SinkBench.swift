@@ -23,10 +23,10 @@ struct SinkBench {
     var hearsCluster: Bool = true
     /// While set, reports about the sink never reach the leader.
     var losesReports: Bool = false
-    /// What is under way, by desk.
+    /// Pending attempts and queries, by desk.
     var attempts: [(desk: Int, attempt: SinkScheduler.Attempt)] = []
     var questions: [(desk: Int, question: SinkScheduler.Question)] = []
-    /// For `serve`: the sequences of the log's events, and those that the receiver took.
+    /// The state of `serve`: the sequences of the log's events, and those that the receiver took.
     var events: [UInt64] = []
     var taken: [UInt64] = []
     private let rules: LogRules

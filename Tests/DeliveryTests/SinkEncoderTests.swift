@@ -5,7 +5,7 @@ import Testing
 
 @testable import Delivery
 
-/// What receivers of sinks get, and what their answers mean.
+/// Tests of the requests that sinks send, and of how responses are interpreted.
 @Suite struct SinkEncoderTests {
     private static let cluster = Identifier(high: 0x0706_0504_0302_0100, low: 0x0f0e_0d0c_0b0a_0908)
     private static let row =
@@ -17,7 +17,7 @@ import Testing
         + #""sequence":1,"revision":2,"recorded_at":"2026-11-24T10:12:25.410000Z","#
         + #""leaf_hash":"84007ff29436f2c1e48a045a8dcc672713ae4dac88408f5fbf586f4a11be24e1","#
         + #""application":"planox2","written_by":"00112233445566aa"}"#
-    /// As Splunk and syslog get it.
+    /// The row as Splunk and syslog get it.
     private static let namedRow = String(row.dropLast()) + #","daybook_log":"\#(cluster)"}"#
     private static let time = Timestamp(microseconds: 1_795_515_145_000_000)
     private static let key = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
@@ -196,7 +196,7 @@ import Testing
         #expect(
             splunk(#"{"text":"Invalid data format","code":6,"invalid-event-number":3}"#)
                 == .refused("HTTP 400 with Splunk's code 6", event: 3))
-        // Of its index, every event would be refused.
+        // A wrong index would refuse every event, so the sink pauses.
         #expect(
             splunk(#"{"text":"Incorrect index","code":7,"invalid-event-number":0}"#)
                 == .paused("HTTP 400 with Splunk's code 7"))

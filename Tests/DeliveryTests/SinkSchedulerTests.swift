@@ -79,7 +79,7 @@ import Testing
         #expect(pauses.prefix(4) == [1, 2, 4, 8] && pauses.last == 300)
         #expect(post.told.map(\.state) == ["sink-failing"])
         #expect(post.sink?.sink?.trouble == "no connection in time" && post.sent == [10, 11])
-        // As long as the receiver asks for.
+        // The sink waits as long as the receiver asks for.
         post.finish(.later("HTTP 429", seconds: 700))
         post.pass(seconds: 699)
         #expect(post.attempts.isEmpty)

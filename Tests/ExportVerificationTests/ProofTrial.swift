@@ -4,7 +4,8 @@ import Records
 import Tar
 import Transparency
 
-/// What must hold for any input to the verifier's parsers. Each function returns whether it does.
+/// Properties that must hold for any input to the verifier's parsers. Each function returns whether
+/// it does.
 struct ProofTrial {
     let log: SampleLog
     let honest: [SampleLog.Member]

@@ -11,7 +11,7 @@ struct Logs {
     static let origin: Int = CivilTime.day(2_026, 11, 23) * 86_400
 
     var contents: [String: [UInt8]] = [:]
-    /// Of the lines that are written from now on.
+    /// The UTC offset of the lines that are written from now on.
     var hoursAhead: Int = 0
 
     var files: [LogFile] {
@@ -24,7 +24,7 @@ struct Logs {
         return RFC3339.text(time).dropLast(4) + "Z"
     }
 
-    /// As 126 lines have it.
+    /// Formats a due time as in log lines with message id 126.
     static func due(_ seconds: Int) -> String {
         let time = CivilTime(
             Timestamp(microseconds: Int64(origin + seconds) * 1_000_000))
@@ -130,7 +130,7 @@ struct Recording {
     var recentLimit: Int = CollectLimits.recentEntries
     /// The state file; nil for none.
     var saved: [UInt8]?
-    /// By unique_id.
+    /// The recorded revisions by unique_id.
     var revisions: [String: [Row]] = [:]
     private(set) var postCount: Int = 0
 

@@ -118,7 +118,7 @@ import Testing
         #expect(text.contains("America/Denver") && text.contains("tzdata"), "\(text)")
         let read = gateway.answer(.create(["start_time": "\"2026-11-02 08:15 -0700\""]))
         #expect(read.status == 200)
-        // What the client has to mend comes first.
+        // The client's own error is reported first.
         let faulty = gateway.answer(
             .create(["start_time": "\"2026-11-02 08:15\"", "host_name": "1"]))
         #expect(faulty.status == 400)

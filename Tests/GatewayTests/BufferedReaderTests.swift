@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What all readers that respond once have in common.
+/// Tests of the behaviour shared by all readers that respond once.
 struct BufferedReaderTests {
     private struct Unexpected: Error {}
 

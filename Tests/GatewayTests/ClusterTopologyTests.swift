@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// What a gateway concludes from the statuses of three voters, of which node 1 leads.
+/// Tests of what a gateway concludes from the statuses of three voters, of which node 1 leads.
 struct ClusterTopologyTests {
     private let one = NodeID(1)
     private let two = NodeID(2)

@@ -32,7 +32,7 @@ import Testing
         #expect(script.status == 200 && script.body == Array("1".utf8))
         #expect(script.headers.contains { $0.1.contains("immutable") })
         #expect(page.headers.contains { $0.1.contains("require-trusted-types-for") })
-        // Of another release.
+        // The path belongs to another release.
         #expect(Self.get("/console/000000000000/main.js", &gateway)?.status == 404)
         #expect(Self.get("/console", &gateway)?.status == 308)
         #expect(

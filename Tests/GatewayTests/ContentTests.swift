@@ -119,7 +119,7 @@ import Testing
         #expect(try code(small + 1, "Bearer dbk_app_1_x") == 413)
         #expect(try code(GatewayLimits.bodyBytes, token) == 200)
         #expect(try code(GatewayLimits.bodyBytes + 1, token) == 413)
-        // Of 50 MB no more than the limit and a step are made.
+        // Decompression of the 50 MB stops at most one step past the limit.
         var request = TestRequest.create()
         request.body = [UInt8](repeating: 0x20, count: 50_000_000)
         let connection = Self.connection(Self.packed(request))
@@ -195,7 +195,7 @@ import Testing
 
     @Test func `base64 may have a mark in front, line breaks anywhere, and a mark inside`() throws {
         var gateway = TestGateway()
-        // As FileMaker's Base64Encode and `base64` write it.
+        // The lines are wrapped as FileMaker's Base64Encode and `base64` wrap them.
         let lines = [
             "eyJlbWFpbCI6ImFkYUBleGFtcGxlLmNvbSIsInBhc3N3b3JkIjoiYSBsb25nIHBhc3N3b3JkIiwi",
             "YXBwbGljYXRpb24iOiJwbGFub3gyIiwic2Vzc2lvbl92aWV3Ijoic3VtbWFyeSIsInZpZXciOiJz",

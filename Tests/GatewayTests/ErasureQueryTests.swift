@@ -8,7 +8,7 @@ import Times
 
 @testable import Gateway
 
-/// What the gateway makes of the query of an erasure.
+/// Tests of how the gateway plans the query of an erasure.
 @Suite struct ErasureQueryTests {
     private static func expression(_ text: String) throws -> QueryExpression {
         try EventQuery(parsing: text, now: TestGateway.start, times: TimeReading()).expression

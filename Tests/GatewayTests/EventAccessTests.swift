@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// Who reads which events where events have owners.
+/// Tests of read access in a log whose events have owners.
 struct EventAccessTests {
     /// A gateway of a log whose events have owners. Tokens reach everything, roles the events of their
     /// application.
@@ -27,7 +27,7 @@ struct EventAccessTests {
 
     private struct Refused: Error { let text: String }
 
-    /// What the request asks nodes for.
+    /// The query that the request sends to nodes, and its reach.
     private func subject(
         _ request: TestRequest, _ gateway: inout TestGateway
     ) throws -> (subject: Query.Subject, reach: EventReach) {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What happens if the checks of a route let something through that a node's decoder rejects.
+/// Tests of input that passes a route's checks but that a node's decoder rejects.
 @Suite struct FrameValidationTests {
     private static let long = String(repeating: "a", count: Limits.shortStringBytes + 1)
 

@@ -15,12 +15,12 @@ struct ModelLog {
     }
 
     private(set) var events: [Event] = []
-    /// Of each event the sequence of the next revision of its id.
+    /// The sequence of each event's next revision; `.max` if it has none.
     private var followers: [Int] = []
     private var newest: [Int: Int] = [:]
     /// Sequences of a page at most.
     var pageSequences = 60
-    /// Of each event.
+    /// The size of each event's note.
     var noteBytes = 0
     private var random: RandomSource
 
@@ -80,7 +80,7 @@ struct ModelLog {
         }
     }
 
-    /// What a node answers that reads both ways.
+    /// The response of a node that can read in both directions.
     private mutating func answer(_ request: SliceRequest) -> Slice {
         let until = min(Int((request.until?.value).map { Int(clamping: $0) } ?? .max), events.count)
         var rest = min(Int(request.from.value), until)..<until
@@ -111,7 +111,7 @@ struct ModelLog {
         Timestamp(microseconds: (1_795_478_400 + Int64(minutes) * 60) * 1_000_000)
     }
 
-    /// What a node of the last release answers.
+    /// The response of an older node, which serves pages instead of slices.
     private mutating func answer(_ page: PageRequest) -> (RowsHead, [UInt8]) {
         var head = RowsHead(id: 1, outcome: .found)
         head.end = Sequence(UInt64(events.count))

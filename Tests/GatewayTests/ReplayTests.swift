@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// What a replay asks for and writes while nothing fails.
+/// Tests of a replay's queries and output when nothing fails.
 @Suite struct ReplayTests {
     private static let eventStream: [(String, String)] = [("Accept", "text/event-stream")]
 

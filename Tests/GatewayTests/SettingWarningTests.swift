@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// What events tell of the time zone of their application.
+/// Tests of the warnings for events that suggest a wrong time zone.
 @Suite struct SettingWarningTests {
     private static let minute = 60 * 1_000_000
 
@@ -56,7 +56,7 @@ import Testing
         #expect([345, 525, 765, 825].allSatisfy { minutes($0) == $0 && minutes(-$0) == 0 })
         #expect(minutes(870) == 0 && minutes(-870) == 0 && minutes(1_000_000_000) == 0)
         #expect(minutes(-1_000_000_000) == 0)
-        // What a node says is not believed.
+        // A time from a node is not trusted to be valid.
         #expect(HostRuns.minutesAhead(of: now, at: .absent) == 0)
     }
 

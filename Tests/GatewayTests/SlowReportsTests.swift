@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// What is said of a leader with 200 archived segments.
+/// Tests of the notice about slow reports, for a leader with 200 archived segments.
 struct SlowReportsTests {
     private func member(missing: UInt32, _ change: (inout NodeStatus) -> Void = { _ in }) -> String?
     {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// What a replay's rows look like on their way.
+/// Tests of the stream formats of a replay's rows.
 @Suite struct StreamFormTests {
     private static let cluster = Identifier(high: 0x0706_0504_0302_0100, low: 0x0f0e_0d0c_0b0a_0908)
     private static let row =

@@ -33,7 +33,7 @@ struct TailDriver {
     var hasLeader: Bool = true
     /// Events after which the node ends a slice.
     var sliceEvents: Int = .max
-    /// What the node has yet to answer, by exchange.
+    /// Requests that the node has yet to answer, by exchange.
     var questions: [UInt64: SliceRequest] = [:]
     private(set) var questionCount: Int = 0
     private(set) var work: Int = 0

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// Who sees which names beside `written_by`.
+/// Tests of which names each reader sees beside `written_by`.
 struct WriterNamesTests {
     private static let token = "0000000000000001"
     private static let eve = "0000000000000014/000000000000000a"

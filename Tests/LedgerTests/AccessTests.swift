@@ -4,8 +4,8 @@ import Testing
 
 @testable import Ledger
 
-/// Who may do what where events have owners. Each fault is shown on a log with older rules first, which
-/// keeps what it did.
+/// Permission tests where events have owners. Each fault is shown on a log with older rules first,
+/// which keeps what it did.
 @Suite struct AccessTests {
     static let root = TokenID(1)
 
@@ -113,7 +113,7 @@ import Testing
             application: "planox2", slug: "maker", name: "", permissions: ["users/create"])
         let (old, new) = Self.both(
             [.createRole(maker)] + Self.person(15, .liaison, [Self.role("planox2", "maker")]))
-        // Who registers as a client may record events, which the maker may not.
+        // A user who registers as a client may record events, which the maker may not.
         var row = DirectoryTests.user(16, "16@example.com")
         let author = TokenID(115)
         #expect(Self.objection(old, .directory(.createUser(row)), by: author) == nil)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Ledger
 
-/// What `MailReport.upgradeAlerts` changes, and that nothing changes without it.
+/// Tests of what `MailReport.upgradeAlerts` changes, and that nothing changes without it.
 @Suite struct AlertUpgradeTests {
     private static let errors: String = "alert = host_name is \"h\" -> slack:ops\n"
     private static let hung: String =

@@ -13,7 +13,7 @@ private struct Site {
     var now: Timestamp = .init(microseconds: 1_800_000_000_000_000)
     var received: [String: [IncidentNotice.Item]] = [:]
     var down: Set<String> = []
-    /// By recipient: the job whose messages it refuses.
+    /// The job whose messages each recipient refuses.
     var refused: [String: UInt64] = [:]
 
     init(_ targets: [String], keepsNotices: Bool = true) {

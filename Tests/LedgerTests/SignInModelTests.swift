@@ -4,7 +4,8 @@ import Testing
 
 @testable import Ledger
 
-/// Who may do what after sign-ins and administrators' changes, kept beside a directory that gets the same.
+/// A model of users' rights after sign-ins and administrators' changes, to compare with a
+/// directory.
 private struct SignInModel {
     private struct User {
         var email: String

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Ledger
 
-/// Who reads a subscription, and how far it was taken.
+/// Tests of a subscription's current reader and position.
 @Suite struct SubscriptionTests {
     private static let id = SubscriptionID("siem", of: "planox2")
     private static let (first, second) = (
@@ -64,7 +64,7 @@ import Testing
         #expect(use(Self.first, 12, at: 79, in: &directory) == (true, 12, Self.first))
         #expect(use(Self.second, at: 138, in: &directory) == (false, 12, Self.first))
         #expect(use(Self.second, at: 139, in: &directory) == (true, 12, Self.second))
-        // What the one before says now is too late.
+        // A late report from the previous reader is ignored.
         #expect(use(Self.first, 50, at: 140, in: &directory) == (false, 12, Self.second))
     }
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Linux
 
-/// What a service manager hears on its socket.
+/// Tests of the notifications on a service manager's socket.
 struct SupervisorTests {
     /// A socket as systemd has one, with an abstract name.
     private final class Socket {

@@ -9,7 +9,7 @@ import Times
 @Suite struct AggregateTests {
     private typealias Event = (run: CountedRun, values: [String])
 
-    /// What a response says of a group.
+    /// The figures that a response gives for one group.
     private struct Figures: Equatable {
         var numbers: [UInt128]
         var starts: ClosedRange<Timestamp>?

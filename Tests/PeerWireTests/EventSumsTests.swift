@@ -4,11 +4,11 @@ import Testing
 
 @testable import PeerWire
 
-/// What many events come to.
+/// Tests of totals over many events.
 @Suite struct EventSumsTests {
     private typealias Event = (script: String, host: String, start: Int64, duration: UInt64)
 
-    /// As a node writes what it knows of an event.
+    /// Encodes an event's duration and attributes as a node does.
     private static func facts(_ event: Event) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(littleEndian: event.duration)

@@ -5,7 +5,7 @@ import Testing
 @testable import Records
 
 @Suite struct TextConditionTests {
-    /// What stands between two letters, and letters that are more than one character, or look like it.
+    /// Separators, and letters that are more than one character, or look like it.
     private static let parts = [
         "a", "A", "b", "s", "ß", "ü", "u\u{0308}", "Ü", "u", "\u{0323}", "\u{0308}", "ﬁ", "i", "é",
         "щ", "Щ", "한", "하", "😀", " ", "\\", "\"", "/", "n", "\n",

@@ -20,7 +20,7 @@ import Testing
 
     @Test func `alert rules of a log judge by these tables, and other ones need new rules`() {
         var bytes = Array((FoldingTables.letters + FoldingTables.classes).utf8)
-        // What the program makes of them.
+        // The digest also covers the folding that is built from the tables.
         for scalar in UInt32(0)..<0x1200 {
             LetterFolding.table.visit(scalar) { bytes.append(littleEndian: $0) }
             bytes.append(LetterFolding.table.belongsToLast(scalar) ? 1 : 0)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// Who posts an event in a test: a token, or a person's session.
+/// The author of an event in a test: a token, or a person's session.
 struct Author {
     let credential: TokenID
     var application = "planox2"

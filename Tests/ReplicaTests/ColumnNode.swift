@@ -166,7 +166,7 @@ struct ColumnNode {
         }
     }
 
-    /// What does not depend on where the slices end.
+    /// The part of the result that does not depend on where the slices end.
     private static func result(_ slices: [Slice], _ request: SliceRequest) throws -> [String] {
         var lines: [String] = ["\(slices[0].head.horizon as Any)"]
         guard request.form != .export else {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// What no gateway should send, and a leader must keep out of its log.
+/// Tests of commands that no gateway should send, and a leader must keep out of its log.
 @Suite struct CommandLimitsTests {
     private func leader() throws -> ScriptedNode {
         var node = try ScriptedNode(members: 1)

@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// Whose an event is once compactions have taken revisions away, and what they take.
+/// Tests of ownership after compactions, and of which revisions they remove.
 struct CompactedOwnersTests {
     private static let latest = CompactionOrder(policy: .latest, sealsFirst: true)
 
@@ -38,14 +38,14 @@ struct CompactedOwnersTests {
         return next
     }
 
-    /// Of each revision of `a`, whether it was compacted away.
+    /// Whether each revision of `a` was compacted away.
     private func compacted(_ node: inout ScriptedNode) throws -> [Bool] {
         node.query(900, .event(uniqueID: Array("a".utf8), revision: nil, history: true))
         node.turn()
         return try #require(try node.texts().first).lines.map { $0.contains("\"compacted\":true") }
     }
 
-    /// What a dry run counts.
+    /// The count that a dry run reports.
     private func estimate(_ node: inout ScriptedNode) throws -> UInt64 {
         var (next, count) = (UInt64(0), UInt64(0))
         repeat {
@@ -78,7 +78,7 @@ struct CompactedOwnersTests {
         try node.archiveAll()
         try node.carryOut([.compact(Self.latest)])
         #expect(try compacted(&node) == [true, true, true, false, true, false])
-        // Whoever builds the tables again, from stubs, knows as much.
+        // Tables that are rebuilt from stubs have the same owners.
         for name in try node.disk.list() where name.hasSuffix(".index") {
             try node.disk.remove(name)
         }

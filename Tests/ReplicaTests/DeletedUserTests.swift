@@ -10,11 +10,11 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// Whoever was deleted leaves the files of a whole node, on a simulated disk.
+/// Tests that a deleted user's data leaves the files of a whole node, on a simulated disk.
 struct DeletedUserTests {
     private static let ada = UserID(0x0a)
     private static let bob = UserID(0x0b)
-    /// What the files say of Ada, in commands of three kinds.
+    /// Ada's personal data as stored in commands of three kinds.
     private static let traces = [
         "ada@example.com", "Lovelace", "+44 20 1815", "Analytical Ltd", "countess@example.com",
         "saltsaltsaltsalt", "digestdigestdigestdigestdigestdi",

@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// What a node sends of its files.
+/// Tests of a node's responses to requests for its files.
 struct FetchJobTests {
     private func answer(
         _ item: FetchItem, of node: ScriptedNode, _ catalogue: Catalogue,

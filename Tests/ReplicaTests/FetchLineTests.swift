@@ -15,7 +15,7 @@ struct FetchLineTests {
         let bitsPerSecond: UInt64
         var fetcher = Fetcher(bytesPerSecond: 1 << 30, answerNanoseconds: 500_000_000, seed: 1)
         var now: UInt64 = 1
-        /// What a request for a manifest gets.
+        /// The bytes that a request for a manifest gets.
         var file: [UInt8] = []
         /// Node 2 answers nothing that would arrive later.
         var failsAt = UInt64.max

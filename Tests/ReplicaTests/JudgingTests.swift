@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// What one turn of a node has to do, whatever is stored and whatever comes.
+/// Tests that the work of one turn is bounded, whatever is stored or posted.
 struct JudgingTests {
     /// One node, with `count` revisions of one unique_id, nearly all of them archived.
     private func node(revisions count: Int) throws -> ScriptedNode {

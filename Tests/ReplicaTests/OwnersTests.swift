@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// Who may put a revision over whose event.
+/// Tests of which writers may revise an event.
 struct OwnersTests {
     private func node(rules: LogRules = .newest) throws -> ScriptedNode {
         var node = try ScriptedNode(members: 1, segmentBytes: 4_096, rules: rules)
@@ -17,7 +17,7 @@ struct OwnersTests {
         return node
     }
 
-    /// What the log says of the newest event: nil where its application owns it.
+    /// The foreign owner of the newest event: nil where its application owns it.
     private func newestOwner(_ node: ScriptedNode) throws -> UInt16? {
         var node = node
         let sequence = Sequence(node.replica.ledger.nextSequence.value - 1)
@@ -87,7 +87,7 @@ struct OwnersTests {
         #expect(try newestOwner(node) == 3)
         #expect(try node.post("3", by: .ada).verdict == .appended)
         #expect(try newestOwner(node) == nil)
-        // What was revised once by somebody else is not that one's.
+        // Revising another writer's event does not transfer its ownership.
         #expect(try node.post("4", by: .bob).verdict == .foreign)
     }
 
@@ -197,7 +197,7 @@ struct OwnersTests {
             return try node.answers().flatMap(\.receipts).map(\.verdict)
         }
         let verdicts = try revise(1_000)
-        // What is read before the damage is met does not wait for what is behind it.
+        // Events that are checked before the damage is met do not wait for those after it.
         #expect(verdicts.count == 10 && verdicts.contains(.unjudged))
         #expect(verdicts.allSatisfy { $0 == .unjudged || $0 == .appended })
         try node.fetch(from: [2: good, 3: good])

@@ -7,7 +7,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// What a node says of itself when it opens a connection.
+/// Tests of the state that a node announces when it opens a connection.
 struct PeersTests {
     @Test func `a node that cuts its log for a new leader does not look like one that went back`()
         throws

@@ -239,7 +239,7 @@ struct QueryTrial {
         request.isFalling = choices.oneIn(2)
         request.matchLimit = choices.pick([.max, 7, 1])
         if choices.oneIn(8) {
-            // As gateways name events: rising, in ascending order.
+            // Gateways name events only in forward reads, in ascending order.
             request.named = Set((0..<4).map { _ in drawSequence(&choices) }).sorted()
             request.isFalling = false
         }
@@ -274,7 +274,7 @@ struct QueryTrial {
         guard choices.oneIn(2) else { return }
         request.export.listsRevisions = true
         request.filter.newestBefore = request.filter.newestBefore ?? end
-        // As gateways ask: the slice ends at that moment.
+        // The slice ends at `newestBefore`, as in a gateway's requests.
         request.until = min(request.until ?? end, request.filter.newestBefore ?? end)
     }
 
@@ -438,7 +438,7 @@ struct QueryTrial {
             && request.filter.accepts(recordedAt: event.recordedAt)
     }
 
-    /// By what is left of a removed revision.
+    /// Whether the stub of a removed revision may match the request.
     private func mayMatch(removed event: Event, _ request: SliceRequest) -> Bool {
         let filter: EventFilter = request.filter
         // A named sequence does not say which unique_id was erased there.

@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 @testable import Simulation
 
-/// What a node answers to a reader who sees the events of one application alone.
+/// Tests of a node's responses to a reader who sees the events of one application alone.
 struct ReachTests {
     private static let applications = ["planox2", "planoorder"]
 

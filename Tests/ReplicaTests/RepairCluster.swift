@@ -17,17 +17,17 @@ struct RepairCluster {
     var disks: [SimulatedDisk]
     /// Nodes that neither ask nor answer.
     var silent: Set<NodeID> = []
-    /// Of those whose logs are whole: leads its term, and the others hear it.
+    /// The node with an intact log that leads its term; the others hear it.
     var leader: NodeID?
-    /// What can be read of the members, in whose genesis they are voters.
+    /// The membership that repairing nodes can read; all are voters in the genesis.
     var members: [NodeID]
     /// Speak protocol version 3.
     var older: Set<NodeID> = []
-    /// What nodes whose logs are whole promised while others repaired theirs.
+    /// The terms that nodes whose logs are whole promised while others repaired theirs.
     private var promised: [NodeID: Term] = [:]
     /// The logs as they were read, until a repair changes them.
     private var known: [NodeID: Recovered] = [:]
-    /// Of those that repair.
+    /// The state of each node that is repairing its log.
     private var repairs: [NodeID: StartTailRepair<SimulatedDisk>] = [:]
     private(set) var events: [RepairNotice] = []
     private(set) var failures: [RecoveryFailure] = []
@@ -142,7 +142,7 @@ struct RepairCluster {
                     role: .node, clusterID: identity.clusterID, node: frame.from,
                     incarnation: identity.incarnation, versions: 3...version.rawValue),
                 now: now, into: &outcome)
-            // What was answered may be what was lacking.
+            // The response may have been the last thing that the repair needed.
             repair.endTurn(now: now, into: &outcome)
             repairs[frame.to] = repair
             return take(outcome, from: frame.to)

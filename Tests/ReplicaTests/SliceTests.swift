@@ -20,11 +20,11 @@ struct SliceTests {
         let updatedIn: String?
         let startedAt: Int64
         let stoppedAt: Int64?
-        // What the receipt said.
+        // The following values come from the receipt.
         var recordedAt = Timestamp.absent
         var isLateStart: Bool = false
 
-        /// Who recorded an event first has all its revisions.
+        /// The application that writes all revisions of this event.
         var application: String { id % 3 == 0 ? "planoorder" : "planox2" }
 
         init(_ random: inout RandomSource, around place: Int) {
@@ -67,7 +67,7 @@ struct SliceTests {
         }
     }
 
-    /// What was posted, by sequence: the log has no other events until something is erased.
+    /// The posted events, by sequence: the log has no other events until something is erased.
     private struct Log {
         var node: ScriptedNode
         var events: [Event] = []
@@ -221,7 +221,7 @@ struct SliceTests {
             let isOfNewest = random.below(2) == 0
             if isOfNewest { request.filter.newestBefore = Sequence(UInt64(end)) }
             request.until = Sequence(UInt64(end))
-            // What was erased has no place among administrative events, which are not asked for.
+            // Erased events are not expected, and administrative events are not requested.
             var expected = log.events.indices.filter { place in
                 !log.erased.contains(log.events[place].id) && accepts(log.events[place])
                     && (!isOfNewest || log.isNewest(place, before: end))

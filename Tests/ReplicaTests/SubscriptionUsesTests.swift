@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// What a leader writes down of subscriptions, and of who looks at events.
+/// Tests of how a leader logs the use of subscriptions and reads of events.
 @Suite struct SubscriptionUsesTests {
     private static func row(_ id: UInt64) -> SubscriptionRow {
         SubscriptionRow(

@@ -175,7 +175,7 @@ func finish(
     try IndexTables.remove(tables.adopt(try #require(table)), disk: disk)
 }
 
-/// What `operation` throws; nil when it does not.
+/// The error that `operation` throws; nil when it does not.
 func failure<Value>(_ operation: () throws(IndexFailure) -> Value) -> IndexFailure? {
     do throws(IndexFailure) {
         _ = try operation()

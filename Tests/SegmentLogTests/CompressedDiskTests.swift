@@ -5,7 +5,7 @@ import Testing
 
 struct CompressedDiskTests {
     private let chunkBytes: Int = CompressibleSegment.chunkBytes
-    /// Of one header and a table of three chunks.
+    /// The size of one header and a table of three chunks.
     private let copyBytes: Int = 88
 
     @Test func `any range reads as it did before compression`() throws {

@@ -5,7 +5,7 @@ import Linux
 import Server
 import Testing
 
-/// What becomes of a stream whose reader may see less than when it began.
+/// Tests of a stream whose reader may see less than when it began.
 @Suite struct NarrowingTests {
     private func temporaryPath() -> String {
         "/tmp/daybook-narrowing-\(Process.identifier)-\(UInt64.random(in: 0...UInt64.max))"

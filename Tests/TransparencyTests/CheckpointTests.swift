@@ -43,7 +43,7 @@ struct CheckpointTests {
         #expect(throws: Checkpoint.Defect.forged) {
             try Checkpoint(note: changed, signedBy: signer.key)
         }
-        // What others sign besides is left alone.
+        // Additional signatures by others are ignored.
         let cosigned = Self.note + "— witness.example AAAAAAAAAAA=\n"
         #expect(throws: Never.self) { try Checkpoint(note: cosigned, signedBy: signer.key) }
     }

@@ -23,7 +23,7 @@ struct Leaves: TreeHashes {
         }
     }
 
-    /// As RFC 6962 defines it.
+    /// Computes the root directly from the definition in RFC 6962.
     func naiveRoot(_ leaves: ArraySlice<Digest>, _ hash: inout TreeHash) -> Digest {
         guard leaves.count > 1 else { return leaves.first ?? hash.empty }
         var half = 1

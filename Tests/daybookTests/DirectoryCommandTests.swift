@@ -4,7 +4,7 @@ import Testing
 @testable import ClientCommands
 @testable import daybook
 
-/// What commands about users, tokens and applications ask for.
+/// Tests of the requests that the user, token and application commands send.
 struct DirectoryCommandTests {
     private func body(
         _ name: [String], _ words: [String], _ make: (Arguments) throws -> [UInt8]

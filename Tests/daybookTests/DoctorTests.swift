@@ -6,7 +6,7 @@ import Testing
 
 @testable import ClientCommands
 
-/// What `daybook doctor` finds in a cluster's state.
+/// Tests of the problems that `daybook doctor` finds in a cluster's state.
 struct DoctorTests {
     private static let now = "2026-12-21T20:00:00.000000Z"
 

@@ -36,7 +36,7 @@ struct TextFileTests {
     }
 
     @Test func `what is not UTF-8 in a password file is refused by the file's name`() throws {
-        // As Windows-1252, and as UTF-16 without a mark.
+        // The inputs are Windows-1252, and UTF-16 without a byte order mark.
         for bytes in [
             Array("ein langes Pa".utf8) + [0xDF] + Array("wort\n".utf8),
             Array(utf16("password", isBigEndian: false).dropFirst(2)),

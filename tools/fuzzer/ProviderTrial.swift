@@ -3,7 +3,7 @@ import Delivery
 import Gateway
 import Records
 
-/// What a provider of sign-in sends is refused in plain text, or has what its checks promise.
+/// Checks that a sign-in provider's input is refused in plain text, or meets all validation rules.
 enum ProviderTrial {
     private static let issuer: String = "https://id.example"
 

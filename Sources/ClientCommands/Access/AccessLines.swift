@@ -1,6 +1,6 @@
 import Diagnosis
 
-/// What `daybook status` and `daybook upgrade finish` tell administrators of the cluster of who reaches it.
+/// The summary of cluster-wide access in `daybook status` and `daybook upgrade finish`.
 enum AccessLines {
     /// One line for each kind of which there are some; none where the answer tells nobody.
     static func text(_ status: ClusterView) -> String {

@@ -1,7 +1,7 @@
 import JSON
 import Records
 
-/// What users may do, in the words of `--access`. For terminals: programs get records and roles.
+/// Users' rights, in the words of `--access`. For terminals: programs get records and roles.
 struct AccessWords {
     /// The members of a user that `text` stands for.
     static let members: Set<String> = ["records", "roles", "assigned_roles_only", "suspended"]
@@ -10,7 +10,7 @@ struct AccessWords {
     private var roles: [(application: String, slug: String, level: String?)] = []
 
     init(_ arguments: Arguments) {
-        // Whoever may not list roles sees their own names.
+        // If the caller may not list roles, the output shows role names instead of access levels.
         try? DirectoryCall.pages("roles", arguments) { page, rows in
             for row in rows {
                 roles.append(

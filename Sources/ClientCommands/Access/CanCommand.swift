@@ -67,7 +67,7 @@ package enum CanCommand {
         return !operations.isEmpty && operations.allSatisfy { answer.isTrue("may", $0) }
     }
 
-    /// What there is to do for people: all that is permitted, or what was asked for.
+    /// Formats the permissions for a terminal: all that are granted, or those that were asked for.
     static func describe(_ answer: JSONAnswer, isWhole: Bool) -> String {
         let texts = parts(answer).map { describe($0, answer, isWhole: isWhole) }
         guard texts.isEmpty else { return texts.joined(separator: "\n") }

@@ -262,7 +262,8 @@ package enum ProviderCommand {
             + CarriedLinkLines.text(answer)
     }
 
-    /// Who holds what the provider does not control, and how to take it away; empty if nobody does.
+    /// Lists users with rights that the provider does not control, and how to revoke them; may be
+    /// empty.
     static func keptRights(_ answer: JSONAnswer) -> String {
         guard let users = answer.member("kept_rights", answer.document.root),
             let count = Int(answer.text("count", users)), count > 0

@@ -2,7 +2,7 @@ extension Flag {
     /// `--reach`, of tokens and roles.
     static func reach(_ summary: String) -> Flag { .value("reach", "REACH", summary) }
 
-    /// What it says.
+    /// The value of `--reach`: "own", "all", or nil if the flag is absent.
     static func reach(_ arguments: Arguments) throws(UsageError) -> String? {
         guard let reach = arguments.value("reach") else { return nil }
         guard reach == "own" || reach == "all" else {

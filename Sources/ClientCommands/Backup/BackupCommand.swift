@@ -75,7 +75,7 @@ package enum BackupCommand {
         } catch {
             hasFailed.withLock { $0 = true }
             let abandoned = error as? BackupWatchdog.Abandoned
-            // Whoever mistypes a flag at a terminal sees that, and nobody else needs a message.
+            // A usage error at a terminal is seen at once, so it is not recorded.
             if !(error is UsageError && StandardStream.error.isTerminal) {
                 try? watchdog.run(within: recordSeconds) {
                     recorder.record(.failed(reason: "\(error)"))

@@ -1,6 +1,6 @@
 import Linux
 
-/// What monitoring learns of backups: a file in the text format of Prometheus, as node exporters read it.
+/// Backup metrics: a file in the text format of Prometheus, as node exporters read it.
 struct BackupMetrics {
     let file: String
     /// The backup's.

@@ -15,7 +15,7 @@ struct BackupRun {
         var isOnServerDisk: Bool = false
         /// Files that were damaged and copied anew; nil when nothing was verified.
         var repaired: [String]?
-        /// Of dated backups: the new one's name, how many there are, and how many went.
+        /// The new dated backup's name. The next fields count the dated backups kept and removed.
         var generation: String?
         var generations = 1
         var removedGenerations = 0

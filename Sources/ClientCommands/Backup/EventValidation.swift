@@ -50,7 +50,7 @@ struct EventValidation {
     /// If something is wrong: the events before this sequence are known to be unchanged.
     private(set) var intactEnd: UInt64 = 0
 
-    /// What one pass over the events found.
+    /// The result of one pass over the events.
     let audit: StoreAudit
     /// The root of a backup's checkpoint, if that fits the backup's own key.
     let ownRoot: TreeRoot?

@@ -33,7 +33,7 @@ struct FetchValidation {
     private let disk: DirectoryDisk
     private let known: Manifest?
     private let tree: TreeRoot?
-    /// Of the backup's checkpoint and the cluster's.
+    /// The tree roots of the backup's checkpoint and the cluster's.
     private let signed: [TreeRoot]
     private let clusterRoot: TreeRoot?
 

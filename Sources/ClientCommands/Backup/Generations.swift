@@ -288,7 +288,7 @@ struct Generations: ~Copyable {
 }
 
 extension BackupMarker {
-    /// Of the backup in this directory; nil when there is none that was finished.
+    /// Reads the marker of the backup in this directory; nil when there is none that was finished.
     init?(in directory: String) {
         guard
             let bytes = try? SmallFile.read("\(directory)/\(Self.name)", limit: Self.limit)

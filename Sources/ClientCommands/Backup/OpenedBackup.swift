@@ -8,11 +8,11 @@ import SegmentInspection
 import SegmentLog
 import Transparency
 
-/// What a user names as a backup: a backup, a directory of dated backups (the newest counts), the
-/// tar of `backup --pipe`, or a node's directory. Call `close` afterwards.
+/// A backup opened for reading: a backup, a directory of dated backups (the newest counts),
+/// the tar of `backup --pipe`, or a node's directory. Call `close` afterwards.
 package struct OpenedBackup {
     package let directory: StoreDirectory
-    /// What the user named.
+    /// The path as the user gave it.
     package let name: String
     /// The temporary directory with the contents of a tar.
     private let unpacked: String?

@@ -7,7 +7,7 @@ final class PieceQueue {
     private static let lookahead: Int = 256
 
     struct Response: Sendable {
-        /// Of its request: they count from 0 in the order of `add`.
+        /// The request's number, counted from 0 in the order of `add`.
         let number: Int
         let result: Result<[UInt8], any Error>
         let nanoseconds: UInt64

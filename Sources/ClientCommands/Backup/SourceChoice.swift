@@ -3,7 +3,7 @@ import SegmentLog
 
 /// Which node a backup copies from: a quick follower, and another node when that one fails.
 struct SourceChoice {
-    /// For less, comparing the nodes takes longer than it can save.
+    /// Minimum download size for comparing nodes. Below it, comparing costs more than it saves.
     private static let comparedBytes: Int = 2 * 1_024 * 1_024
 
     private let source: BackupSource

@@ -36,7 +36,7 @@ struct StoreAudit {
     private var hasBaseline: Bool
     /// The newest compaction whose end is in this copy of the log.
     private var lastCompaction: LogIndex = .zero
-    /// Of the last event whose time is signed.
+    /// The recording time of the last event whose time is signed.
     private var lastRecordedAt: Timestamp?
     private var builder: RootBuilder
     private var leaf: Leaf = .init(hash: SHA256())

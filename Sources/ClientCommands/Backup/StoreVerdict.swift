@@ -2,7 +2,7 @@ import Bytes
 import Records
 import SegmentInspection
 
-/// What is proven about a store in which nothing is known to be false, and what is not.
+/// The limits of the proof for a store whose verification found no contradiction.
 struct StoreVerdict {
     enum Signature {
         case missing

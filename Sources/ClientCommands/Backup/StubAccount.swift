@@ -27,7 +27,7 @@ struct StubAccount {
         /// The cause of an earlier record that found some of them already there. Records have only
         /// digests, so it is unknown which.
         var earlierBaselineCause: String?
-        /// What the previous record of the segment says.
+        /// The digest in the segment's previous removal record.
         var previousDigest: Digest?
 
         /// How a verdict names the cause of stubs that the log calls `label`.

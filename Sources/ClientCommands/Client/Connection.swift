@@ -3,7 +3,7 @@ import HTTPWire
 import JSON
 import Linux
 
-// What the commands that talk to a gateway share.
+// Flags and connection setup shared by the commands that talk to a gateway.
 
 extension Flag {
     /// The flags of every command that talks to a gateway.

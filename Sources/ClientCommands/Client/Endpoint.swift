@@ -63,7 +63,7 @@ struct Endpoint: Equatable, Sendable {
         return endpoints
     }
 
-    /// As `--to` takes it.
+    /// The URL in the form that `--to` accepts.
     var url: String { (isSecure ? "https://" : "http://") + authority + path }
 
     init(_ text: String) throws(UsageError) {
@@ -103,7 +103,7 @@ struct Endpoint: Equatable, Sendable {
             && names.dropFirst().allSatisfy { !refused.contains($0) && $0.utf8.allSatisfy(isPlain) }
     }
 
-    /// What may stand in host, port and the names of a path; a query or user information may not.
+    /// Whether `byte` is allowed in a host, port or path segment. `?` and `@` are not.
     private static func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

@@ -5,16 +5,16 @@ import Records
 
 /// Sends the requests of a command that posts events, and repeats them through an outage.
 final class EventPoster {
-    /// A response is about as long as its request, which has a mebibyte or so.
+    /// The size limit of a response. One is normally as long as its request, about a mebibyte.
     private static let responseLimit: Int = 16 * 1_024 * 1_024
 
     struct Response: Sendable {
         let head: HTTPResponseHead
         var body: [UInt8] = []
-        /// Why the body ends early.
+        /// The error that cut the body short; nil if it is complete.
         var failure: String?
 
-        /// nil for a success.
+        /// The gateway's error; nil if the status is 200.
         var refusal: ServiceRefusal? { head.status == 200 ? nil : ServiceRefusal(head, body) }
 
         init(
@@ -35,18 +35,18 @@ final class EventPoster {
         }
     }
 
-    /// Is told why there is a pause, before it. It may throw to end the wait.
+    /// A callback that gets the reason before each retry delay. It may throw to stop retrying.
     typealias Notice = (String) throws -> Void
 
     let client: HTTPClient
     private let waitSeconds: UInt64
     private let idleNanoseconds: UInt64
-    /// Set during an outage.
+    /// The retry delays and deadline of the current outage; nil if there is none.
     private var patience: Patience?
-    /// Responses in a row by which gateways said that they cannot serve.
+    /// The number of consecutive transient errors from gateways.
     private var refusalCount: Int = 0
 
-    /// `waitSeconds`: how long it goes on without progress. Each gateway is asked once in any case.
+    /// `waitSeconds`: how long to retry without progress. Each gateway is tried once in any case.
     init(
         _ client: HTTPClient, waitSeconds: UInt64,
         idleNanoseconds: UInt64 = HTTPClient.idleNanoseconds
@@ -56,7 +56,7 @@ final class EventPoster {
         self.idleNanoseconds = idleNanoseconds
     }
 
-    /// The first whole response that is worth no other attempt.
+    /// Retries `request` until the response is complete and is not a transient error.
     func exchange(_ request: HTTPRequest, notice: Notice) throws -> Response {
         while true {
             let response = try attempt(request, notice: notice)
@@ -68,8 +68,9 @@ final class EventPoster {
         }
     }
 
-    /// Posts until every line has its last answer, and hands these to `settle` after each attempt. Throws
-    /// a `ServiceRefusal` that repeating would not end. `sent`: the response, if they were just posted.
+    /// Posts until every line has a final result, and passes those to `settle` after each attempt.
+    /// Throws a permanent `ServiceRefusal`. `sent`: the response, if the lines were already posted
+    /// once.
     func post(
         _ lines: consuming PendingLines, as request: ([UInt8]) -> HTTPRequest,
         sent: Response? = nil,
@@ -128,7 +129,7 @@ final class EventPoster {
                 try pause(because: error.description, notice: notice)
                 continue
             }
-            // Nobody finishes an upgrade while this waits.
+            // An unfinished upgrade needs an administrator, so retrying would not help.
             guard let refusal = response.refusal, refusal.isTransient,
                 refusal.reason != .upgradeUnfinished
             else { return response }

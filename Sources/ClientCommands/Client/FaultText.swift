@@ -1,7 +1,7 @@
 import JSON
 import Queries
 
-/// What a gateway finds wrong with one parameter, as a sentence for the person who typed the command.
+/// A gateway's error about one parameter, as a sentence for the person who typed the command.
 struct FaultText: Equatable {
     /// The flags that can set a parameter, besides those that are named like it.
     private static let flags: [String: [String]] = [

@@ -79,7 +79,7 @@ final class HTTPClient {
         poller = try Poller()
     }
 
-    /// What another thread needs to make a client of the same gateway and log.
+    /// The settings that another thread needs to make a client of the same gateway and log.
     struct Template: Sendable {
         fileprivate let gateways: GatewayChoice
         fileprivate let log: LogName?

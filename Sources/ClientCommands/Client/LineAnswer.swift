@@ -1,26 +1,26 @@
 import JSON
 
-/// What the service says of one event.
+/// The gateway's result for one posted event.
 enum LineAnswer: Equatable, Sendable {
     case recorded(sequence: UInt64, isRevision: Bool = false)
-    /// It was there already; the sequence is that of its record.
+    /// The event was already recorded, at this sequence.
     case duplicate(sequence: UInt64)
-    /// Its unique_id was erased, and takes nothing any more.
+    /// The event's unique_id was erased, and accepts no more revisions.
     case erased
     case refused(ServiceRefusal)
-    /// It could not be read of the file, and was not sent.
+    /// The event could not be read from the file, and was not sent.
     case unreadable(String)
-    /// Nothing was recorded, or nobody knows: to be sent again.
+    /// The event was not recorded, or its fate is unknown. It must be sent again.
     case transient(ServiceRefusal)
-    /// No event of this client will be taken any more.
+    /// The token is invalid, so all further events would be refused too.
     case fatal(ServiceRefusal)
 
-    /// Reads one line of a bulk answer; nil when it is none.
+    /// Parses one line of a bulk response; nil if it is malformed.
     init?(_ line: [UInt8]) {
         guard let answer = try? JSONAnswer(parsing: line), case let root = answer.document.root,
             let code = answer.member("code", root).flatMap({ Int(answer.raw($0)) })
         else { return nil }
-        // Only the mail about the event is late.
+        // This error means that the event was recorded, and only its alert mail is delayed.
         let isMailLate = code == 500 && answer.text("status", root) == "mandrill-email-failed"
         if code == 200 || isMailLate {
             guard let data = answer.member("data", root) else { return nil }

@@ -1,25 +1,26 @@
 import Bytes
 
-/// The lines of a bulk post that have no last answer yet. This alone decides which are sent again.
+/// The lines of a bulk post that have no final result yet. Only this type decides which are resent.
 struct PendingLines {
     struct Settled: Equatable {
-        /// Among the lines that were given.
+        /// The line's index in the original post.
         let index: Int
         let answer: LineAnswer
-        /// The line of the response.
+        /// The response line that `answer` was parsed from.
         let text: [UInt8]
     }
 
-    /// Why the first of the remaining lines has no last answer.
+    /// The reason why the first pending line has no final result.
     enum Obstacle: Equatable {
         case refusal(ServiceRefusal)
-        /// The response ends early, or is not one to these lines.
+        /// The response is truncated, or does not match the lines sent.
         case mismatch
     }
 
     private var lines: [(index: Int, bytes: [UInt8])]
     private let keepsOrder: Bool
-    /// Lines that were recorded behind an unsettled one. Sent again, they are duplicates of themselves.
+    /// Results of lines recorded after a pending one, by index. They replace "duplicate" on a
+    /// resend.
     private var recorded: [Int: LineAnswer] = [:]
 
     /// `keepsOrder`: all lines from the first unsettled one on are sent again, and settle in their order.
@@ -30,7 +31,7 @@ struct PendingLines {
 
     var isEmpty: Bool { lines.isEmpty }
 
-    /// Of the next request.
+    /// The body of the next request: the pending lines, each ending in a newline.
     var body: [UInt8] {
         var body: [UInt8] = []
         for line in lines {
@@ -40,7 +41,7 @@ struct PendingLines {
         return body
     }
 
-    /// Takes the body of the response, which may be cut off.
+    /// Parses a response body, which may be truncated, and removes the lines with a final result.
     mutating func take(_ response: [UInt8]) -> (settled: [Settled], obstacle: Obstacle?) {
         var texts: [[UInt8]] = []
         var start = 0

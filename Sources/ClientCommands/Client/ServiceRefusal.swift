@@ -82,7 +82,7 @@ struct ServiceRefusal: Error, Equatable {
 
     var isDamage: Bool { reason == .damaged }
 
-    /// What happened. The status follows in parentheses, unless parameters are at fault.
+    /// The error message. The status follows in parentheses, unless parameters are at fault.
     var description: String {
         guard faults.isEmpty else {
             return faults.map { $0.sentence(given: givenFlags) }.joined(separator: "; ")

@@ -3,7 +3,7 @@ import Diagnosis
 import JSON
 import Records
 
-/// What each policy would free, for `daybook status --space`: one dry run for each.
+/// The space that each policy would free, for `daybook status --space`: one dry run for each.
 struct PolicySavings {
     private static let defaultDays: String = "90"
 

@@ -2,7 +2,7 @@ import Bytes
 import Diagnosis
 import Times
 
-/// What `daybook status` says of each node's files.
+/// The lines of `daybook status` about each node's disk usage.
 enum SpaceLines {
     /// Nodes that are down, or of older releases, get no line.
     static func text(_ status: ClusterView) -> String {

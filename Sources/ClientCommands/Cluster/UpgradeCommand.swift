@@ -53,7 +53,7 @@ package enum UpgradeCommand {
     /// Pauses of a quarter of a second for which the gateway may not have heard of the rules yet.
     private static let pauseLimit = 8
 
-    /// Who reaches what by these rules, for an administrator to look through.
+    /// Prints the summary of cluster-wide access, for an administrator to review.
     private static func showAccess(_ client: HTTPClient) throws {
         for _ in 0..<pauseLimit {
             let view = try ClusterView(asking: client)
@@ -73,7 +73,7 @@ package enum UpgradeCommand {
                 + answer.text("since", root)) + "\n"
     }
 
-    /// What each node speaks, the log's rules, and what keeps it from newer ones.
+    /// Formats each node's protocol version, the log's rules, and the obstacles to an upgrade.
     static func describe(_ body: [UInt8]) throws(CommandFailure) -> String {
         let view = ClusterView(try JSONAnswer(body))
         guard let upgrade = view.upgrade else { throw olderGateway }

@@ -15,7 +15,7 @@ struct CollectPreview {
 
     private let options: CollectOptions
     private var totals: CollectTotals = .init()
-    /// By script, file and host.
+    /// The scripts found, keyed by script, file and host.
     private var scripts: [[String]: Script] = [:]
     private var output: [UInt8] = []
 

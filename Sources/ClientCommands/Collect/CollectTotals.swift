@@ -3,7 +3,7 @@ import FileMakerLogs
 import JSON
 import Linux
 
-/// What one or more reads have found and recorded.
+/// Counts of the runs that one or more reads have found and recorded.
 struct CollectTotals {
     /// Names in the text about schedules without a run. The others are counted.
     private static let shownNames: Int = 10
@@ -15,7 +15,7 @@ struct CollectTotals {
     var duplicates: Int = 0
     var expired: Int = 0
     var refused: Int = 0
-    /// Of the last read: all open runs, and those that wait for their names.
+    /// Counts from the last read only: all open runs, and those that wait for their names.
     var running: Int = 0
     var held: Int = 0
     var report: ReadReport = .init()

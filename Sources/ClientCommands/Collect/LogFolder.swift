@@ -8,7 +8,7 @@ struct LogFolder {
     /// Logs that have not changed for this long are taken to be complete.
     private static let quietMicroseconds: Int64 = 60_000_000
 
-    /// What tells that a file has changed.
+    /// The file attributes that are compared to detect a change.
     struct Version: Equatable {
         let name: String
         let size: Int

@@ -20,7 +20,7 @@ final class RunCollection {
     private var state: CollectorState
     private var hasRefusals: Bool = false
     var notices: CollectNotices = .init()
-    /// Of the last read.
+    /// The totals of the last read.
     private(set) var totals: CollectTotals = .init()
 
     init(_ options: CollectOptions, gateway: CollectGateway, file: CollectStateFile?) throws {

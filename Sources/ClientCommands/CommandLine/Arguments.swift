@@ -20,7 +20,7 @@ package struct Flag: Sendable {
     package var isRequired: Bool
     /// In place of the one that the name gives: two commands may mean different things by one name.
     var ownVariable: String?
-    /// What holds without it, where that is one value.
+    /// The default value, if it is a single fixed value.
     package var standard: String?
     /// Whether it names a file with a secret, which systemd can hand over as a credential of its name.
     var isCredential = false
@@ -68,7 +68,7 @@ package struct Flag: Sendable {
     /// Whether `word` is the flag's long or short name, with the dashes.
     package func isNamed(_ word: String) -> Bool { word == "--\(name)" || word == short }
 
-    /// What the help calls its value; nil for a toggle.
+    /// The name of the flag's value in the help; nil for a toggle.
     package var placeholder: String? {
         switch form {
         case .toggle: nil
@@ -119,15 +119,15 @@ package struct Arguments: Sendable {
     /// Whether `--help` or `-h` is among them; nothing is required then.
     package private(set) var asksForHelp = false
     private var values: [String: [String]] = [:]
-    /// Of flags of one value: the values that a different, later one has replaced.
+    /// Values of single-value flags that a different, later value replaced, by flag name.
     private(set) var overridden: [String: [String]] = [:]
-    /// Of the flags that have a value, by their names.
+    /// The source of each flag's value, by flag name.
     package private(set) var origins: [String: FlagOrigin] = [:]
-    /// What is wrong with variables and the file, if that is collected.
+    /// Errors in environment variables and the configuration file, if they are collected.
     package private(set) var problems: [String] = []
     /// Settings of a server that probably do not mean what their author meant.
     package private(set) var warnings: [String] = []
-    /// What clients print about their cluster.
+    /// The notice that clients print about their cluster.
     package var notice = ClusterNotice()
 
     /// Reads `words` by `flags`; a flag that is missing there is looked up in `environment` by its

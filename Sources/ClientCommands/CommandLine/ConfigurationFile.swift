@@ -8,7 +8,7 @@ import Records
 /// others the last line counts. After a value, white space and `#` begin a comment, except in quotes.
 package struct ConfigurationFile: Equatable {
     package struct Setting: Equatable {
-        /// Of the flag.
+        /// The flag's name.
         let name: String
         let value: String
         let line: Int
@@ -22,7 +22,7 @@ package struct ConfigurationFile: Equatable {
         "systemd takes a comment after a value as part of the value, so put it on a line of its own"
 
     package private(set) var settings: [Setting] = []
-    /// What cannot be, each with its line.
+    /// Errors in the file, each with its line number.
     package private(set) var problems: [String] = []
     package private(set) var warnings: [String] = []
 

@@ -4,7 +4,7 @@ import Linux
 ///
 /// Data, such as JSON or rules, does not go through this. `StandardStream` escapes it for a terminal.
 package enum Printable {
-    /// As `text`, line by line.
+    /// Applies `text` to each line, keeping the line breaks.
     package static func lines(_ lines: String) -> String {
         lines.split(separator: "\n", omittingEmptySubsequences: false).map { text(String($0)) }
             .joined(separator: "\n")

@@ -2,7 +2,7 @@ import Crypto
 import Linux
 package import Records
 
-// What commands take from the machine's clock and its random source.
+// The current time and random identifiers, for commands.
 
 extension Timestamp {
     package static var now: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }

@@ -89,7 +89,7 @@ package struct SampleRuns: Sendable {
 
     var firstSecond: Int { origin - Self.days * Self.day }
 
-    /// What is to be posted for these seconds, in their order: each run that stopped in them, and
+    /// The runs to post for these seconds, in their order: each run that stopped in them, and
     /// without its stop each that started in them and has not stopped.
     func events(in seconds: Range<Int>) -> [Run] {
         var events: [Run] = []
@@ -137,7 +137,7 @@ package struct SampleRuns: Sendable {
 }
 
 extension SampleRuns.Run {
-    /// As a line of a bulk post.
+    /// Appends the run as a line of a bulk post.
     func append(application: String, to output: inout [UInt8]) {
         func time(_ second: Int) -> String {
             RFC3339.text(Timestamp(microseconds: Int64(second) * 1_000_000))

@@ -2,13 +2,13 @@ import Bytes
 import Diagnosis
 import JSON
 
-/// What was looked at, and what was found.
+/// The result of `daybook doctor`: the things checked and the problems found.
 struct DoctorReport: Sendable {
     /// Whether the cluster serves, or a directory alone was looked at.
     var serves = true
     /// In the words of people, such as `http://127.0.0.1:7400: 3 nodes`.
     var lookedAt: [String] = []
-    /// What could not be seen, and why.
+    /// The checks that could not be made, each with its reason.
     var unseen: [String] = []
     var findings: [Finding] = []
     /// Risks that may be intended. They do not change the exit code.
@@ -38,7 +38,7 @@ struct DoctorReport: Sendable {
             paragraphs.joined(separator: "\n") + "\n\(Self.wrapped(seen, ""))" + rest)
     }
 
-    /// For a terminal: the verdict first, and then one paragraph for each thing.
+    /// The report for a terminal: the verdict first, then one paragraph for each finding.
     var terminalText: String {
         let verdict: String =
             if !findings.isEmpty {

@@ -5,7 +5,7 @@ import JSON
 import Linux
 import Records
 
-/// What gateways tell a doctor: which of them answer, and what the cluster behind them says of itself.
+/// The gateway checks of `daybook doctor`: which gateways respond, and their cluster's status.
 struct GatewayVisit {
     /// How long an election, a missed heartbeat or a lag may last before it counts as trouble.
     private static let settleNanoseconds: UInt64 = 5_000_000_000
@@ -84,7 +84,7 @@ struct GatewayVisit {
         return diagnosis
     }
 
-    /// What takes requests of its own.
+    /// Runs the checks that need additional requests.
     private func askFurther(
         _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
     ) throws {
@@ -183,7 +183,7 @@ struct GatewayVisit {
         case silent(String)
     }
 
-    /// What the gateway says without a token.
+    /// Probes the gateway's readiness, which needs no token.
     private static func state(of endpoint: Endpoint, _ security: TLSContext?) -> State {
         do {
             let client = try HTTPClient([endpoint], token: nil, security: security)
@@ -291,7 +291,7 @@ struct GatewayVisit {
         return reasons.isEmpty ? "it gives no reason" : reasons.joined(separator: "; ")
     }
 
-    /// What only this further gateway can tell: its links and its witnesses.
+    /// Checks the parts that are specific to an additional gateway, such as links and witnesses.
     private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
         guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
             let (_, view) = try? ClusterView.fetch(client)

@@ -23,7 +23,7 @@ struct StopAssessment {
     }
 
     struct Reason: Equatable {
-        /// For programs; stays the same between releases.
+        /// An identifier for programs; stays the same between releases.
         let name: String
         var node: UInt64?
         let text: String
@@ -42,10 +42,10 @@ struct StopAssessment {
     private(set) var reasons: [Reason] = []
     /// The voters that passed every check.
     private(set) var remaining: [UInt64] = []
-    /// What will happen, and what else the operator should know.
+    /// The consequences of the stop, and other remarks for the operator.
     private(set) var notes: [String] = []
 
-    /// For a cluster that could not be asked.
+    /// Creates the assessment for a cluster that could not be asked.
     init(_ target: UInt64, failure: String) {
         self.target = target
         reasons = [Reason(name: "gateway-silent", text: "No gateway answers: \(failure).")]
@@ -61,7 +61,7 @@ struct StopAssessment {
         }
     }
 
-    /// What rules a stop out, whatever the state of the other voters is.
+    /// A reason that rules a stop out, whatever the state of the other voters is.
     private static func obstacle(
         to target: UInt64, in view: ClusterView, _ history: History?
     ) -> (Verdict, Reason)? {

@@ -1,6 +1,6 @@
 import Bytes
 
-/// What helps when a gateway accepts connections and TLS fails. A restart does not.
+/// Advice for a gateway that accepts connections but fails at TLS. A restart would not help.
 struct TLSRemedy {
     let advice: String
     /// Where the command runs; nil for here.

@@ -178,7 +178,7 @@ package enum ExportCommand {
         }
     }
 
-    /// As asked, or as the file's name ends.
+    /// The format given by `name`, or else by the file's extension; CSV by default.
     static func format(
         _ name: String?, _ path: String?
     ) throws(UsageError) -> EventExport.Format {

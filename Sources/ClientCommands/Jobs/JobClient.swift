@@ -2,7 +2,7 @@ import HTTPWire
 import JSON
 import Linux
 
-/// What became of the events of one run.
+/// The result of sending the events of one run.
 enum RunDelivery: Equatable, Sendable {
     case recorded
     /// Sending them again would not help.

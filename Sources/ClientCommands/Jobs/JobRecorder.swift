@@ -57,7 +57,7 @@ final class JobRecorder {
 
     /// Stores and sends the stop, and warns unless it was recorded.
     func finish(_ ending: JobEnding) throws(SystemError) {
-        // By the stopwatch, so that a clock that was set back changes no duration.
+        // Use the stopwatch, so that setting the clock back does not change the duration.
         let stopTime: String = JobRun.time(startMicroseconds + stopwatch.microseconds)
         let tails: (output: StreamTail, error: StreamTail) = job.finishOutput()
         var ended: JobRun = run

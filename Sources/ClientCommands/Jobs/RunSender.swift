@@ -27,7 +27,7 @@ final class RunSender: Sendable {
         stopResults = try Mailbox()
     }
 
-    /// What became of the whole run; nil while that is unknown.
+    /// The result of sending the whole run; nil while that is unknown.
     var delivery: RunDelivery? { stopDelivery.withLock { $0 } }
 
     /// Whether the stop is unconfirmed, and another host or a new leader may soon take it.

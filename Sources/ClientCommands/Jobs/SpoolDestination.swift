@@ -3,7 +3,7 @@ import Crypto
 import JSON
 import Linux
 
-/// For which cluster and writer a run's events are meant. It has no secret.
+/// The cluster and the writer that a run's events are meant for. It contains no secret.
 struct SpoolDestination: Hashable, Sendable {
     /// URLs; none if they could not be determined.
     var gateways: [String] = []
@@ -47,7 +47,7 @@ struct SpoolDestination: Hashable, Sendable {
     }
 }
 
-/// What the flags say about the connection, even if they give no usable one.
+/// The connection settings from the flags, even if they give no usable one.
 struct JobConnection: Sendable {
     let destination: SpoolDestination
     let gateways: Result<Gateways, CommandFailure>
@@ -71,7 +71,7 @@ struct JobConnection: Sendable {
         self.destination = destination
     }
 
-    /// What is known without reading a file.
+    /// The destination, as far as it is known without reading a file.
     static func assumedDestination(
         _ arguments: Arguments, _ application: String?
     ) -> SpoolDestination {

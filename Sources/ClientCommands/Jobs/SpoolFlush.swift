@@ -4,7 +4,7 @@ import Linux
 
 /// `daybook run --flush`.
 enum SpoolFlush {
-    /// What was sent, and what remains, in runs.
+    /// Counts of the runs that were sent and of those that remain.
     struct Summary: Equatable {
         var sent: Int = 0
         var waiting: Int = 0

@@ -3,7 +3,7 @@ import Linux
 /// Sends the runs that wait for one connection, oldest first, and removes those that are recorded.
 final class SpoolSender {
     enum Scope {
-        /// What no other process takes care of.
+        /// Only runs that no other process takes care of.
         case unattended
         /// Also runs that others are sending, and the starts of running jobs.
         case all

@@ -135,7 +135,7 @@ enum MonitorFlags {
         return arguments.all("clear")
     }
 
-    /// What `--all-scripts` stands for. Flags that are given go first.
+    /// The value that `--all-scripts` implies for `flag`. Explicit flags take precedence.
     private static func preset(for flag: String, _ arguments: Arguments) -> String? {
         guard arguments.isSet("all-scripts") else { return nil }
         switch flag {
@@ -152,7 +152,7 @@ enum MonitorFlags {
         _ value: String, of setting: Setting, _ arguments: Arguments, to output: inout [UInt8]
     ) throws(UsageError) {
         let flag: String = setting.flag.name
-        // As from an unset variable of a script. The gateway would take it for no setting.
+        // A blank value suggests an unset shell variable. The gateway would treat it as no setting.
         guard !value.allSatisfy(\.isWhitespace) else { throw UsageError("--\(flag) is blank") }
         switch setting.kind {
         case .text: JSONWriter.append(value, to: &output)

@@ -9,7 +9,7 @@ struct ProofDownload {
         var retryAfterSeconds: UInt64?
     }
 
-    /// For how long the gateway is asked to wait until the period is signed: each attempt goes on record.
+    /// Time that the gateway may wait for the period to be signed. Each retry would be recorded.
     private static let signingSeconds: UInt64 = 90
     /// How long a complete export may take to begin: the gateway first looks for its removal records.
     private static let searchSeconds: UInt64 = 900
@@ -20,7 +20,7 @@ struct ProofDownload {
     let request: HTTPRequest
     let path: String
     var patience: Patience
-    /// Of the attempt that got furthest. The same bytes once more are no progress.
+    /// The most bytes that any attempt received. Receiving them again is not progress.
     var mostByteCount = 0
     var isComplete: Bool = false
     var damage: DamageWatch = .init()

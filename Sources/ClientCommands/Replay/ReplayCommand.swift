@@ -78,19 +78,19 @@ package enum ReplayCommand {
     }
 }
 
-/// Where the rows of a replay go.
+/// The destination of a replay's rows.
 protocol RowOutput: ~Copyable {
-    /// The rows end in front of this sequence.
+    /// Announces that the rows end before this sequence.
     mutating func expect(until: UInt64)
-    /// The rows are selected by this query.
+    /// Announces the query that selects the rows.
     mutating func expect(_ query: RequestedQuery)
-    /// Takes whole rows.
+    /// Writes the complete rows in `range`.
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
-    /// What the last line of an export says is missing; nil if it does not say.
+    /// Takes the counts of omitted revisions from an export's last line; nil if it has none.
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
     /// Takes the reasons for which a replay may lack rows, and returns those to warn of.
     mutating func report(_ missing: MissingEvents) -> MissingEvents
-    /// All rows came.
+    /// Completes the output after the last row.
     mutating func finish() throws(SystemError)
 }
 
@@ -104,11 +104,11 @@ extension OutputFile: RowOutput {
     func expect(until: UInt64) {}
 }
 
-/// What is asked for.
+/// The parameters of a replay or export request.
 struct ReplayQuery: Sendable {
-    /// Whether it is an export, which ends with a line that says so and shows one moment of the log.
+    /// Whether this is an export, which reads a snapshot of the log and ends with a summary line.
     var isExport = false
-    /// Of an export.
+    /// The output format; used only by exports.
     var format = "ndjson"
     var revisions: String?
     var asOf: String?
@@ -117,18 +117,18 @@ struct ReplayQuery: Sendable {
     var isComplete: Bool = false
     var omitsNames: Bool = false
     var includesRemoved: Bool = false
-    /// Where an export began that has moved on.
+    /// The original first sequence of a resumed export, from which its totals count.
     var countFrom: UInt64?
-    /// The sequence that comes next; nil from the beginning.
+    /// The next sequence to request; nil for the start of the log.
     var from: UInt64?
     var until: UInt64?
-    /// Begin with so many before the end; nil once a row has come.
+    /// The number of most recent matches to start with; nil once a row has arrived.
     var newest: UInt64?
     var uniqueID: String?
     var resource: String?
-    /// `q`.
+    /// The query text, sent as the parameter `q`.
     var text: String = ""
-    /// The moment from which its relative times count; that of the first response, unless given.
+    /// The reference time for the query's relative times; by default that of the first response.
     var queryTime: String?
     /// Names and values of further parameters.
     var conditions: [(name: String, value: String)] = []
@@ -223,20 +223,20 @@ struct ReplayQuery: Sendable {
     }
 }
 
-/// One replay over as many connections as it takes.
+/// A running replay, which reconnects and resumes after interruptions.
 struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
-    /// Bytes of a row. A longer one is no row of this service.
+    /// The size limit of a row in bytes. Daybook never sends a longer one.
     static var rowLimit: Int { 4 * 1_024 * 1_024 }
-    /// Silence after which a followed stream is asked for again: its connection may be dead.
+    /// The idle time after which `--follow` reconnects, because the connection may be dead.
     static var followNanoseconds: UInt64 { 60_000_000_000 }
-    /// What the last line of an export begins with.
+    /// The prefix of an export's last line.
     private static var exportEnd: [UInt8] { Array("{\"export\":".utf8) }
 
     private let client: HTTPClient
     private var query: ReplayQuery
     private var output: Output
     private var patience: Patience
-    /// Whether the line came that ends an export.
+    /// Whether the export's last line has arrived.
     private var isWhole = false
     private(set) var hasRows: Bool = false
     private var hasWarned: Bool = false
@@ -252,7 +252,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         self.patience = patience
     }
 
-    /// Prints until the end. With `follow` there is one only where `until` sets it.
+    /// Prints all rows. With `follow`, it returns only if `until` is set.
     mutating func carryOut() throws {
         while true {
             let interruption = try printRows()
@@ -272,7 +272,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         var retryAfterSeconds: UInt64?
     }
 
-    /// Prints what one connection brings. Returns why it ended too early, nil at the end.
+    /// Prints the rows of one response. Returns why it was interrupted, or nil if the replay is
+    /// done.
     private mutating func printRows() throws -> Interruption? {
         let idle = query.isFollowing ? Self.followNanoseconds : HTTPClient.idleNanoseconds
         var bytes: [UInt8] = []
@@ -331,7 +332,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         Warnings.print("note: to continue this copy later, use --log \(log) together with --from")
     }
 
-    /// Has later connections count relative times from the same moment.
+    /// Saves the gateway's query time, so that relative times mean the same after a reconnect.
     private mutating func keepQueryTime(of head: HTTPResponseHead) throws(CommandFailure) {
         try query.request.validateQuery(in: head)
         guard !query.text.isEmpty, let text = head.value("daybook-query-time"),
@@ -341,9 +342,9 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         output.expect(RequestedQuery(query.text, time: time))
     }
 
-    /// Prints the rows that are whole and takes them out of `bytes`.
+    /// Prints the complete rows and removes them from `bytes`.
     private mutating func printWhole(_ bytes: inout [UInt8]) throws {
-        // An empty line says that the search goes on.
+        // Empty lines are keep-alives: the gateway is still searching.
         let signs = bytes.prefix { $0 == 0x0A }.count
         if signs > 0 {
             patience.progress(now: Clock.monotonicNanoseconds())
@@ -384,7 +385,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         patience.progress(now: Clock.monotonicNanoseconds())
     }
 
-    /// What the last line of an export says of removed revisions.
+    /// Parses the counts of removed revisions in an export's last line.
     private static func removals(
         in line: [UInt8]
     ) throws(CommandFailure) -> (leftOut: LeftOut?, countsErasures: Bool) {
@@ -449,7 +450,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
             .notReady, Printable.text("no progress for too long (\(reason))\(place)"))
     }
 
-    /// Where a later run goes on.
+    /// The end of an error message, with the flags that resume the replay; may be empty.
     private var place: String { resumingFlags.map { "; go on with \($0)" } ?? "" }
 
     private var resumingFlags: String? {

@@ -37,7 +37,7 @@ package enum ReportCommand {
             ], run: run)
     ]
 
-    /// What can be reported: by which attribute or time, and the order of the rows.
+    /// A kind of report: the attribute or interval that it groups by, and the order of its rows.
     private struct Kind {
         let name: String
         var by: String?
@@ -232,7 +232,7 @@ package enum ReportCommand {
         return table.text()
     }
 
-    /// What was recorded over time, whoever did.
+    /// Runs `report recorded`: the volume recorded over time by all writers.
     private static func volume(_ arguments: Arguments) throws -> ExitCode {
         for flag in ["query", "written-by"] where arguments.value(flag) != nil {
             throw UsageError("`report recorded` does not support --\(flag)")

@@ -143,7 +143,7 @@ struct RunSummary {
     /// A sentence for each node that took no part because of its clock.
     private var withheld: [String] = []
     private let files: CheckedNodes
-    /// What the run has passed over.
+    /// A warning about damaged segments that the run skipped.
     let damage: String?
     private let roomNeeds: [String]
 

@@ -5,7 +5,8 @@ import JSON
 import Linux
 import Records
 
-/// What a compaction would remove, for `compact --dry-run` and the preview of `retention set`.
+/// Estimates what a compaction would remove, for `compact --dry-run` and the preview of
+/// `retention set`.
 enum CompactionPreview {
     static func fetch(policy: String, _ client: HTTPClient) throws -> EstimateSum {
         try fetch("/v1/compactions", client) { object, body in
@@ -79,7 +80,7 @@ enum CompactionPreview {
     }
 }
 
-/// What all pages of an estimate come to.
+/// The totals over all pages of a compaction estimate.
 struct EstimateSum {
     private var rows: [String] = []
     private var drop: DropSum = .init()

@@ -218,7 +218,7 @@ package enum EraseCommand {
         guard arguments.isSet("wait") else { return nil }
         let end: UInt64 =
             index == nil ? try nextSequence(client, consequence: "no node was checked") ?? 0 : 0
-        // What others erase after this entry is not waited for.
+        // The last entry to wait for. Later erasures by other clients are ignored.
         var last: UInt64?
         let state: ClusterState = try Settling.wait(client) { state in
             guard state.includes(entry: index ?? 0), state.includes(eventsBefore: end) else {
@@ -338,7 +338,7 @@ package enum EraseCommand {
         let areMatches: Bool = search != nil
         var run = ErasureRun(ids, reason: reason, client)
         try run.run()
-        // Who looked for an event that has to stay is part of its history.
+        // If an event has to stay, the records of searches for it stay too, as part of its history.
         var quotes: ErasedQuotes =
             try search?.quotes(
                 erasingFor: run.refused.isEmpty ? reason : nil, retries: run.erasedCount > 0)
@@ -422,7 +422,7 @@ final class MatchedEvents {
         )
     }
 
-    /// Of its revisions that match; nil if it has none.
+    /// The sequences of the event's matching revisions; nil if it has none.
     func sequences(of id: String) -> [UInt64]? { sequences[Array(id.utf8)] }
 
     func add(_ id: String, _ sequence: UInt64) {
@@ -435,7 +435,7 @@ final class MatchedEvents {
     func take(_ row: [UInt8]) {
         guard let answer = try? JSONAnswer(row) else { return }
         let root = answer.document.root
-        // What is left of an event that was erased has no text.
+        // Skip the stubs of erased events, which have no text.
         guard let id = answer.optionalText("unique_id", root), !answer.isTrue("erased", root) else {
             return
         }

@@ -2,8 +2,8 @@ import Bytes
 import HTTPWire
 import JSON
 
-/// What `daybook erase` finds of a text in the cluster's own records, what it erases of them, and
-/// what keeps the text.
+/// The occurrences of a text in the cluster's own records: those that `daybook erase` erases, and
+/// those that remain.
 struct ErasedQuotes {
     /// Records that are named one by one among those that stay.
     private static let namedLimit: Int = 5
@@ -13,10 +13,10 @@ struct ErasedQuotes {
     /// The records and holders so far, which the search for another text may find again.
     private var listed: Set<String> = []
     private var erasedCount: UInt64 = 0
-    /// Of the pages of which anything was erased.
+    /// The sequences of the records on each result page from which anything was erased.
     private(set) var erasedSequences: [UInt64] = []
     private var notificationCount: UInt64 = 0
-    /// What keeps the text, as JSON objects.
+    /// The places that still contain the text, as JSON objects.
     private var remaining: [String] = []
     /// The same for people; records by their action.
     private var notes: [String] = []

@@ -4,7 +4,7 @@ import Queries
 import Records
 import Times
 
-/// What the selecting flags of an erasure find: events, and the cluster's own records.
+/// The matches of an erasure's selecting flags: events, and the cluster's own records.
 struct ErasureSelection {
     /// The replay for `--search` and the filters; nil if there is only a query.
     private let listing: ReplayQuery?

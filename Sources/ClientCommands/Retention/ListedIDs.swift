@@ -8,7 +8,7 @@ struct ListedIDs {
     private static let fileBytes: Int = MatchedEvents.limit * (Limits.shortStringBytes + 2) + 3
 
     private(set) var ids: [String] = []
-    /// As bytes: two spellings of a letter are two unique_ids.
+    /// The ids seen, as bytes: two spellings of a letter are two unique_ids.
     private var known: Set<[UInt8]> = []
 
     init(operands: [String]) throws {

@@ -1,7 +1,7 @@
 import JSON
 import Records
 
-/// What the flags of `daybook retention set` change.
+/// The changes that the flags of `daybook retention set` request.
 struct RetentionChange {
     /// A whole setting, as `POST /v1/retention` takes it.
     struct Setting {

@@ -3,7 +3,7 @@ import Diagnosis
 import Records
 import Times
 
-/// What `daybook status`, `doctor` and `retention` say of retention.
+/// The lines about retention in `daybook status`, `doctor` and `retention`.
 enum RetentionLines {
     /// Empty without a leader, and for servers of older releases.
     static func text(_ status: ClusterView) -> String {
@@ -54,7 +54,7 @@ enum RetentionLines {
         }
     }
 
-    /// For each node whose flags have a schedule, or may have one, which it is.
+    /// One line with the schedule of each node whose flags have one, or may have one.
     static func flagsAfterClearing(_ status: ClusterView) -> [String] {
         status.nodes.compactMap { node in
             guard node.isReachable, let own = node.retention else {

@@ -3,13 +3,13 @@ import HTTPWire
 import Linux
 import Records
 
-/// What `GET /v1/cluster` says of compactions.
+/// The state of compactions, from `GET /v1/cluster`.
 struct ClusterState {
     let view: ClusterView
     /// Members that an earlier response listed, and this one does not.
     var removedNodes: [UInt64] = []
 
-    /// An older gateway does not say, so its status is judged here by the same rule.
+    /// The progress of deleting replaced files. It is computed here if an older gateway omits it.
     var oldFiles: OldFilesView { view.oldFiles ?? OldFilesView(of: view) }
 
     func run(_ run: String) -> (state: String, policy: String, segments: String) {
@@ -18,7 +18,7 @@ struct ClusterState {
         return (found.state, found.policy, "\(found.doneSegments)")
     }
 
-    /// Whether the run is over and every node that answers shows what it did.
+    /// Whether the compaction has ended and every responding node has deleted its old files.
     func isOver(run: String) -> Bool {
         guard let newest = view.compaction?.run, let wanted = UInt64(run), newest.id >= wanted
         else { return false }
@@ -26,7 +26,7 @@ struct ClusterState {
         return !isUnderWay && oldFiles.areGone
     }
 
-    /// Whether a node is about to tell how the run has changed its directory.
+    /// Whether a node is still measuring how the compaction changed its disk usage.
     func isMeasuring(run: String) -> Bool {
         view.nodes.contains {
             $0.isReachable && $0.storage.compaction.isMeasuring
@@ -34,13 +34,13 @@ struct ClusterState {
         }
     }
 
-    /// Whether deleted users leave the files: older rules keep what commands say of them.
+    /// Whether deleted users' personal data is removed from the files. Older rules keep it.
     var forgetsUsers: Bool { view.hasRules(.v3) }
 
-    /// Whether no erased unique_id, and no deleted user, is in a file of a node that answers.
+    /// Whether all erased events and deleted users are gone from the responding nodes' files.
     var hasErased: Bool { hasErased(through: leader.applied) }
 
-    /// The same for the erasures up to this entry, while later ones may wait for their round.
+    /// Whether the erasures up to this log entry are complete. Later ones may still be pending.
     func hasErased(through index: UInt64) -> Bool {
         oldFiles.erasedThrough.map { $0 >= index } ?? false
     }
@@ -51,14 +51,14 @@ struct ClusterState {
     /// Whether the leader's status includes this entry: another gateway may have an earlier one.
     func includes(entry index: UInt64) -> Bool { leader.applied >= index }
 
-    /// The same for events, which include the records of erasures.
+    /// Whether the leader's status includes all events before `sequence`, such as erasure records.
     func includes(eventsBefore sequence: UInt64) -> Bool {
         leader.nextSequence >= sequence
     }
 
     private var leader: NodeView { view.node(view.leader) ?? NodeView() }
 
-    /// Changes whenever something moves.
+    /// A fingerprint that changes whenever a compaction or a takeover makes progress.
     var progress: [UInt8] {
         var bytes = view.compaction?.json ?? []
         for node in view.nodes {
@@ -69,14 +69,14 @@ struct ClusterState {
     }
 }
 
-/// Waiting until the cluster has done what it was told.
+/// Polls the cluster's status until a compaction or an erasure has finished.
 enum Settling {
-    /// Without any progress for so long, the command gives up.
+    /// The time without progress after which the command gives up.
     static let patienceSeconds: UInt64 = 600
     private static let pauseNanoseconds: UInt64 = 200_000_000
-    /// Without progress for so long, it says which nodes it waits for.
+    /// The time without progress after which the command prints which nodes it waits for.
     private static let noticeNanoseconds: UInt64 = 5_000_000_000
-    /// How long it waits for a node that stops responding. A node closes its connections when it
+    /// The time to wait for a node that stops responding. A node closes its connections when it
     /// installs a peer's archive.
     private static let reconnectNanoseconds: UInt64 = 15_000_000_000
 

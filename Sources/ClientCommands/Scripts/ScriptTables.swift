@@ -9,7 +9,7 @@ import Times
 struct ScriptTables {
     private let response: JSONAnswer
     private let root: Int
-    /// Of the response's days; nil if this machine does not know it.
+    /// The time zone of the response's days; nil if this machine does not know it.
     private let zone: ZoneRules?
 
     init(_ response: JSONAnswer) {

@@ -261,7 +261,7 @@ package enum SearchCommand {
     }
 }
 
-/// What is searched for.
+/// The parameters of a search request.
 struct SearchQuery: Equatable, Sendable {
     var term: String?
     var query: String = ""
@@ -282,7 +282,7 @@ struct SearchQuery: Equatable, Sendable {
     /// Seconds after which an answer comes, whole or not; nil: when it is whole.
     var seconds: UInt64?
 
-    /// For whether any event matches.
+    /// Creates a query that only tests whether any event matches.
     init(filter: String) { (filters, size) = ([filter], 1) }
 
     init(_ arguments: Arguments) throws(UsageError) {

@@ -9,7 +9,7 @@ struct SearchProgress {
     private var line: ProgressLine
 
     init(_ query: SearchQuery, isTerminal: Bool = StandardStream.error.isTerminal) {
-        // By start_time the log is sorted in one piece.
+        // A search by start_time sorts the whole log in one step, so it has no progress to show.
         seconds = isTerminal && query.sort != "start_time" ? 1 : nil
         self.isTerminal = isTerminal
         line = ProgressLine(total: nil, isShown: isTerminal, now: 0)

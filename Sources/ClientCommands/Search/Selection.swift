@@ -38,9 +38,9 @@ extension Flag {
 /// One condition of `--filter`, `--since` or `--before`.
 struct GivenFilter {
     let flag: String
-    /// As the user wrote it.
+    /// The value as the user wrote it.
     let value: String
-    /// As `--filter` would take it.
+    /// The condition as `--filter` would take it.
     let filter: String
 
     /// The flag's value, with a relative time as the moment that `resolved` has.
@@ -100,7 +100,7 @@ extension Arguments {
         return id.description
     }
 
-    /// For output that covers a period of recording times. `what` names it.
+    /// Rejects `--since` and `--before` for output that goes by recording time. `what` names it.
     func refuseStartTimes(in what: String, use alternative: String) throws(UsageError) {
         guard let flag = ["since", "before"].first(where: { value($0) != nil }) else { return }
         throw UsageError(

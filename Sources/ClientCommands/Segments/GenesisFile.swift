@@ -15,7 +15,7 @@ package struct GenesisFile {
 
     package let entry: Entry
     package let genesis: Genesis
-    /// What follows the word "restore"; nil for a cluster that may begin empty.
+    /// The text after the word "restore"; nil for a cluster that may begin empty.
     package let restore: String?
 
     package init(_ entry: Entry, restore: String?) throws(ByteDefect) {
@@ -78,6 +78,6 @@ package struct GenesisFile {
 }
 
 extension Manifest {
-    /// Of a log that was just restored: the digest of the segment that records the restore.
+    /// The digest of the segment that records the restore. Valid only right after a restore.
     package var restoreDigest: Digest { segments.last?.digest ?? .zero }
 }

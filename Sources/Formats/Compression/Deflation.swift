@@ -2,7 +2,7 @@ private import CZlib
 
 /// Packs bytes as gzip (RFC 1952) piece by piece.
 @safe package final class Deflation {
-    /// What is done about the bytes that the packer still holds.
+    /// The flush mode for the bytes that the compressor still buffers.
     package enum Flush: Sendable {
         /// They wait for more.
         case none

@@ -1,7 +1,7 @@
 package import Records
 package import Times
 
-/// What the user has said about the logs and their events.
+/// The user's settings for reading the logs and turning them into events.
 package struct CollectOptions: Sendable {
     package static let standardFile: String = "FileMaker Server"
     /// "Record is missing", which ends loops over records, and "No records match the request".

@@ -20,7 +20,7 @@ package struct LogCollector {
 
     private var settled: RunAssembler = .init()
     private var recent: [LogEntry] = []
-    /// By `LogKind`.
+    /// The read position in each log, indexed by `LogKind`.
     private var positions: [LogPosition] = LogKind.allCases.map { _ in LogPosition() }
     private let recentLimit: Int
 

@@ -2,13 +2,13 @@
 ///
 /// Nothing is decoded or validated. Each caller decides which schemes, characters and ports it takes.
 package struct URLParts: Equatable, Sendable {
-    /// As written, without `://`.
+    /// The scheme as written, without `://`.
     package let scheme: String
     /// Host and port as written.
     package let authority: String
     /// A name or an address, without the brackets of IPv6.
     package let host: String
-    /// As written; nil if the authority is only a host.
+    /// The port as written; nil if the authority is only a host.
     package let port: String?
     /// Path and query as written; empty if there are none.
     package let target: String

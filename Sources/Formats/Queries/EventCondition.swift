@@ -64,7 +64,7 @@ package struct EventCondition: Sendable {
         if case .value(let attribute, _) = meaning { attribute != .application } else { false }
     }
 
-    /// What may be written, for people.
+    /// The accepted forms of all conditions, as a list for messages.
     package static var forms: String {
         all.map { $0.isFlag ? "\($0.name)" : "\($0.name):…" }.joined(separator: ", ")
     }

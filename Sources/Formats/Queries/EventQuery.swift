@@ -61,7 +61,7 @@ package struct QueryError: Error, Equatable, Sendable, CustomStringConvertible {
     /// In Unicode scalars, from 1.
     package let position: Int
     package let message: String
-    /// What to write in place of the term, or of a query with the habits of another tool.
+    /// A replacement for the term, or for a whole query in another tool's syntax.
     package let suggestion: String?
 
     /// `offset` counts from 0.

@@ -1,4 +1,4 @@
-/// What other tools call Daybook's fields. All names are in lower case.
+/// Other tools' names for Daybook's fields. All names are in lower case.
 enum FieldAliases {
     /// Each with the filter that means the same.
     static let filters: [String: String] = [

@@ -80,7 +80,7 @@ extension QueryScanner {
         return content
     }
 
-    /// What may be the name of a condition, with its path. nil if there is none.
+    /// Scans a candidate for the name of a condition, with its path. nil if there is none.
     mutating func conditionName() -> String? {
         let start = offset
         var ahead = self

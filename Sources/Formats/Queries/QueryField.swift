@@ -1,6 +1,6 @@
 import Records
 
-/// What may stand before the colon of a term.
+/// The field named before the colon of a term.
 enum QueryField: Equatable, Sendable {
     case attribute(AttributeValue.Attribute)
     case notes

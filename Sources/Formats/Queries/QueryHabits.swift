@@ -72,7 +72,7 @@ struct QueryHabits {
         edits.lazy.compactMap { edit in edit.doubt.map { (edit, $0) } }.first
     }
 
-    /// What is wrong with the typed text, given the error of its translation. nil without an edit.
+    /// The error in the typed text, given the error of its translation. nil without an edit.
     func error(_ failure: QueryError?) -> QueryError? {
         if let (edit, message) = firstDoubt {
             let now = Timestamp(microseconds: 1 << 51)

@@ -3,7 +3,7 @@ import Times
 
 /// The lexer of queries. The parser drives it, because a value is read by other rules than a word.
 struct QueryScanner {
-    /// What follows a field's colon.
+    /// The value after a field's colon.
     struct Value {
         let start: Int
         let end: Int
@@ -41,7 +41,7 @@ struct QueryScanner {
         offset + distance < scalars.count ? scalars[offset + distance] : nil
     }
 
-    /// What was read since `start`.
+    /// The text read since `start`.
     func text(from start: Int) -> String {
         var text: String = ""
         text.unicodeScalars.append(contentsOf: scalars[start..<offset])
@@ -198,7 +198,8 @@ struct QueryScanner {
         return value
     }
 
-    /// What follows the name in a pasted `"name": value`, which may be empty. nil if no colon is next.
+    /// Scans the value after the name in a pasted `"name": value`, which may be empty. nil if no
+    /// colon is next.
     mutating func pastedValue() throws(QueryError) -> String? {
         skipSpace()
         guard take(":") else { return nil }

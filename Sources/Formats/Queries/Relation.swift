@@ -1,6 +1,6 @@
 import Records
 
-/// What stands between the name and the value of a condition, in any tool's spelling.
+/// The operator between the name and the value of a condition, in any tool's spelling.
 struct Relation {
     enum Kind: Equatable {
         case colon, equal, like, contains, regularExpression, between, null

@@ -9,7 +9,7 @@ struct SentenceHabits {
 
         let kind: Kind
         let range: Range<Int>
-        /// As it was typed.
+        /// The text as it was typed.
         let text: String
         /// The field of a term, as in `host:`.
         var field: String?

@@ -16,7 +16,7 @@ package struct TypedQuery: Equatable, Sendable {
         package var description: String { message + (query.map { "; try \($0)" } ?? "") }
     }
 
-    /// What is searched for.
+    /// The query that is run, after any translation from another tool's syntax.
     package let text: String
     package let query: EventQuery
     /// Whether `text` differs from what was typed.
@@ -49,7 +49,7 @@ package struct TypedQuery: Equatable, Sendable {
             query: Self.repair(translated, now: now, times: times))
     }
 
-    /// What to tell the reader, in one sentence; nil if the query means what it says.
+    /// A remark for the user, in one sentence; nil if the query means what it says.
     package func remark(isResultEmpty: Bool) -> String? {
         let parts: [String?] = [
             isTranslated

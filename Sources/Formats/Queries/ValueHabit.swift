@@ -175,7 +175,8 @@ struct ValueHabit {
         return words.count == 1 ? words[0] : "(\(words.joined(separator: " ")))"
     }
 
-    /// Of an unquoted value with the signs of other tools. Notes and file names often have such characters.
+    /// Splits an unquoted value with other tools' operators. Notes and file names often contain
+    /// them.
     private mutating func suspectParts(of text: String) -> [String]? {
         let isFreeText = isMember || field == .notes || field == .attribute(.fileName)
         if text.first == ">" || text.first == "<", !isFreeText {

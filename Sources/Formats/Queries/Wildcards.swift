@@ -17,14 +17,14 @@ enum Wildcards {
         text.split(omittingEmptySubsequences: false) { wildcards.contains($0) }.map(String.init)
     }
 
-    /// Of `time*out`, `err?r` or `%locked%`. nil for `50%` and `why?`.
+    /// The literal parts of `time*out`, `err?r` or `%locked%`. nil for `50%` and `why?`.
     static func parts(ofWord word: String) -> [String]? {
         let isLike = (word.first == "%" || word.last == "%") && !word.contains(where: \.isNumber)
         let parts = split(word, at: isLike ? "%" : "*?")
         return parts.count > 1 && (isLike || parts.last != "") ? parts : nil
     }
 
-    /// Of `/fm[12]/`. nil for a path such as `/var/log/`.
+    /// The literal parts of `/fm[12]/`. nil for a path such as `/var/log/`.
     static func parts(ofRegularExpression text: String) -> [String]? {
         let inner = String(text.dropFirst().dropLast())
         guard text.first == "/", text.last == "/",

@@ -1,6 +1,6 @@
 package import Bytes
 
-// What commands say of reach, administrators of the cluster and makers. It stands behind the command as
+// The encoding of a command's reach, cluster administrators and makers. It follows the command as
 // releases before `LogRules.v3` wrote it, whose kind has `accessMark` then. A command that says nothing
 // of the kind is written as ever.
 

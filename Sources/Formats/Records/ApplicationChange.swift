@@ -1,6 +1,6 @@
 package import Bytes
 
-/// What is to change of an application; nil members stay.
+/// An update of an application's settings; nil members are left unchanged.
 package struct ApplicationChange: Equatable, Sendable {
     package let slug: String
     package var name: String?

@@ -1,4 +1,4 @@
-/// Which events a reader wants; everything given must hold.
+/// The conditions that select events for a read. All that are set must hold.
 package struct EventFilter: Equatable, Sendable {
     package enum Resources: UInt8, Sendable {
         case auditEvents = 0
@@ -14,39 +14,39 @@ package struct EventFilter: Equatable, Sendable {
     package var scriptName: [UInt8]?
     package var hostName: [UInt8]?
     package var fileName: [UInt8]?
-    /// Started at or after this time.
+    /// Selects events that started at or after this time.
     package var since: Timestamp?
-    /// Started before this time.
+    /// Selects events that started before this time.
     package var untilTime: Timestamp?
-    /// What is known of an event's end.
+    /// Selects running or finished events.
     package var state = State.any
-    /// A text that some attribute has.
+    /// A text to search for in the event's attributes.
     package var search: TextCondition?
-    /// Of each unique_id the newest revision below this sequence alone, and no erased ones. Who
-    /// filters by it holds what it found against the index of revisions.
+    /// Selects only each unique_id's newest revision below this sequence, and no erased ones. The
+    /// caller must check its matches against the revision index.
     package var newestBefore: Sequence?
-    /// Further values that attributes have, or have not.
+    /// Further attribute values to require or exclude.
     package var values: [AttributeValue] = []
-    /// Recorded at or after this time. It holds for what was erased or compacted too.
+    /// Selects events recorded at or after this time. It also applies to erased and compacted ones.
     package var recordedSince: Timestamp?
-    /// Recorded before this time.
+    /// Selects events recorded before this time.
     package var recordedUntil: Timestamp?
-    /// Microseconds that events lasted longer than, and shorter than. Running ones have no duration.
+    /// Exclusive bounds on an event's duration, in microseconds. Running events have no duration.
     package var longerThan: UInt64?
     package var shorterThan: UInt64?
     /// Further conditions; add them with `require`. Only for nodes of `PeerVersion.v6`.
     package var query: QueryExpression?
-    /// Whose events the reader sees at all.
+    /// The applications whose events the reader may see.
     package var reach = EventReach.all
     /// Whether the reader also gets `RemovalRow`s, which only `reach` narrows. Needs `PeerVersion.v8`.
     package var wantsRemovals: Bool = false
 
     package enum State: UInt8, Sendable {
         case any = 0
-        /// Without a stop_time.
+        /// The event has no stop_time.
         case running = 1
         case finished = 2
-        /// Running and finished: nothing is.
+        /// Both states were required, so no event matches.
         case neither = 3
     }
 
@@ -58,7 +58,7 @@ package struct EventFilter: Equatable, Sendable {
         return nil
     }
 
-    /// The version of the protocol that has words for it.
+    /// The oldest peer protocol version that can encode this filter.
     package var spoken: PeerVersion {
         if wantsRemovals || writtenBy != nil { return .v8 }
         if let query { return query.terms.contains(.alertsSuppressed) ? .v7 : .v6 }
@@ -68,7 +68,7 @@ package struct EventFilter: Equatable, Sendable {
         return isPlain ? .v3 : .v5
     }
 
-    /// Whether something that was recorded at this time is wanted, as far as that tells.
+    /// Whether `time` is within the filter's bounds on the recording time.
     package func accepts(recordedAt time: Timestamp) -> Bool {
         (recordedSince.map { $0 <= time } ?? true) && (recordedUntil.map { time < $0 } ?? true)
     }
@@ -146,8 +146,8 @@ package struct EventFilter: Equatable, Sendable {
         return [.time(first < end ? first...(end - 1) : nil, isRecorded: isRecorded)]
     }
 
-    /// Whether an erased event is wanted, of which nothing is known but its place. `isNamed`: it was
-    /// looked for by its unique_id.
+    /// Whether the filter accepts the stub of an erased event, which has no attributes. `isNamed`:
+    /// it was looked for by its unique_id.
     package func acceptsErased(isNamed: Bool) -> Bool {
         reach.acceptsErased && resources != .administration && newestBefore == nil
             && state == .any && search == nil && (uniqueID == nil || isNamed) && scriptName == nil
@@ -157,9 +157,9 @@ package struct EventFilter: Equatable, Sendable {
     }
 }
 
-/// A value that an attribute of an event has, byte for byte, or has not.
+/// A condition that an event's attribute equals a value byte for byte, or differs from it.
 package struct AttributeValue: Equatable, Sendable {
-    /// The number is the wire's.
+    /// An attribute that can be compared. The raw value is sent in the peer protocol.
     package enum Attribute: UInt8, CaseIterable, Sendable {
         case uniqueID = 1
         case scriptName = 2
@@ -171,7 +171,7 @@ package struct AttributeValue: Equatable, Sendable {
 
     package let attribute: Attribute
     package let value: [UInt8]
-    /// Events with this value are left out, the others are wanted.
+    /// Whether events with this value are excluded instead of selected.
     package let isExcluded: Bool
 
     package init(_ attribute: Attribute, _ value: [UInt8], isExcluded: Bool = false) {
@@ -182,7 +182,7 @@ package struct AttributeValue: Equatable, Sendable {
 }
 
 extension RecordView {
-    /// nil if the record does not have the attribute.
+    /// The byte range of the attribute's value; nil if the record does not have it.
     package func range(of attribute: AttributeValue.Attribute) -> Range<Int>? {
         switch attribute {
         case .uniqueID: uniqueID

@@ -1,18 +1,19 @@
 import Bytes
 
-// Invariant: whatever way of reading, this alone judges whose an event is. It is part of the reader's filter,
-// on the node that answers or in a gateway that shares the end of the log.
+// Invariant: on every read path, only this type decides which application an event belongs to. It
+// is part of the reader's filter, on the responding node or in a gateway that shares the log's
+// tail.
 
-/// Whose events a reader sees: of audit events and of administrative ones those of all applications, or
-/// of its own.
+/// The events that a reader may see: those of all applications, or only of its own. The scope is
+/// set separately for audit events and administrative events.
 package struct EventReach: Equatable, Sendable {
     package static let all = EventReach(auditEvents: .all, administration: .all, of: nil)
 
     package let auditEvents: Reach
     package let administration: Reach
-    /// The reader's own application, as records name it; empty for none, which has no events.
+    /// The slug of the reader's application; empty if it has none, and so owns no events.
     package let application: [UInt8]
-    /// The directory's number of it, by which a record names the event's owner where somebody else wrote it;
+    /// The application's number, which names the owner in revisions made by other writers;
     /// 0 for none.
     package let number: UInt16
     /// The users who administer the cluster; see `RecordFiling`. The node that reads fills this in.
@@ -25,7 +26,7 @@ package struct EventReach: Equatable, Sendable {
             number: application.flatMap { UInt16(exactly: $0.number) } ?? 0)
     }
 
-    /// Who sees everything is the same reader, whatever its application.
+    /// Drops the application if the reach is unlimited, so that all such readers compare equal.
     package init(
         auditEvents: Reach, administration: Reach, application: [UInt8], number: UInt16
     ) {
@@ -45,7 +46,7 @@ package struct EventReach: Equatable, Sendable {
         }
     }
 
-    /// The same for an audit event with these fields of its record.
+    /// Whether the reader sees an audit event with this owner and writing application.
     package func acceptsAuditEvent(foreignOwner: UInt16?, application: Span<UInt8>) -> Bool {
         auditEvents == .all || isOwn(foreignOwner, application, 0..<application.count)
     }
@@ -57,8 +58,8 @@ package struct EventReach: Equatable, Sendable {
             && !RecordFiling.concernsItsApplication(record, in: bytes)
     }
 
-    /// Whether the reader sees that there was an event which a compaction took away. Stubs of older rules do
-    /// not say whose it was.
+    /// Whether the reader sees the stub of a compacted event. Stubs written under older rules name
+    /// no owner, so only readers of all applications see them.
     package func accepts(_ stub: RecordStub) -> Bool {
         guard auditEvents == .own else { return true }
         guard let authorship = stub.authorship else { return false }
@@ -66,10 +67,10 @@ package struct EventReach: Equatable, Sendable {
         return isOwn(authorship.foreignOwner, slug.span, 0..<slug.count)
     }
 
-    /// Whether the reader sees that there was an event which was erased. Nothing says whose it was.
+    /// Whether the reader sees the stubs of erased events, which name no owner.
     package var acceptsErased: Bool { auditEvents == .all }
 
-    /// `writer`: the application, in `bytes`, that the event was recorded for.
+    /// Whether the reader's application owns the event. `writer` is the range of the writer's slug.
     private func isOwn(
         _ foreignOwner: UInt16?, _ bytes: Span<UInt8>, _ writer: Range<Int>
     ) -> Bool {

@@ -19,8 +19,8 @@ package struct EvidenceReader {
         package var hasUnsignedTimes: Bool = false
         /// Whether the line has `written_by_name`, which is in no record.
         package var hasWriterName: Bool = false
-        /// Of a line that stands for a subtree of expired events: their number. `leafHash` is then
-        /// the subtree's root, and `recordedAt` is absent.
+        /// The number of expired events, if the line stands for a subtree of them. `leafHash` is
+        /// then the subtree's root, and `recordedAt` is absent.
         package var subtreeCount: UInt64?
     }
 

@@ -1,9 +1,9 @@
 package import Bytes
 
-/// How long the events of one application stay, if that is shorter than the cluster's period.
+/// The retention period of one application, if it is shorter than the cluster's.
 package struct ApplicationPeriod: Equatable, Sendable {
     package let slug: String
-    /// Its number in the directory, by which other applications' revisions name their owner.
+    /// The application's number, which names the owner in revisions made by other writers.
     package let number: UInt32
     package let microseconds: UInt64
 
@@ -42,7 +42,7 @@ package struct ApplicationPeriod: Equatable, Sendable {
     }
 }
 
-/// In one run, the application's events that were recorded before `timeBound` expire.
+/// An application's cutoff in one compaction: its events recorded before `timeBound` expire.
 package struct ApplicationBound: Equatable, Sendable {
     package let slug: String
     package let number: UInt32
@@ -77,15 +77,16 @@ package struct ApplicationBound: Equatable, Sendable {
     }
 }
 
-/// What a COMPACT entry of the policy `expire` adds, so that every node makes the same files.
+/// The parameters that a COMPACT entry of the policy `expire` adds, so that every node makes the
+/// same files.
 package struct ExpiryStep: Equatable, Sendable {
-    /// Sequences of a merged segment, which bounds its removal bitmaps.
+    /// The most sequences that a merged segment may span. This bounds its removal bitmaps.
     package static let mergedSequenceLimit: UInt64 = 1 << 22
 
     package let applications: [ApplicationBound]
-    /// Sizes of the tree at which no subtrees are joined: consistency from them stays provable.
+    /// Merkle tree sizes across which no subtrees are joined, to keep their consistency proofs.
     package let anchors: [UInt64]
-    /// Outputs are merged while their sum is at most this.
+    /// Output segments are merged while their total size is at most this many bytes.
     package let mergedByteLimit: UInt32
 
     package init(

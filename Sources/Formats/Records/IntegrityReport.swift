@@ -3,7 +3,7 @@ import Crypto
 
 /// One place where a node's files are not what they should be.
 package struct Alteration: Equatable, Sendable {
-    /// What differs, and so what the two hashes are. The numbers are stored and sent.
+    /// The kind of difference, which defines the two hashes. The numbers are stored and sent.
     package enum Kind: UInt8, Sendable {
         /// The signed bytes of an event. Leaf hashes.
         case content = 1
@@ -118,7 +118,8 @@ package struct Alterations: Equatable, Sendable {
     }
 }
 
-/// What a node found in its own files, on its way into the log as an administrative event.
+/// Alterations that a node found in its own files, on their way into the log as an administrative
+/// event.
 package struct IntegrityReport: Equatable, Sendable {
     /// The request id of its command, by which it is recorded once.
     package let id: Identifier

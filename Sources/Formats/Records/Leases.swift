@@ -3,7 +3,7 @@ package import Bytes
 // Leases give one holder at a time the right to deliver or read. From `LogRules.v4` on, the log has
 // only holders and positions, and the leader times the terms (docs/internals/directory.md).
 
-/// What a lease is for.
+/// The work that a lease gives to one gateway or reader.
 package enum LeaseSubject: Hashable, Comparable, Sendable {
     case mail
     /// A subscription or a sink.
@@ -44,10 +44,10 @@ package enum LeaseSubject: Hashable, Comparable, Sendable {
 package struct RowGeneration: Equatable, Sendable {
     /// Unique, because no two entries have the same time.
     package let createdAt: Timestamp
-    /// As `Sink.round`; 0 for everything else.
+    /// The sink's `Sink.round`; 0 for other subjects.
     package let round: UInt32
 
-    /// For subjects that are never deleted or rewound.
+    /// The generation of subjects that are never deleted or rewound.
     package static let permanent: RowGeneration = .init(createdAt: .absent, round: 0)
 
     package init(createdAt: Timestamp, round: UInt32) {
@@ -79,7 +79,7 @@ package enum LeaseTerm {
     package static let subscriberNanoseconds: UInt64 = 60_000_000_000
 }
 
-/// What the directory says about a lease.
+/// A lease as the directory stores it.
 package struct LeaseRecord: Equatable, Sendable {
     package let subject: LeaseSubject
     package let generation: RowGeneration
@@ -210,7 +210,7 @@ package struct LeaseChange: Equatable, Sendable {
 /// A change that a gateway asks the leader for.
 package struct LeaseRequest: Equatable, Sendable {
     package let change: LeaseChange
-    /// By the gateway's clock, for the grant to repeat. `.zero` asks for no grant.
+    /// The send time on the gateway's clock, for the grant to repeat. `.zero` asks for no grant.
     package let sentAt: Instant
     /// The log's rules as the sender knows them. They decide how the request is sent.
     package let rules: LogRules

@@ -1,4 +1,4 @@
-/// Whoever may do some things: a token, a role, a session as it acts for one application.
+/// Anything that has permissions: a token, a role, a session as it acts for one application.
 package protocol PermissionHolder {
     /// `resource/action`, `resource/*` or `*`.
     var permissions: [String] { get }

@@ -1,6 +1,6 @@
 package import Bytes
 
-/// Whose events a token or role reaches with what it may do.
+/// The scope of a token or role: the applications whose events its permissions cover.
 package enum Reach: UInt8, CaseIterable, Sendable {
     /// Those of all applications, as before `LogRules.v3`.
     case all = 0

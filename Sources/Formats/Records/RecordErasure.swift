@@ -57,7 +57,7 @@ package struct RecordErasure: Equatable, Sendable {
         bytes.append(counted: reason)
     }
 
-    /// By how many bytes the leader lengthens the order's administrative record, at most.
+    /// The most bytes that the leader adds to the order's administrative record.
     package var addedBytes: Int { targets.reduce(128) { $0 + $1.summary.utf8.count + 22 } }
 
     // MARK: Marks
@@ -65,7 +65,7 @@ package struct RecordErasure: Equatable, Sendable {
     /// No mark of a unique_id begins with these 16 bytes: marks are keyed hashes.
     private static let markPrefix: [UInt8] = Array("erased-records-1".utf8)
 
-    /// What stands for the erased records in stubs and in the state.
+    /// The mark that stands for the erased records in stubs and in the state.
     package static func mark(of request: Identifier) -> Digest {
         var bytes: [UInt8] = markPrefix
         request.append(to: &bytes)

@@ -1,16 +1,16 @@
 import Bytes
 
-/// What a record is about.
+/// The kind of a stored record.
 package enum Resource: UInt8, Sendable {
     /// An audit event as a client posted it.
     case auditEvent = 1
     /// An administrative event: a token created or revoked, an erasure, a compaction.
     case administration = 2
-    /// What a compaction leaves of a record.
+    /// The stub of a compacted record.
     case stub = 3
-    /// What an erasure leaves of a record.
+    /// The stub of an erased record.
     case erased = 4
-    /// What an application's expiry leaves of a record.
+    /// The stub of a record that has outlived its application's retention period.
     case expired = 5
     /// A `PrunedRun`, which stands for several sequences.
     case pruned = 6
@@ -35,7 +35,7 @@ enum RecordLayout {
     static let saltOffset = 56
     static let canonicalOffset = 72
 
-    /// Somebody else than the event's owner wrote the record.
+    /// A writer other than the event's owner wrote the record.
     static let foreignFlag: UInt8 = 1
     /// From rules 4 on: the record was posted with `alerts=false`.
     static let suppressesAlertsFlag: UInt8 = 2
@@ -55,7 +55,8 @@ enum RecordLayout {
     static let presentNotes: UInt8 = 2
     static let presentUpdatedIn: UInt8 = 4
 
-    /// Whose application owns the event of the record or stub at `offset`, where somebody else wrote it.
+    /// The number of the application that owns the event of the record or stub at `offset`; nil if
+    /// the owner wrote this revision.
     static func foreignOwner(_ bytes: Span<UInt8>, at offset: Int) -> UInt16? {
         bytes[offset + flagsOffset] & foreignFlag == 0
             ? nil : bytes.littleEndian(at: offset + ownerOffset)
@@ -80,5 +81,5 @@ enum RecordLayout {
     }
 }
 
-/// Bytes of a salt: 128 random bits for each record, without which its leaf says nothing of it.
+/// Size of a record's random salt, which keeps its content from being guessed from its leaf.
 package let saltByteCount = 16

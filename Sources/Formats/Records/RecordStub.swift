@@ -1,24 +1,24 @@
 package import Bytes
 
-/// What a compaction leaves of a record (resource 3), an erasure (4) or an expiry (5).
+/// The remainder of a record after a compaction (resource 3), an erasure (4) or an expiry (5).
 ///
-/// Behind the length and the resource, where every stored record has them, stands the leaf entry,
+/// A stub starts with a length and a resource, like every stored record. Then comes the leaf entry,
 /// which holds sequence and recorded_at; docs/reference/record-format.md has the tables.
 package enum RecordStub: Equatable, Sendable {
-    /// Enough to give a late retry its first answer, and from the third rules on to know whose the event
-    /// is.
+    /// Keeps enough to give a late retry its original receipt and, from rules 3 on, to identify the
+    /// event's owner.
     case compacted(
         leafEntry: [UInt8], content: StubContent, salt: [UInt8], revision: Revision,
         uniqueID: [UInt8], authorship: Authorship? = nil)
-    /// Enough to prove the tree and to keep the unique_id closed.
+    /// Keeps enough for Merkle proofs, and to recognize later posts of the erased unique_id.
     case erased(leafEntry: [UInt8], closedMark: Digest)
-    /// Enough to prove the tree.
+    /// Keeps only the leaf entry, for Merkle proofs.
     case expired(leafEntry: [UInt8])
 
-    /// The record's writer, and the marks that the leader gave it.
+    /// The record's writer, and the flags that the leader set on the record.
     package struct Authorship: Equatable, Sendable {
         package let writer: Writer
-        /// As in `RecordView`.
+        /// The number of the application that owns the event, if another writer made this revision.
         package let foreignOwner: UInt16?
         package let isLateStart: Bool
 
@@ -45,7 +45,7 @@ package enum RecordStub: Equatable, Sendable {
         }
     }
 
-    /// nil where logs had older rules, and of what an erasure left.
+    /// The writer of a compacted record; nil before rules 3, and for erased and expired records.
     package var authorship: Authorship? {
         if case .compacted(_, _, _, _, _, let authorship) = self { authorship } else { nil }
     }
@@ -108,7 +108,7 @@ package enum RecordStub: Equatable, Sendable {
             uniqueID: bytes.copy(uniqueID), authorship: try authorship(&cursor, bytes, of: stub))
     }
 
-    /// Whatever follows the unique_id.
+    /// Decodes the optional authorship that follows the unique_id.
     private static func authorship(
         _ cursor: inout ByteCursor, _ bytes: Span<UInt8>, of stub: Int
     ) throws(ByteDefect) -> Authorship? {

@@ -1,6 +1,6 @@
 /// The actions of records that count refused attempts. They have no author. From `LogRules.v5` on.
 package enum RefusalAction: String, Sendable {
-    /// Of logins and sessions.
+    /// A refused login or session.
     case session = "sessions/refuse"
     case token = "tokens/refuse"
 

@@ -35,7 +35,7 @@ extension CompactionOrder {
     /// Applications with a period of their own. More are refused.
     package static let applicationLimit: Int = 256
     package static let dayMicroseconds: UInt64 = 86_400_000_000
-    /// For messages.
+    /// The accepted policies, as error messages list them.
     package static let policySyntax: String = "latest, newer-than:DAYS or expire:DAYS"
 
     /// The policy as people write it, without the periods of applications.

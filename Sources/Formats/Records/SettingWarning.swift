@@ -2,7 +2,7 @@ package import Bytes
 
 /// A host whose events speak against a setting of its application.
 package struct SettingWarning: Equatable, Sendable {
-    /// What is probably wrong. The number is the log's.
+    /// The setting that is probably wrong. The number is stored in the log.
     package enum Setting: UInt8, Sendable {
         /// A date cannot be read in this order.
         case dateOrder = 1
@@ -20,7 +20,7 @@ package struct SettingWarning: Equatable, Sendable {
     package let application: String
     package let host: String
     package let setting: Setting
-    /// By which the events were read. A doubt of other settings than the present ones is none.
+    /// The settings with which the events were read. The warning is void once they change.
     package let times: TimeConventions
     /// How far the times of events are ahead of their recording; 0 for the order of dates.
     package let minutesAhead: Int16
@@ -59,7 +59,7 @@ package struct SettingWarning: Equatable, Sendable {
 
     // MARK: For people
 
-    /// What was noticed, as a sentence without its full stop.
+    /// The warning, as a sentence without its full stop.
     package var message: String {
         switch setting {
         case .dateOrder:
@@ -75,7 +75,7 @@ package struct SettingWarning: Equatable, Sendable {
         }
     }
 
-    /// What mends it.
+    /// The command that corrects the setting.
     package var command: String {
         let flag =
             switch setting {
@@ -85,7 +85,7 @@ package struct SettingWarning: Equatable, Sendable {
         return "daybook application update \(application) \(flag)"
     }
 
-    /// Of day and month.
+    /// The date order with day and month swapped.
     private var otherOrder: TimeConventions.DateOrder {
         times.dateOrder == .dayFirst ? .monthFirst : .dayFirst
     }

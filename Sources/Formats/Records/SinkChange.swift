@@ -49,7 +49,7 @@ package struct SinkUpdate: Equatable, Sendable {
     }
 }
 
-/// What an administrator changes of a sink, from `LogRules.v4` on.
+/// An administrator's change to a sink, from `LogRules.v4` on.
 package enum SinkChange: Equatable, Sendable {
     case update(SinkUpdate)
     /// Resumes at another position. Going forward lists the gap as skipped.

@@ -1,6 +1,6 @@
 package import Bytes
 
-// What the log remembers of a sink's deliveries, from `LogRules.v4` on.
+// The stored history of a sink's deliveries, from `LogRules.v4` on.
 
 /// Events that a sink has gone past and that its receiver lacks.
 package struct SkippedRange: Equatable, Sendable {
@@ -136,7 +136,7 @@ package struct SinkHistory: Equatable, Sendable {
     package var isFull: Bool { skipped.count >= Self.skippedLimit }
     package var skippedCount: UInt64 { skipped.reduce(0) { $0 + $1.count } }
     package var resendingCount: UInt64 { skipped.reduce(0) { $1.isResending ? $0 + $1.count : $0 } }
-    /// What is to be sent again first.
+    /// The first skipped range that is due to be resent.
     package var nextResend: SkippedRange? { skipped.first(where: \.isResending) }
 
     /// Forgets what was skipped from `sequence` on.

@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a gateway says about a sink that it delivers to. Each is harmless when it comes twice or late.
+/// A gateway's report on a sink that it delivers to. Duplicate or late reports are harmless.
 package struct SinkReport: Equatable, Sendable {
     package enum News: Equatable, Sendable {
         /// Its receiver has taken nothing for long.
@@ -28,9 +28,10 @@ package struct SinkReport: Equatable, Sendable {
     package let sink: SubscriptionID
     /// The gateway.
     package let reader: Identifier
-    /// As `Sink.round`.
+    /// The `Sink.round` that the report belongs to.
     package let round: UInt32
-    /// Of the sink's row, from `LogRules.v4` on: a later sink of the same name ignores the report.
+    /// The creation time of the sink's row, from `LogRules.v4` on: a later sink of the same name
+    /// ignores the report.
     package let createdAt: Timestamp?
     package let news: News
 

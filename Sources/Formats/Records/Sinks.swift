@@ -41,7 +41,7 @@ package struct Sink: Equatable, Sendable {
         package static let removals: Options = .init(rawValue: 16)
     }
 
-    /// Of the subscription. No application can have this slug, so applications never meet a sink.
+    /// The application slug of every sink's subscription. No real application can have it.
     package static let application = ":sinks"
 
     package let kind: Kind

@@ -1,7 +1,7 @@
 package import Bytes
 package import Crypto
 
-/// Walks the records of an entry, and the stubs that stand where records were.
+/// Iterates over the records of a log entry, including the stubs of removed records.
 package struct StoredRecords {
     package enum Stored {
         case record(RecordView)
@@ -32,14 +32,14 @@ package struct StoredRecords {
     private var offset: Int
     private let end: Int
     private var left: Int
-    /// Sequences of the one that `next` gave last.
+    /// The number of sequences covered by the item that `next` returned last.
     private var lastCount: Int = 0
-    /// Of the one that `next` gave last. Of a pruned run: its first sequence, and a time before which
-    /// none of its events was recorded.
+    /// The sequence and time of the item that `next` returned last. A pruned run gives its first
+    /// sequence, and a lower bound on its events' recording times.
     package private(set) var sequence: Sequence
     package private(set) var recordedAt: Timestamp
 
-    /// Begins at the first record of the entry that stands at `start` of some bytes.
+    /// Starts at the first record of the entry at byte offset `start`.
     package init(_ header: EntryHeader, at start: Int) {
         offset = start + header.bodyRange.lowerBound
         end = start + header.bodyRange.upperBound
@@ -48,7 +48,7 @@ package struct StoredRecords {
         recordedAt = header.timestamp
     }
 
-    /// The next one; nil behind the last. `bytes` are those that the entry stands in.
+    /// Returns the next record or stub; nil after the last. `bytes` must contain the entry.
     package mutating func next(_ bytes: Span<UInt8>) throws(EntryDefect) -> Stored? {
         guard left > 0 else { return nil }
         sequence = sequence.advanced(by: lastCount)

@@ -154,7 +154,7 @@ package struct StoredHead: Equatable, Sendable {
         guard end - offset >= StubEncoder.expiredByteCount else { throw .record(offset: offset) }
         guard let resource = Resource(rawValue: bytes[offset + RecordLayout.resourceOffset])
         else { throw .record(offset: offset + RecordLayout.resourceOffset) }
-        // What an expiry leaves can be shorter than any record.
+        // Expired stubs and pruned runs can be shorter than any record.
         let byteCount: Int =
             resource == .expired || resource == .pruned
             ? Int(bytes.littleEndian(UInt32.self, at: offset))

@@ -27,7 +27,7 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package let name: String
     /// Empty for those of administrators' tokens.
     package let application: String
-    /// Whose events it brings: no more than its maker reached.
+    /// The scope of its events, which is no wider than its creator's.
     package let reach: Reach
     /// Conditions as a search takes them. All must hold.
     package var filters: [String]
@@ -35,13 +35,13 @@ package struct SubscriptionRow: Equatable, Identifiable, Sendable {
     package var term: String
     /// A text of the query language without relative times; empty for none. From `LogRules.v4` on.
     package var query: String
-    /// Who made it, as records name writers.
+    /// Its creator, in the form of a record's `writtenBy`.
     package let maker: String
     package var createdAt = Timestamp.absent
     /// Everything in front of this sequence was taken. In a command that makes it `.greatest` stands for where the
     /// log ends then.
     package var position: Sequence
-    /// Who read last; zeros: nobody did.
+    /// The most recent reader; zeros if there was none.
     package var reader = Identifier(high: 0, low: 0)
     /// Nobody else may read before this time; `.untilReleased` under rules 4.
     package var readUntil = Timestamp.absent
@@ -146,7 +146,7 @@ enum ReservedFilter {
     }
 }
 
-/// What a reader did: it is there, and may have taken events.
+/// A reader's report that it is alive, with its position.
 package struct SubscriptionUse: Equatable, Sendable {
     package let subscription: SubscriptionID
     package let reader: Identifier

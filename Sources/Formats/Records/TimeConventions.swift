@@ -1,12 +1,12 @@
 /// How an application writes times that leave something open.
 package struct TimeConventions: Equatable, Sendable {
-    /// What comes first in a date of numbers alone. The number is the log's.
+    /// The order of the fields in a numeric date. The number is stored in the log.
     package enum DateOrder: UInt8, CaseIterable, Sendable {
         case monthFirst = 0
         case dayFirst = 1
         case yearFirst = 2
 
-        /// As people write it in commands and requests.
+        /// The spelling in commands and requests.
         package var slug: String {
             switch self {
             case .monthFirst: "mdy"

@@ -1,4 +1,4 @@
-// What a directory command loses once the user was deleted whom it describes: e-mail address, names,
+// Removes a deleted user's personal data from directory commands: e-mail address, names,
 // telephone, company, password and identity. The id stays, and what the user might do.
 
 extension UserRow {

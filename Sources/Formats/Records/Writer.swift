@@ -1,12 +1,12 @@
 import Bytes
 
-/// Who wrote a record, as far as it matters to whom the event belongs: an application, and where a
-/// session acted for it the session's user.
+/// The author of a record, for deciding who owns the event: an application and, if the record was
+/// posted with a session, that session's user.
 ///
-/// No token's id: tokens are replaced, and a restored cluster has none of them. A record says it in
+/// It omits the token: tokens are replaced, and a restore drops them. A record stores its writer in
 /// `application` and in `writtenBy`, which is a token's id, or a session's id, `/`, and its user's id.
 package struct Writer: Hashable, Sendable {
-    /// Its slug.
+    /// The application's slug.
     package let application: [UInt8]
     package let user: UserID?
 
@@ -26,7 +26,7 @@ package struct Writer: Hashable, Sendable {
         user.map { "\(id)/\($0)" } ?? "\(id)"
     }
 
-    /// The id of the token or session in `range` of `bytes`; nil when it is none.
+    /// Parses the token or session id of the `writtenBy` text in `range`; nil if it is malformed.
     package static func credential(_ bytes: Span<UInt8>, _ range: Range<Int>) -> TokenID? {
         guard range.count >= 16 else { return nil }
         guard range.count == 16 || isSession(bytes, range) else { return nil }
@@ -40,12 +40,12 @@ package struct Writer: Hashable, Sendable {
 
     static let userByteCount = 16
 
-    /// Where the user's id stands; nil in a token's.
+    /// The byte range of the user id in a `writtenBy` text; nil if a token wrote the record.
     static func userRange(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Range<Int>? {
         isSession(bytes, range) ? (range.upperBound - userByteCount)..<range.upperBound : nil
     }
 
-    /// The user with this id. One that cannot be read is a user whom nobody has, and no token.
+    /// Parses a user id. A malformed one becomes the unused id 0, so it never counts as a token.
     static func user(_ digits: Span<UInt8>) -> UserID { UserID(digits) ?? UserID(0) }
 
     private static func isSession(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Bool {

@@ -64,11 +64,11 @@ package enum ZoneFile {
         return end == start + 1 ? nil : try YearlyChanges(bytes, (start + 1)..<end)
     }
 
-    /// What stands in front of a block of data: how much of each kind there is.
+    /// The header of a TZif data block, with the count of each kind of item.
     private struct Header {
         static let byteCount = 44
 
-        /// Of its data.
+        /// The byte offset of the block's data.
         let start: Int
         let flags: Int
         let leapSeconds: Int

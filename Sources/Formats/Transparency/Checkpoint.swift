@@ -25,7 +25,7 @@ package struct TreeRoot: Equatable, Sendable {
     }
 }
 
-/// What a log says of its tree, signed (C2SP tlog-checkpoint).
+/// A log's signed tree size and root (C2SP tlog-checkpoint).
 package struct Checkpoint: Equatable, Sendable {
     /// Bytes of the longest note that is read, cosignatures of witnesses included.
     package static let longestNote = 64 * 1_024

@@ -1,9 +1,10 @@
 package import Bytes
 import Crypto
 
-/// What a witness says of a checkpoint: that it continues every one that it signed before (C2SP tlog-cosignature).
+/// A witness's signature that a checkpoint extends all that it signed before (C2SP
+/// tlog-cosignature).
 package enum Cosignature {
-    /// Of the key of a witness.
+    /// The type byte of a witness's key.
     package static let keyType: UInt8 = 4
 
     /// Whether `line` of an answer is a good signature of `witness` under a note.
@@ -19,8 +20,8 @@ package enum Cosignature {
             Array(signature[12...]), of: Array(message.utf8), by: witness.publicKey)
     }
 
-    /// What a witness is sent behind the size that it has: the hashes that prove that the checkpoint of `note`
-    /// continues its own (C2SP tlog-witness).
+    /// The request to a witness, after its old size: the hashes that prove that the checkpoint of
+    /// `note` continues its own (C2SP tlog-witness).
     package static func proof(_ path: [Digest], under note: String) -> String {
         let hashes = path.map { hash in
             var bytes: [UInt8] = []

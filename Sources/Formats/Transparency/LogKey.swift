@@ -35,7 +35,7 @@ package struct LogKey: Equatable, Sendable, CustomStringConvertible {
         return Array(SHA256().hash(hashed).prefix(4))
     }
 
-    /// What people and verifiers are given.
+    /// The public key in the text form that verifiers take.
     package var description: String {
         "\(name)+\(Hex.encode(id))+\(Base64.encode([type] + publicKey))"
     }

@@ -37,7 +37,7 @@ package struct LogSigner: Equatable, Sendable {
         guard self.key.id == id else { return nil }
     }
 
-    /// For a file that nobody else may read.
+    /// The private key as text. Store it only in a file that nobody else can read.
     package var text: String {
         "\(Self.head)+\(key.name)+\(Hex.encode(key.id))+\(Base64.encode([LogKey.type] + secret))"
     }

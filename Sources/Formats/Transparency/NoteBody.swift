@@ -3,7 +3,8 @@ package struct NoteBody: Equatable, Sendable {
     package let text: String
     package let size: UInt64
 
-    /// Of the signed checkpoint with which a proof ends, or that stands alone; nil if there is none.
+    /// Parses the signed checkpoint with which a proof ends, or that stands alone; nil if there is
+    /// none.
     package init?(endOf bytes: [UInt8]) {
         let lines: [ArraySlice<UInt8>] = bytes.split(
             separator: 0x0A, omittingEmptySubsequences: false)

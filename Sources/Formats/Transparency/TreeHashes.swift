@@ -18,12 +18,12 @@ package protocol TreeHashes {
 }
 
 extension TreeHashes {
-    /// For a tree that has all its leaves.
+    /// The default implementation, for a tree that has all its leaves.
     package func nodes(in range: Range<UInt64>) throws(Failure) -> [TreeNode] {
         zip(range, try hashes(level: 0, range)).map { TreeNode(first: $0, height: 0, hash: $1) }
     }
 
-    /// For a tree that has all its leaves.
+    /// The default implementation, for a tree that has all its leaves.
     package func subtree(
         at first: UInt64, height: Int, _ hash: inout TreeHash
     ) throws(Failure) -> Digest {
@@ -37,8 +37,8 @@ extension TreeHashes {
         size == 0 ? hash.empty : try root(of: 0..<size, &hash)
     }
 
-    /// What proves that a leaf is in the tree of this size (RFC 6962, section 2.1.1), the hash beside the
-    /// leaf first.
+    /// The proof that a leaf is in the tree of this size (RFC 6962, section 2.1.1), the hash beside
+    /// the leaf first.
     package func inclusion(
         of leaf: UInt64, size: UInt64, _ hash: inout TreeHash
     ) throws(Failure) -> [Digest] {
@@ -58,7 +58,7 @@ extension TreeHashes {
         return path.reversed()
     }
 
-    /// What proves that the tree of `size` leaves goes on from its first `old` ones (section 2.1.2).
+    /// The proof that the tree of `size` leaves goes on from its first `old` ones (section 2.1.2).
     package func consistency(
         from old: UInt64, to size: UInt64, _ hash: inout TreeHash
     ) throws(Failure) -> [Digest] {
@@ -76,7 +76,7 @@ extension TreeHashes {
                 range = split..<range.upperBound
             }
         }
-        // Who has the old root need not be told it.
+        // The verifier already has the old root, so the proof omits it.
         if range.lowerBound > 0 { path.append(try root(of: range, &hash)) }
         return path.reversed()
     }

@@ -88,7 +88,7 @@ package struct TrustedKeys: Sendable {
 
 /// Why a file proves nothing.
 package struct ProofError: Error, Equatable, Sendable {
-    /// For people. It has no text from the file that could harm a terminal.
+    /// The error message. It has no text from the file that could harm a terminal.
     package let reason: String
 
     package init(_ reason: String) { self.reason = reason }

@@ -3,7 +3,7 @@
 // - At most one look-up of a name is under way. One that never ends holds up that name alone.
 // - What a name meant last goes on to count until it is found to mean something else.
 
-/// What `host:port` texts mean, for loops that cannot wait for a name server.
+/// A cache of resolved `host:port` addresses, for loops that cannot wait for a name server.
 ///
 /// `getaddrinfo` may take minutes and cannot be interrupted, so each look-up has a thread of its own,
 /// which the end of the process does not wait for.
@@ -14,7 +14,7 @@ package final class AddressBook: Sendable {
     package static let lookUpLimit = 32
 
     private struct Name: Sendable {
-        /// As they were found last.
+        /// The result of the last successful look-up.
         var addresses: [SocketAddress] = []
         /// Why the last look-up found nothing.
         var failure: AddressError?
@@ -33,7 +33,7 @@ package final class AddressBook: Sendable {
         self.lookUp = lookUp
     }
 
-    /// What `text` means as far as is known now; empty while a first look-up is under way. A name is
+    /// The cached addresses of `text`; empty while a first look-up is under way. A name is
     /// looked up again each time, so what is returned is as old as the last call.
     package func addresses(of text: String) throws(AddressError) -> [SocketAddress] {
         if let address = try SocketAddress.numeric(text) { return [address] }

@@ -1,5 +1,5 @@
-/// What this process's control groups allow: the lowest limit of its own group and of all ancestors,
-/// in cgroup v2 and v1. A file that is missing or cannot be parsed sets no limit.
+/// The resources that this process's control groups allow: the lowest limit of its own group and of
+/// all ancestors, in cgroup v2 and v1. A file that is missing or cannot be parsed sets no limit.
 package struct ControlGroupLimits: Sendable {
     /// The CPU quota in cores, rounded up; nil without one.
     package private(set) var cores: Int?

@@ -1,6 +1,6 @@
 internal import CLinux
 
-/// What happens between a trap and the end of the process.
+/// Reports a trap or fatal signal before the process ends.
 package enum CrashReport {
     /// Marks a tag as set: 0 is a valid value.
     private static let tagBit: UInt64 = 1 << 32

@@ -2,7 +2,7 @@ internal import CLinux
 
 /// The type of a mounted file system.
 package struct FileSystemType: Sendable, CustomStringConvertible {
-    /// By the magic numbers of statfs(2). ext2 and ext3 share that of ext4.
+    /// File system names by the magic numbers of statfs(2). ext2 and ext3 share that of ext4.
     private static let names: [Int64: String] = [
         0xEF53: "ext4", 0x5846_5342: "xfs", 0x9123_683E: "btrfs", 0x2FC1_2FC1: "zfs",
         0xCA45_1A4E: "bcachefs", 0xF2F5_2010: "f2fs", 0x0102_1994: "tmpfs", 0x8584_58F6: "ramfs",

@@ -8,7 +8,7 @@ package enum JobEnding: Equatable, Sendable {
     /// Its program could not be started.
     case notStarted(SystemError)
 
-    /// As a shell reports it.
+    /// The exit code as a shell reports it.
     package var exitCode: Int32 {
         switch self {
         case .exited(let code): code

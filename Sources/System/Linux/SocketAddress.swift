@@ -2,7 +2,7 @@ internal import CLinux
 
 /// An IPv4 or IPv6 address with a port, in the kernel's form.
 package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
-    /// As it was given, `host:port`.
+    /// The address as it was given, `host:port`.
     package let description: String
     /// A `sockaddr`.
     let bytes: [UInt8]

@@ -6,7 +6,7 @@ internal import Glibc
 package final class Supervisor: Sendable {
     private struct State: Sendable {
         var isReady = false
-        /// What a long start does at the moment.
+        /// The current step of a slow startup, for the status line.
         var work = ""
         /// When each event loop said last that it turns.
         var beats: [String: UInt64] = [:]

@@ -2,7 +2,7 @@ internal import Glibc
 
 /// The machine or container in which this process runs.
 package enum ThisHost {
-    /// As `hostname` prints it. No resolver is asked.
+    /// The host name as `hostname` prints it. No resolver is asked.
     package static var name: String {
         var characters = [CChar](repeating: 0, count: 256)
         _ = unsafe gethostname(&characters, 255)

@@ -1,6 +1,6 @@
 import ClientCommands
 
-/// What `help` and `--help` print.
+/// The text that `help` and `--help` print.
 enum Help {
     /// The first screen's commands, each with the task that it is for. It has 24 lines of 80 columns.
     static let everyday: [(name: String, task: String)] = [

@@ -6,7 +6,7 @@ import Server
 
 /// Reads the settings of a server as its start does, and starts nothing.
 enum ServerSettings {
-    /// What the server would refuse, a sentence each.
+    /// The settings that the server would refuse, a sentence each.
     static func problems(of server: Command, _ arguments: Arguments) -> [String] {
         var found: [String] = []
         func check(_ read: () throws -> Void) {

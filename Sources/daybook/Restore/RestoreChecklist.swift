@@ -4,7 +4,7 @@ import Crypto
 import Records
 import Restoration
 
-/// What a restore did not bring back, and what the operator has to do about it.
+/// Lists the things that a restore did not bring back, and the operator's next steps.
 struct RestoreChecklist {
     private static let columns: Int = 100
     /// Further ranges of lost sequences are only counted.

@@ -10,7 +10,7 @@ import SegmentInspection
 import SegmentLog
 import Server
 
-/// What `restore` and `setup --restore` read: a backup, or the directory of a stopped node.
+/// The input of `restore` and `setup --restore`: a backup, or the directory of a stopped node.
 final class RestoreSource {
     /// The name of the node whose directory it is; nil for a backup.
     let lostNode: String?
@@ -218,6 +218,6 @@ final class RestoreSource {
 }
 
 extension Restored {
-    /// As the genesis file has it.
+    /// The restore's name in the genesis file.
     var name: String { GenesisFile.name(size: size, parent: parent.logName, manifest) }
 }

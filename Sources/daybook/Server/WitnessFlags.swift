@@ -4,7 +4,7 @@ import Gateway
 import Server
 import Transparency
 
-/// Who is asked to sign the log's checkpoints.
+/// The flags that name the witnesses, which cosign the log's checkpoints.
 enum WitnessFlags {
     static let all: [Flag] = [
         .repeated(

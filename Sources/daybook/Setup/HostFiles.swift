@@ -4,7 +4,7 @@ import Linux
 import Records
 import Server
 
-/// What one host of a cluster needs in `/etc/daybook`, and the archive that brings it there.
+/// The files that one host needs in `/etc/daybook`, and the archive that carries them there.
 struct HostFiles {
     static let directory = "/etc/daybook"
     static let data = "/var/lib/daybook"
@@ -15,7 +15,7 @@ struct HostFiles {
 
     let node: NodeID
     let host: String
-    /// Of the gateway; the node has the next one.
+    /// The gateway's port; the node has the next one.
     let port: UInt16
     /// Names that all hosts answer to.
     var sharedNames: [String] = []

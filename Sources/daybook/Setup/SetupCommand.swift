@@ -68,7 +68,7 @@ enum SetupCommand {
         return .done
     }
 
-    /// What `--restore` names; nil for a cluster that begins empty.
+    /// Opens the backup that `--restore` names; nil for a cluster that begins empty.
     private static func backup(
         in arguments: Arguments, for directory: String
     ) throws -> RestoreSource? {

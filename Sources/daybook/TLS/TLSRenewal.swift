@@ -84,7 +84,7 @@ enum TLSRenewal {
     }
 }
 
-/// What is renewed, and by whom.
+/// The settings of a renewal: the signing authority, and which certificates it renews.
 private struct Renewal {
     let authority: CertifiedKey
     /// Its common name: certificates of others stay as they are.

@@ -9,13 +9,13 @@ struct AccessCase: Sendable {
     let route: String
     /// Where the route has several meanings.
     var meaning = ""
-    /// What follows the route's path, from its parameter on.
+    /// The text that follows the route's path, from its parameter on.
     var path = ""
     /// JSON.
     var body = ""
-    /// What the same credential asks for before, of the same route.
+    /// The body of an earlier request to the same route with the same credential.
     var before: String?
-    /// Whose rows are counted, where the answer lists some.
+    /// Whether the rows that the response lists are counted.
     var counts = false
 
     /// The request with its credential; `method` for routes that take several.

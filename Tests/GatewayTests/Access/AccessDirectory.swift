@@ -180,7 +180,7 @@ enum AccessDirectory {
         token(62, "backup", "", .administrator, "", ["cluster/backup"]),
     ]
 
-    /// Who recorded what is there.
+    /// The credential that records the fixture's events: the named token, or else a session.
     static func writer(_ name: String) -> AccessCredential {
         if let token = others.first(where: { $0.row.name == name }) { return token.credential }
         let id = Self.session

@@ -37,7 +37,7 @@ struct AccessGateway {
 
     static let success = "\(Status.actionSuccessful.slug)"
 
-    /// What the case comes to for the credential, from the same state each time.
+    /// The result of the case for the credential, from the same state each time.
     func asked(_ access: AccessCase, _ credential: AccessCredential, method: String) -> String {
         var copy = self
         if access.route.contains("/v1/targets") { copy.storeTargets() }
@@ -152,7 +152,7 @@ struct AccessGateway {
         }
     }
 
-    /// What becomes of a node's answer, which has two revisions of the event for those who reach it.
+    /// The result for a node's answer, which has two revisions of the event for those who reach it.
     private func answer(_ read: ReadPlan) -> String {
         let id = String(decoding: read.uniqueID, as: UTF8.self)
         guard let record = records[id], case .event(_, let revision, _, let reach) = read.subject
@@ -165,7 +165,7 @@ struct AccessGateway {
                 head, rows: rows, read, requestID: "r-1", now: gateway.now, gateway.core.state))
     }
 
-    /// What the leader says of a command. A login alone is carried out, for its answer judges the user.
+    /// The leader's verdict on a command. Only a login is applied, as its response checks the user.
     private mutating func judge(_ admitted: CommandPlan) -> String {
         let command = admitted.command
         guard let directory = gateway.core.state.directory else { return "no directory" }
@@ -191,7 +191,7 @@ struct AccessGateway {
         }
     }
 
-    /// What the leader says of the event whose draft is there: who is not on its owner's side needs the
+    /// The leader's verdict on the drafted event. A writer other than its owner needs the
     /// permission to revise it.
     private mutating func append(_ event: EventPlan) -> String {
         let id = String(decoding: event.uniqueID, as: UTF8.self)
@@ -231,7 +231,7 @@ struct AccessGateway {
             command.author, "erase", as: application, eventOf: owner) ?? false
     }
 
-    /// Of the first event of a bulk body.
+    /// The verdict on the first event of a bulk body.
     private mutating func append(_ body: [UInt8], _ credential: Credential) -> String {
         do throws(Refusal) {
             var bulk = try BulkParsing(

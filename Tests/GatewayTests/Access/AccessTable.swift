@@ -33,7 +33,7 @@ enum AccessTable {
         return text
     }
 
-    /// Who is let in nowhere, with what they are told by routes that need a token.
+    /// The status that routes needing a token give to a credential that is refused everywhere.
     private static func usual(_ credential: AccessCredential, _ route: Route) -> Status? {
         switch credential.name {
         case "none": route.surface == .compatible ? .missingParam : .invalidToken

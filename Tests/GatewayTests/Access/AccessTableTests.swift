@@ -3,7 +3,7 @@ import Testing
 
 @testable import Gateway
 
-/// Who may do what, in a file for people. `UPDATE_ACCESS_TABLE=1` writes it as it is now: read the
+/// Checks access against a readable table. `UPDATE_ACCESS_TABLE=1` writes it as it is now: read the
 /// difference, and commit only what you can explain.
 struct AccessTableTests {
     private static let name = "../../access.txt"

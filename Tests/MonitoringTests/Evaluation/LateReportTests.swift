@@ -9,7 +9,8 @@ import Testing
 struct LateReportTests {
     private static let hour: Int = 3_600
 
-    /// Of a run that started 60 hours ago. `loads`: the monitor is made after its report.
+    /// The incidents of a run that started 60 hours ago. `loads`: the monitor is made after its
+    /// report.
     private func incidents(
         reportedHour: Int?, loads: Bool, suppresses: Bool = false, hasSuccess: Bool = false
     ) -> [String] {

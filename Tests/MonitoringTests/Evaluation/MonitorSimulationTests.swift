@@ -13,7 +13,7 @@ struct MonitorSimulationTests {
 
     private static let duration: Int = 900
 
-    /// What clients do in each second.
+    /// Draws the clients' actions for each second.
     private static func script(_ random: inout RandomSource) -> [Int: [Action]] {
         var actions: [Int: [Action]] = [:]
         for (name, host) in [("x", "a"), ("x", "b"), ("y", "a")] {

@@ -38,7 +38,7 @@ struct ListedLog {
     var runs: [Run]
     /// Sequences after which a slice ends.
     var sliceLength: Int = 500
-    /// What the slices have carried.
+    /// The number of runs that the slices have carried.
     private(set) var listedCount: Int = 0
     private(set) var recordCount: Int = 0
 

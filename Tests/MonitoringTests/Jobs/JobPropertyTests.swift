@@ -7,7 +7,7 @@ import Times
 @testable import Ledger
 @testable import Monitoring
 
-/// What must hold for every `JobStory`. DAYBOOK_TEST_HISTORIES says how many are drawn.
+/// Properties that must hold for every `JobStory`. DAYBOOK_TEST_HISTORIES says how many are drawn.
 struct JobPropertyTests {
     private static let parts = 4
 

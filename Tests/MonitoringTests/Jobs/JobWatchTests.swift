@@ -5,7 +5,7 @@ import Testing
 @testable import Ledger
 @testable import Monitoring
 
-/// What people do after the first alert, and jobs that are not quite regular.
+/// Tests of users' actions after the first alert, and jobs that are not quite regular.
 struct JobWatchTests {
     private let hour = 3_600
     private let day = 86_400

@@ -6,7 +6,7 @@ import Times
 
 /// A seeded history of one script: healthy in a way that resembles a problem, or with one planted problem.
 struct GeneratedScript {
-    /// What makes a healthy script look unhealthy.
+    /// A trait that makes a healthy script look unhealthy.
     enum Disguise: CaseIterable {
         case none, followsUTC, extraRuns, outage, movedWeeksAgo, movedDaysAgo, young, futureRun
         case wideDurations, shortAndLongRuns, quickFailuresEarlier, slowHostTakesOver, neverStops

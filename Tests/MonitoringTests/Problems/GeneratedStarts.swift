@@ -27,7 +27,7 @@ struct HistoryDice {
     }
 }
 
-/// What starts a generated script.
+/// The pattern in which a generated script starts.
 enum Trigger: CaseIterable {
     case daily, weekdays, chosenDays, weekly, severalTimes, shortSaturday, aligned, officeHours
     case oddInterval, drifting, afterEnd, driftingOfficeHours, everyFewDays, monthly, randomDelay

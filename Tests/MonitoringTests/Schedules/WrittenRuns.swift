@@ -7,7 +7,7 @@ import Times
 enum WrittenRuns {
     static let day: Int = 86_400
 
-    /// Of a text such as `2027-03-28T02:30+01:00`.
+    /// Seconds since 1970 for a text such as `2027-03-28T02:30+01:00`.
     static func seconds(_ text: String) -> Int {
         let offset: [Int] = text.dropFirst(17).split(separator: ":").compactMap { Int($0) }
         let ahead: Int =

@@ -17,14 +17,14 @@ extension TimeZones {
 }
 
 extension ZoneRules {
-    /// Of the golden file of this name.
+    /// Reads the rules in the golden file of this name.
     static func file(_ name: String) throws -> ZoneRules { try read(try Golden.bytes(name)) }
 
     static func read(_ file: [UInt8]) throws(ByteDefect) -> ZoneRules {
         try ZoneFile.rules(file.span)
     }
 
-    /// By a TZ string alone.
+    /// Builds rules from a TZ string alone.
     static func yearly(_ text: String) throws(ByteDefect) -> ZoneRules {
         let bytes = Array(text.utf8)
         let yearly = try YearlyChanges(bytes.span, 0..<bytes.count)
@@ -33,7 +33,7 @@ extension ZoneRules {
 }
 
 extension TimeReading {
-    /// By the conventions of an application.
+    /// A time reader with the conventions of an application.
     static func of(
         _ zone: String, _ order: TimeConventions.DateOrder = .monthFirst
     ) throws -> TimeReading {

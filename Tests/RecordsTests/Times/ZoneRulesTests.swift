@@ -23,7 +23,7 @@ import Testing
         try check(try .file(name))
     }
 
-    /// What a clock shows at a moment names this moment, or its twin an offset away.
+    /// Checks that the local time at a moment names this moment, or its twin an offset away.
     private func check(_ rules: ZoneRules) throws {
         var random = RandomSource(seed: 1)
         var changes: [Int] = []

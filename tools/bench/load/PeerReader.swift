@@ -7,7 +7,7 @@ struct PeerReader: AnswerReader {
 
     private let wire: Wire
     private let isReplay: Bool
-    /// What was received and is no whole part yet.
+    /// Received bytes that do not yet form a complete part.
     private var bytes: [UInt8] = []
     private var offset = 0
     private var partsLeft = 0

@@ -12,7 +12,7 @@ enum Wire: String {
     /// Rows of one transaction in bulk.
     private static let rows = 100
 
-    /// What connection `number` sends first; nil: nothing.
+    /// The request that connection `number` sends first; nil: nothing.
     func greeting(of number: Int) -> RequestTemplate? {
         switch self {
         case .http: return nil

@@ -9,7 +9,7 @@ struct AppendCheckpoint {
     /// Least time between two writes: the events of the last moment are sent again, which is safe.
     static let intervalNanoseconds: UInt64 = 200_000_000
 
-    /// What is kept.
+    /// The import position that the checkpoint file stores.
     struct Place: Equatable {
         var nextLine: UInt64 = 1
         /// nil in checkpoints of release 0.1, which know the file by its name alone.

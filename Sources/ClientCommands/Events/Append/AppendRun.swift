@@ -100,7 +100,7 @@ struct AppendRun: ~Copyable {
         return failure
     }
 
-    /// What was done, for people.
+    /// The summary of the import, for a terminal.
     var summary: String {
         // Only an order that neither a flag nor the file has given can be a surprise.
         let dates = plan.dateOrder == nil && totals.recorded > 0 ? plan.dateNote : ""
@@ -125,7 +125,7 @@ struct AppendRun: ~Copyable {
         }
     }
 
-    /// For an export of this cluster, which has all of its rows.
+    /// Counts the remaining rows as duplicates without posting: they are this cluster's own export.
     private mutating func countAsRecorded() throws {
         var next: FileEvent? = held.take()
         while let event: FileEvent = next {
@@ -320,7 +320,7 @@ struct AppendRun: ~Copyable {
 }
 
 extension UnknownName {
-    /// What people are told of it.
+    /// The warning about the ignored name, with a spelling suggestion.
     var warning: String {
         let names = EventParameter.all.map(\.name)
         let nearest = Spelling.nearest(to: name.lowercased(), among: names)

@@ -1,11 +1,11 @@
 import Bytes
 import JSON
 
-/// What became of the events of one run.
+/// The event counts of one `daybook append`, by result.
 struct AppendTotals: Equatable {
     var recorded: UInt64 = 0
     var duplicates: UInt64 = 0
-    /// Of unique_ids that were erased.
+    /// Events that were not recorded because their unique_id was erased.
     var erased: UInt64 = 0
     /// Duplicates that a compaction has removed.
     var unreadable: UInt64 = 0

@@ -3,7 +3,7 @@ import Times
 
 package typealias DateOrder = TimeConventions.DateOrder
 
-/// What the dates of one application's events show about their order of day and month.
+/// Evidence of the order of day and month in the dates of one application's events.
 struct DateEvidence {
     /// A time as it stands in the file.
     struct Sample: CustomStringConvertible {

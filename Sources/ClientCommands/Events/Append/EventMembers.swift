@@ -66,7 +66,7 @@ struct EventMembers {
         return (try? WrittenTime(bytes.span, document[start].content))?.namesZone == false
     }
 
-    /// For a row of an export: the moments that its start and stop were recorded as.
+    /// The UTC start and stop times, if the row comes from an export.
     var recordedTimes: [[UInt8]] {
         [text("start_time_utc"), text("stop_time_utc")].compactMap(\.self).filter(beginsWithYear)
             .map(unescaped)

@@ -13,7 +13,7 @@ struct EventReader: ~Copyable {
     private var file: EventFile
     private var isAtEnd = false
     private var warnings = Warnings()
-    /// For messages.
+    /// The input's name in messages.
     let name: String
     private(set) var consumedBytes: UInt64 = 0
     /// Whether the file is another one than the checkpoint is of, or was cut, so that it is read from its

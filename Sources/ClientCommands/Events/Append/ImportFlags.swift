@@ -27,7 +27,7 @@ package enum ImportFlags {
         .value("from-line", "N", "begin at this line of the file"),
     ]
 
-    /// What the file is read by. Any parameter of a single post may stand in it.
+    /// Builds the file reader's options. The file may use any parameter of a single post.
     static func options(_ arguments: Arguments) throws -> EventFile.Options {
         var options = EventFile.Options(parameters: EventParameter.all)
         options.encoding = arguments.value("encoding")

@@ -9,7 +9,7 @@ import Times
 // Invariants: the date order changes no text of an event, so a repeated import is a duplicate. One
 // order holds for the whole run, except for rows of an export, which show their own. A run and its dry run use the same plan.
 
-/// For which application an import is recorded, and in which order its dates are read.
+/// Decides for which application an import is recorded, and in which order its dates are read.
 struct ImportPlan {
     /// Applications of one file whose dates are checked. With more, the file gets a warning.
     private static let applicationLimit = 100
@@ -37,11 +37,11 @@ struct ImportPlan {
     private(set) var lateStarts: LateStarts = .init()
     let application: String?
     private let statedOrder: DateOrder?
-    /// Of the file; nil leaves the order to each event's application.
+    /// The date order of the file; nil leaves the order to each event's application.
     private(set) var dateOrder: DateOrder? {
         didSet { (requestOrder, eventOrder) = (dateOrder, dateOrder) }
     }
-    /// What the current request carries, and what the last event needs.
+    /// The date orders of the current request and of the last event read.
     private(set) var requestOrder: DateOrder?
     private var eventOrder: DateOrder?
     /// Whether stops have the date of their start.
@@ -50,7 +50,7 @@ struct ImportPlan {
     private var isOrderIgnored = false
     private var isScanned = false
     private var members = EventMembers()
-    /// By the name in the event. nil: the gateway refuses events with that name.
+    /// Settings by the event's application name. nil: the gateway refuses that name.
     private var settings: [String: Settings?] = [:]
     private var evidence: [String: DateEvidence] = [:]
     /// The names of applications' time zones, by slug.

@@ -26,7 +26,7 @@ struct OutdatedRows {
 
     private let isCopy: Bool
     private var members: EventMembers = .init()
-    /// By the unique_id in the file.
+    /// The rows, keyed by the unique_id in the file.
     private var rows: [[UInt8]: Row] = [:]
     private var byteCount: Int = 0
     /// The first start of a table that was taken as late.

@@ -5,7 +5,7 @@ import JSON
 import Linux
 import Records
 
-/// What the accepted rows of an import say: their outcomes, and whatever suggests that they were misread.
+/// Counts the outcomes of an import's accepted rows, and signs that they were misread.
 struct RowTally {
     /// Different values, or columns, that one warning names.
     private static let namedLimit: Int = 10
@@ -37,17 +37,17 @@ struct RowTally {
     private let hasColumns: Bool
     private var document: JSONDocument = .init()
     private var outcomes: [UInt64] = EventOutcome.allCases.map { _ in 0 }
-    /// By the member, the outcome and the first word.
+    /// Unrecognized statuses, keyed by the member, the outcome and the first word.
     private var unknownStatuses: [String: Finding] = [:]
     /// New rows that count as ok and have no status. Known ones would warn in each import of a growing log.
     private var withoutStatus: Finding?
     /// Rows that count as ok and have a status that says so.
     private var goodStatusCount: UInt64 = 0
-    /// By the name of the member.
+    /// Signs of failure that did not affect the outcome, by member name.
     private var ignoredFailures: [String: Finding] = [:]
     /// The hash of the first start_time, by that of the unique_id.
     private var starts: [Int: Int] = [:]
-    /// By the name of the member.
+    /// A cache of each member's kind, by member name.
     private var kinds: [String: Kind] = [:]
     /// Events that were recorded before this import with other content.
     private var replacedCount: UInt64 = 0
@@ -59,9 +59,9 @@ struct RowTally {
     private var hasKnownRows: Bool = false
     /// Whether a row has an `updated_in` that `--set` does not replace.
     private var hasOwnUpdatedIn: Bool = false
-    /// What `--columns` would need to judge the statuses that decide nothing.
+    /// Advice on the `--columns` mapping that would turn unrecognized statuses into outcomes.
     private var statusAdvice: String = ""
-    /// What `--columns` would need to judge numbers as exit codes, unless a row has a success of HTTP.
+    /// Advice on mapping numbers as exit codes. Not shown if a row has an HTTP success status.
     private var exitCodeAdvice: String?
     private var hasHTTPSuccess: Bool = false
     private var movedID: Finding?

@@ -62,7 +62,7 @@ package struct RunEvent: Equatable, Sendable {
     }
 }
 
-/// What a run says about the next one.
+/// The next due time that a run announces.
 struct NextDue: Equatable, Sendable {
     var time: Int?
     var disabledBy: String?
@@ -70,7 +70,7 @@ struct NextDue: Equatable, Sendable {
     var changedAt: Int?
     /// Whether `time` is that of another schedule of the same script.
     var isOfOtherSchedule: Bool = false
-    /// What `time` is for a reader that does not know of a clock change before it.
+    /// The value of `time` for a reader that does not know of a clock change before it.
     var timeByOwnOffset: Int?
 }
 

@@ -1,4 +1,4 @@
-/// What one line says about a run. Times in this module are milliseconds since 1970 in UTC.
+/// One parsed log line about a run. Times in this module are milliseconds since 1970 in UTC.
 struct LogEntry {
     var log: LogKind = .event
     var time: Int = 0

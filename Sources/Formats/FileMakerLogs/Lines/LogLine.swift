@@ -14,7 +14,7 @@ struct LogLine {
     let isUnicode: Bool
     /// nil if the line does not begin with a time.
     let time: LineTime?
-    /// What follows the time.
+    /// The rest of the line after the time.
     private let columns: TextScanner
 
     init(_ bytes: [UInt8], _ range: Range<Int>) {

@@ -17,7 +17,7 @@ struct QuotedText {
     }
 
     private let marks: Marks
-    /// What follows the last name that was taken.
+    /// The text after the last name that was taken.
     private(set) var rest: TextScanner
 
     /// nil if the message has no quotation mark.
@@ -55,7 +55,7 @@ struct QuotedText {
         return take(upTo: index)
     }
 
-    /// As `lastName`, but the name may go on in the next line.
+    /// Reads a name like `lastName`, but the name may go on in the next line.
     mutating func lastNameOrRest() -> TextScanner? {
         guard skipOpeningMark() else { return nil }
         return rest.lastIndex(of: marks.closing).map { take(upTo: $0) } ?? rest

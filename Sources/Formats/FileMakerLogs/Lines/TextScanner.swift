@@ -91,7 +91,8 @@ struct TextScanner {
         end - start <= limit ? text(cutTo: limit) : nil
     }
 
-    /// As `text(limit:)`, but a longer text is cut before the character that does not fit.
+    /// Decodes like `text(limit:)`, but a longer text is cut before the character that does not
+    /// fit.
     func text(cutTo limit: Int) -> String {
         var cut: Int = min(end, start + limit)
         while cut > start, cut < end, bytes[cut] & 0xC0 == 0x80 { cut -= 1 }

@@ -7,7 +7,7 @@ struct WrittenDue: Equatable {
     private static let mornings: [[UInt8]] = words("AM", "am", "a.m", "a. m", "vorm", "午前")
     private static let afternoons: [[UInt8]] = words("PM", "pm", "p.m", "p. m", "nachm", "午後")
     private static let spaces: [[UInt8]] = words(" ", "\u{A0}", "\u{202F}")
-    /// What may stand after the year, the month or the day.
+    /// The separators allowed after the year, the month or the day.
     private static let separators: [[UInt8]] = words("/", "-", ". ", ".", "年", "月")
 
     private var monthFirst: Int?

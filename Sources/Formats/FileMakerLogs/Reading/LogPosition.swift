@@ -37,7 +37,7 @@ struct LogPosition {
     /// Files that are remembered. An older one that comes back is read again.
     static let fileLimit: Int = 4
 
-    /// Of files that have a line with a time. The one that was read last comes last.
+    /// Cursors of the files that have a line with a time. The one that was read last comes last.
     var cursors: [FileCursor] = []
     /// The offset from UTC of the last line.
     var offset: Int = 0

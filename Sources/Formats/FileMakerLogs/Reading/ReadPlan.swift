@@ -1,7 +1,7 @@
 // Invariant: `parts` has only lines that follow everything that was read of the log. Unread lines
 // from before that set `lateTime` instead.
 
-/// What there is to read in one log's files, given how far it has been read.
+/// The parts left to read in one log's files, given how far it has been read.
 struct ReadPlan {
     /// Lines in which a file's first time is looked for. A file without one there counts as new.
     private static let probedLines: Int = 1_000

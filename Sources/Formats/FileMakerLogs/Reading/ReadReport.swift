@@ -18,7 +18,7 @@ package struct LogGap: Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What the new lines of a read were like.
+/// Statistics about the new lines of one read.
 package struct LineReport: Equatable, Sendable {
     /// Without empty lines and headers.
     package var lines: Int = 0
@@ -60,7 +60,7 @@ package struct UnmatchedLines: Equatable, Sendable {
     package var shownServerErrors: [String] = []
 }
 
-/// What one read of the logs found, apart from runs.
+/// The results of one read of the logs, apart from runs.
 package struct ReadReport: Equatable, Sendable {
     package var lines: LineReport = .init()
     package var unmatched: UnmatchedLines = .init()

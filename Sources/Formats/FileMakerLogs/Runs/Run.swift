@@ -1,4 +1,4 @@
-/// What the logs say about one run, apart from its names and the next due time.
+/// The logged facts about one run, apart from its names and the next due time.
 struct Run: Equatable, Sendable {
     enum Ending: String, CaseIterable, Sendable {
         case completed

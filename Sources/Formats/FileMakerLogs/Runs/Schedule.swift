@@ -1,9 +1,9 @@
 /// The names under which a schedule's runs are recorded, as far as lines have shown them.
 struct ScheduleNames: Hashable {
     var script: String?
-    /// Of a 94 line.
+    /// The file named by a log line with message id 94.
     var openedFile: String?
-    /// Of the schedule's first step error. It counts only without `openedFile`.
+    /// The file of the schedule's first step error. It counts only without `openedFile`.
     var stepFile: String?
 
     var file: String? { openedFile ?? stepFile }

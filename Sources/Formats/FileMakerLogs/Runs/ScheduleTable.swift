@@ -4,7 +4,7 @@
 
 /// The known schedules, by name and by the script that they run.
 struct ScheduleTable {
-    /// What monitors tell scripts apart by.
+    /// The key by which monitors tell scripts apart.
     private struct Script: Hashable {
         let host: String
         let script: String

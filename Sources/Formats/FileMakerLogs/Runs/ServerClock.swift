@@ -9,7 +9,7 @@ struct Announcement: Equatable {
     var offset: Int
 }
 
-/// What the logs show of the server's clock and dates. It turns announcements into moments.
+/// The server's UTC offset and date order, inferred from its logs to resolve announced due times.
 struct ServerClock {
     /// Stretches that are remembered; older ones are dropped.
     private static let stretchLimit: Int = 3
@@ -72,7 +72,7 @@ struct ServerClock {
         return localTime(of: announcement, options) ?? .min > shown + Self.punctualMilliseconds
     }
 
-    /// What the server's clock will show; nil if the date has two readings.
+    /// The due time on the server's clock; nil if the date has two readings.
     func localTime(of announcement: Announcement, _ options: CollectOptions) -> Int? {
         if let order = options.dateOrder, let time = announcement.due[order] { return time }
         if let dateOrder, let time = announcement.due[dateOrder] { return time }

@@ -9,7 +9,7 @@ package struct RunPost: Sendable {
     /// The revision that it may replace without a merge; 0 if none is known.
     package let expectedRevision: Int
     fileprivate let content: [UInt8]
-    /// Of the event before any merge; empty for final runs, which are not remembered.
+    /// The digest of the event before any merge; empty for final runs, which are not remembered.
     fileprivate let digest: String
     /// Whether it has more than the collector's own lines say.
     fileprivate var isEnriched: Bool = false
@@ -25,8 +25,8 @@ package struct RunPost: Sendable {
         return line
     }
 
-    /// What to post after a conflict with the recorded `row`, and whether that differs from the row.
-    /// nil if somebody else has revised the event, which then stays as it is.
+    /// The event to post after a conflict with the recorded `row`, and whether that differs from
+    /// the row. nil if somebody else has revised the event, which then stays as it is.
     package func merged(
         with row: [UInt8], revision: Int, _ options: CollectOptions
     ) -> (post: RunPost, isNew: Bool)? {
@@ -39,7 +39,7 @@ package struct RunPost: Sendable {
     }
 }
 
-/// What the cluster has acknowledged of the runs that the next read emits again.
+/// The cluster's receipts for the runs that the next read emits again.
 ///
 /// Each read fills a new table from the previous one, so runs that have become final drop out.
 package struct SentRuns {
@@ -54,7 +54,7 @@ package struct SentRuns {
 
     package init() {}
 
-    /// What to post for `event`; nil if `previous` has a receipt for the same content, which is kept.
+    /// The post for `event`; nil if `previous` has a receipt for the same content, which is kept.
     package mutating func post(
         for event: RunEvent, after previous: SentRuns, _ options: CollectOptions
     ) -> RunPost? {

@@ -15,7 +15,7 @@ struct StateCoder {
 
     private(set) var bytes: [UInt8]
     let isDecoding: Bool
-    /// Of the format. Only the newest is written.
+    /// The format version. Only the newest is written.
     let version: Int
     private var offset: Int = 0
     private var isDamaged: Bool = false

@@ -20,7 +20,7 @@ package struct ChatTarget: Equatable, Sendable {
         self.name = name
     }
 
-    /// For messages: "slack, teams, …".
+    /// The list of kinds for messages: "slack, teams, …".
     package static var kindList: String {
         Sink.Kind.allCases.filter(\.hasSecretURL).map(\.slug).joined(separator: ", ")
     }

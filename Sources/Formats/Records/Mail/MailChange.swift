@@ -1,6 +1,6 @@
 package import Bytes
 
-/// What a mail is about.
+/// The occasion of a mail.
 package enum MailSubject: Equatable, Sendable {
     case welcome(UserID)
     case alert(AlertedEvent)
@@ -72,7 +72,7 @@ package struct AlertedEvent: Equatable, Sendable {
 package struct MailOrder: Equatable, Sendable {
     package let recipient: String
     package let subject: MailSubject
-    /// Of an alert that goes to a webhook instead of a mailbox.
+    /// The destination of an alert that goes to a webhook instead of a mailbox.
     package let target: ChatTarget?
 
     package init(recipient: String, subject: MailSubject) {
@@ -126,7 +126,8 @@ package struct MailOrder: Equatable, Sendable {
     }
 }
 
-/// What a gateway says about mail, or wants developers to be told. Each is harmless when it comes twice or late.
+/// A gateway's report on mail delivery, or its request for an alert. Duplicate or late reports are
+/// harmless.
 package enum MailReport: Equatable, Sendable {
     /// Bytes of a reason.
     package static let reasonBytes = 200

@@ -3,7 +3,7 @@ package import Bytes
 // Invariant: an incident has no text of an event. It names runs by their sequences and scripts by their
 // marks; whoever shows it reads the names from the run, if that is still there.
 
-/// What can be wrong with a script. The number is stored.
+/// A kind of problem with a script. The number is stored.
 package enum ScriptProblem: UInt8, CaseIterable, Comparable, Sendable {
     case failing = 1
     case overdue = 2

@@ -3,7 +3,7 @@ package import Bytes
 /// One message about incidents, to one target. Like them it has no text of an event: the gateway that
 /// sends it reads the runs first.
 package struct IncidentNotice: Equatable, Sendable {
-    /// What is new about an incident. The number is stored.
+    /// The reason for a notice about an incident. The number is stored.
     package enum News: UInt8, Sendable {
         case opened = 1
         /// It is still open, and was announced before.
@@ -62,7 +62,7 @@ package struct IncidentNotice: Equatable, Sendable {
     /// Incidents that a message lists. Further ones are counted.
     package static let itemLimit: Int = 20
 
-    /// Of mail; empty for that of the alert rules.
+    /// The sender of mail; empty for that of the alert rules.
     package let sender: String
     /// Never empty. Open incidents come first.
     package let items: [Item]

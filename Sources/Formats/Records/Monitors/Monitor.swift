@@ -57,7 +57,7 @@ package enum MonitorSchedule: Equatable, Sendable {
     }
 }
 
-/// What a monitor looks for. A change of it restarts the evaluation.
+/// The conditions that a monitor checks. Changing them restarts the evaluation.
 package struct MonitorRule: Equatable, Sendable {
     package enum Grouping: UInt8, Sendable {
         /// All selected runs are one job.
@@ -134,7 +134,7 @@ package struct MonitorRule: Equatable, Sendable {
     }
 }
 
-/// Who hears of a monitor's incidents, and how.
+/// The recipients and notification settings for a monitor's incidents.
 package struct MonitorDelivery: Equatable, Sendable {
     /// Mail addresses and `ChatTarget`s. Without any, incidents are only listed.
     package var targets: [String] = []
@@ -163,7 +163,7 @@ package struct MonitorDelivery: Equatable, Sendable {
 
 /// A monitor as its owner wrote it.
 package struct MonitorDefinition: Equatable, Sendable {
-    /// As `ChatTarget.isName` allows.
+    /// The monitor's name, which must satisfy `ChatTarget.isName`.
     package var name: String
     package var rule: MonitorRule
     package var delivery: MonitorDelivery

@@ -1,6 +1,6 @@
 package import Bytes
 
-/// What a monitor watches now.
+/// Counts of the jobs and scripts that a monitor watches now.
 package struct MonitorCoverage: Equatable, Sendable {
     /// Jobs whose missed runs it reports, and scripts that have no such job.
     package var scheduled: UInt32 = 0
@@ -23,7 +23,7 @@ package struct MonitorCoverage: Equatable, Sendable {
     }
 }
 
-/// What the gateway that evaluates monitors has found. It counts only if no other report or command
+/// Findings of the gateway that evaluates monitors. It counts only if no other report or command
 /// about monitors was applied since `revision`. So a report that comes twice or late changes nothing.
 package struct MonitorReport: Equatable, Sendable {
     package enum Transition: Equatable, Sendable {

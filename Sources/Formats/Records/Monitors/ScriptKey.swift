@@ -1,7 +1,7 @@
 import Bytes
 import Crypto
 
-/// What tells one script from another. All three are compared byte for byte.
+/// The identity of a script. All three fields are compared byte for byte.
 package struct ScriptKey: Hashable, Sendable {
     package let application: [UInt8]
     package let fileName: [UInt8]

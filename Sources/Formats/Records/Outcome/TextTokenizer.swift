@@ -26,7 +26,7 @@ struct TextToken {
         }
     }
 
-    /// What stands between two tokens. Of several characters the greatest case counts.
+    /// The kind of gap between two tokens. If it has several characters, the greatest case counts.
     enum Gap: Comparable {
         case space, bracket, colon, separator
     }

@@ -121,7 +121,7 @@ private struct QueryDecoder {
     private static let nodeLimit: Int = 4 * termLimit
     /// Each level of parentheses holds an OR of ANDs of negations.
     private static let depthLimit: Int = 4 * QueryLimits.nesting
-    /// Of all values, and a byte for each. A pasted JSON member is searched in three spellings.
+    /// Limit on the bytes of all values, plus one each. A pasted JSON member has three spellings.
     private static let valueByteLimit: Int = 4 * QueryLimits.bytes
 
     var cursor: ByteCursor

@@ -19,7 +19,7 @@ package struct RoleMapping: Equatable, Sendable {
 
 /// How the client's secret goes to the token endpoint. The number is stored.
 package enum ClientAuthentication: UInt8, CaseIterable, Sendable {
-    /// By HTTP Basic, unless the discovery document offers only the form.
+    /// The client uses HTTP Basic, unless the discovery document offers only the form.
     case automatic = 0
     case basic = 1
     case post = 2
@@ -37,7 +37,7 @@ package enum ClientAuthentication: UInt8, CaseIterable, Sendable {
 package struct IdentityProvider: Equatable, Sendable {
     package static let sessionHourRange: ClosedRange<Int> = 1...168
     package static let mappingLimit: Int = 500
-    /// Of all settings as they are stored.
+    /// The size limit of all settings as they are stored.
     package static let byteLimit: Int = 64 * 1_024
     /// Days for which links are carried over. After that, an administrator links each user.
     package static let carryDays: Int = 14
@@ -58,7 +58,7 @@ package struct IdentityProvider: Equatable, Sendable {
     package var sessionHours: Int = 12
     /// Whether others than cluster administrators may log in by password.
     package var allowsPasswords: Bool = true
-    /// What the login page calls it.
+    /// The provider's name on the login page.
     package var label: String = ""
     /// Whether `email_verified: false` is accepted. From `LogRules.v6` on.
     package var acceptsUnverifiedAddresses: Bool = false

@@ -1,6 +1,6 @@
 package import Bytes
 
-/// Who somebody is at a provider. It is compared as bytes, which strings are not.
+/// A person's identity at a provider. It is compared as bytes, which strings are not.
 package struct ProviderIdentity: Comparable, Hashable, Sendable {
     /// Bytes of the longest `sub` (OpenID Connect Core §2).
     package static let subjectBytes: Int = 255
@@ -35,12 +35,12 @@ package struct ProviderIdentity: Comparable, Hashable, Sendable {
     }
 }
 
-/// What ties a user to a provider. From `LogRules.v5` on.
+/// The link from a user to a provider. From `LogRules.v5` on.
 package struct ProviderLink: Equatable, Sendable {
     package let identity: ProviderIdentity
     /// Those that the mapping gave at the last sign-in.
     package var roles: [RoleAssignment]
-    /// Of the last sign-in that made a session.
+    /// The time of the last sign-in that made a session.
     package var signedInAt: Timestamp
     /// The claim's values that gave a role at the last sign-in; nil if unknown. From `LogRules.v6` on.
     package var values: [String]?

@@ -1,6 +1,6 @@
 import Bytes
 
-/// What a provider says of somebody.
+/// A provider's claims about a person.
 package struct ProviderPerson: Equatable, Sendable {
     /// The claim `email_verified`. The number is stored.
     package enum Verification: UInt8, Sendable {

@@ -7,7 +7,7 @@ package struct EncryptedSecret: Equatable, Sendable {
     package static let textBytes: Int = 16 * 1_024
 
     package let keyID: UInt64
-    /// As `SecretKey.encrypt` returns them; empty once a compaction has removed them.
+    /// The output of `SecretKey.encrypt`; empty once a compaction has removed it.
     private var bytes: [UInt8]
 
     /// `random`: at least `SecretKey.nonceByteCount` random bytes.

@@ -4,7 +4,7 @@
 // Derived from the Unicode Character Database, © 1991-2021 Unicode, Inc. All rights reserved.
 // Terms of use: https://www.unicode.org/copyright.html
 
-/// What characters are without their case and apart from their accents. All numbers are hexadecimal.
+/// Unicode tables for case folding and for separating accents. All numbers are hexadecimal.
 enum FoldingTables {
     /// `41:61 62`: U+0041 is read as U+0061, and the next one as U+0062; `61.300`: as two characters.
     static let letters = """

@@ -2,13 +2,13 @@
 struct LetterFolding: Sendable {
     static let table = LetterFolding()
 
-    /// What a character is read as: a part of it has its combining class in the highest byte.
+    /// One scalar of a folded character, with its combining class in the highest byte.
     typealias Part = UInt32
 
     private static let pageBits = 7
-    /// Of each 128 characters the number of their page; 0: all stand for themselves.
+    /// The page number for each block of 128 characters; 0 if all fold to themselves.
     private var pages: [UInt16]
-    /// Of the characters of a page where their parts are, and in the lowest two bits how many more
+    /// The offset of each character's parts, by page. The lowest two bits say how many more
     /// than one; 0: the character stands for itself.
     private var places = [UInt16](repeating: 0, count: 1 << pageBits)
     private var parts: [Part] = [0]

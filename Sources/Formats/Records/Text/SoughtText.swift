@@ -4,7 +4,8 @@ import Bytes
 /// begin and end: `u` is no part of `ü`, however that is written.
 struct SoughtText: Equatable, Sendable {
     private let characters: [UInt32]
-    /// For each beginning the length of the longest shorter one that it ends with.
+    /// The Knuth-Morris-Pratt table: the length of each prefix's longest proper prefix that is also
+    /// its suffix.
     private let borders: [Int]
     /// Its first character eight times, a letter in lower case, and the bit that tells the cases apart;
     /// where that is not ASCII, what no text has.

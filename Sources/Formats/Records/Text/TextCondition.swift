@@ -18,8 +18,8 @@ package struct TextCondition: Equatable, Sendable {
         package static let all = Attributes(rawValue: 63)
     }
 
-    /// What is looked for, ASCII letters in lower case: nodes of release 0.1 compare its bytes. Never
-    /// empty.
+    /// The search text, with ASCII letters in lower case: nodes of release 0.1 compare its bytes.
+    /// Never empty.
     package let folded: [UInt8]
     package let attributes: Attributes
     private let text: SoughtText

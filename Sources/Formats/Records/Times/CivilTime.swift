@@ -155,7 +155,7 @@ package enum RFC3339 {
         return text(found) == written ? found : nil
     }
 
-    /// By a clock that is so far ahead of UTC, to the second: `YYYY-MM-DD HH:MM:SS+HH:MM`. In UTC
+    /// Formats local time at this UTC offset, to the second: `YYYY-MM-DD HH:MM:SS+HH:MM`. In UTC
     /// where that clock would leave the years 1 to 9999.
     package static func text(_ timestamp: Timestamp, secondsAhead offset: Int) -> String {
         let fits = CivilTime.writable.contains(

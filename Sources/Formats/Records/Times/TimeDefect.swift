@@ -23,7 +23,7 @@ package enum TimeDefect: Error, Equatable, Sendable {
     /// The text leaves the zone open, and the machine does not know that of the application.
     case unknownZone
 
-    /// What is wrong, and what would be right.
+    /// A message that names the error and the valid form.
     private var reason: String {
         switch self {
         case .tooLong: "a time has \(Limits.timeBytes) bytes at most"
@@ -56,7 +56,7 @@ package enum TimeDefect: Error, Equatable, Sendable {
     /// Characters of a text that a refusal repeats.
     private static let repeatedCharacters = 40
 
-    /// What was sent, what is wrong with it, and what would be right.
+    /// A message that quotes the input, followed by `reason`.
     package func detail(of text: [UInt8]) -> String {
         let characters = String(decoding: text, as: UTF8.self).unicodeScalars
         var shown = ""

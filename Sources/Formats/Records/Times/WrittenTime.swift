@@ -236,7 +236,7 @@ private struct TimeScanner {
 }
 
 extension WrittenTime {
-    /// What the clock showed, the date read in this order.
+    /// The wall-clock time, with the date read in this order.
     package func civil(_ order: TimeConventions.DateOrder) throws(TimeDefect) -> CivilTime {
         var time = clock
         var yearDigits = date.thirdDigits
@@ -248,7 +248,7 @@ extension WrittenTime {
             yearDigits = date.firstDigits
         }
         guard yearDigits != 1 else { throw .year(time.year) }
-        // As POSIX reads the years of strptime.
+        // Two-digit years follow the rule of POSIX strptime.
         if yearDigits == 2 { time.year += time.year < 69 ? 2_000 : 1_900 }
         guard time.year > 0 else { throw .year(0) }
         guard (1...12).contains(time.month) else { throw .month(time.month) }

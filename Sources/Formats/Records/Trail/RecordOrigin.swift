@@ -10,7 +10,8 @@ package struct RecordOrigin: Equatable, Sendable {
         RecordLayout.digestOffset..<(RecordLayout.digestOffset + 24)
 
     package let address: ClientAddress
-    /// Whose personal data the address is: the session's user, or the user who made the token.
+    /// The user whose personal data the address is: the session's user, or the user who made the
+    /// token.
     package let user: UserID?
 
     package init(address: ClientAddress, user: UserID?) {
@@ -18,7 +19,7 @@ package struct RecordOrigin: Equatable, Sendable {
         self.user = user
     }
 
-    /// Of the stored record at `offset`; nil if it has none.
+    /// Reads the origin of the stored record at `offset`; nil if it has none.
     package init?(at offset: Int, in bytes: Span<UInt8>) {
         guard bytes[offset + RecordLayout.resourceOffset] == Resource.administration.rawValue
         else { return nil }

@@ -1,6 +1,7 @@
 import Bytes
 
-// What records say of each kind of thing. The names are those of the routes' parameters.
+// The settings that administrative records list for each kind of row, named like the routes'
+// parameters.
 
 extension TokenRow {
     package var settings: [Setting] {

@@ -5,7 +5,7 @@ package struct Setting: Equatable, Sendable {
     let name: String
     /// nil for a secret or personal value, which no record may have.
     let json: [UInt8]?
-    /// What tells whether it has changed, where `json` does not.
+    /// Bytes that are compared to detect a change that `json` does not show.
     private var hidden: [UInt8] = []
 
     private init(_ name: String, write: (inout [UInt8]) -> Void) {

@@ -78,7 +78,7 @@ enum CurlOption: Int32, CaseIterable {
     static func number(of name: String) -> Int32 { unsafe daybook_curl_option_number(name) }
 }
 
-/// What libcurl is asked after a transfer (CURLINFO).
+/// The values that are read from libcurl after a transfer (CURLINFO).
 enum CurlResultItem: Int32 {
     case responseCode = 0x20_0002
     case verifyResult = 0x20_000D

@@ -22,7 +22,7 @@ package struct CurlMail: Sendable {
         package var mechanisms: [String] { isBearer ? ["XOAUTH2"] : ["PLAIN", "LOGIN"] }
     }
 
-    /// For EHLO: letters, digits, hyphens and dots. nil for this machine's name.
+    /// The name for EHLO: letters, digits, hyphens and dots. nil for this machine's name.
     package var domain: String?
     /// Addresses without angle brackets.
     package var sender: String

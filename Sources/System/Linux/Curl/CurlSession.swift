@@ -9,7 +9,7 @@ internal import CCurl
 /// One libcurl handle with at most one kept connection. Transfers block, so it belongs to a thread
 /// that may wait.
 @safe package final class CurlSession {
-    /// What libcurl connects to; `CURLOPT_RESOLVE` maps it to the route's addresses.
+    /// The host name that libcurl connects to; `CURLOPT_RESOLVE` maps it to the route's addresses.
     static let pinnedName: String = "daybook-route.invalid"
 
     private var handle: OpaquePointer?

@@ -5,7 +5,7 @@ final class CurlTransfer {
     /// Bytes of HTTP heads or SMTP replies in one transfer; more is an error.
     static let lineBytesLimit: Int = 64 * 1_024
 
-    /// What the server has said, without line ends.
+    /// The server's response lines, without line ends.
     private(set) var lines: [String] = []
     private(set) var body: [UInt8] = []
     private(set) var isBodyOverLimit: Bool = false
@@ -38,7 +38,7 @@ final class CurlTransfer {
         deadline = Clock.monotonicNanoseconds() + timeouts.sendNanoseconds
     }
 
-    /// What did not happen in time.
+    /// An error that names the step that timed out.
     var timeoutError: CurlError {
         let missing: String = wasSent ? "answer" : isReady ? "chance to send" : "connection"
         return CurlError("no \(missing) in time")

@@ -1,6 +1,6 @@
 internal import COpenSSL
 
-/// What an X.509 certificate says of itself, as far as operators need it.
+/// The fields of an X.509 certificate that operators need.
 package struct TLSCertificate: Equatable, Sendable {
     /// Where it was read; empty for the certificate of a peer.
     package let file: String

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// What a PEM file is expected to hold.
+/// The expected content of a PEM file.
 enum PEMFileKind: String {
     case certificate, key, authority
 }

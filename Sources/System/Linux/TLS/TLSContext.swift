@@ -34,13 +34,14 @@ package struct TLSFiles: Equatable, Sendable {
     }
 }
 
-/// What connections of one kind present and demand (TLS 1.2 and 1.3, by OpenSSL).
+/// The certificates and trust settings for one kind of connection (TLS 1.2 and 1.3, by OpenSSL).
 ///
 /// Sendable although OpenSSL's type is not annotated: it is not changed once it is made, and its count
 /// of references is atomic.
 @safe package final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
-    /// What it presents, and the authority inside a cluster; set before the context is handed out.
+    /// Its own certificate, and the authority inside a cluster; set before the context is handed
+    /// out.
     package private(set) var certificates: [TLSCertificate] = []
     /// The file of the authorities that it trusts; nil for those of the system.
     private(set) var authority: String?
@@ -64,7 +65,8 @@ package struct TLSFiles: Equatable, Sendable {
         return context
     }
 
-    /// For connections inside a cluster: both ends present a certificate of `files.authority`.
+    /// A context for connections inside a cluster: both ends present a certificate of
+    /// `files.authority`.
     package static func mutual(_ files: TLSFiles) throws(TLSFailure) -> TLSContext {
         guard let authority = files.authority else { throw TLSFailure("no authority is named") }
         let context = try TLSContext()
@@ -78,8 +80,8 @@ package struct TLSFiles: Equatable, Sendable {
         return context
     }
 
-    /// For clients of HTTPS: who answers must be certified by `authority`, or else by one that the
-    /// system knows; with `besideSystem`, by either. `identity` is presented to servers
+    /// A context for HTTPS clients: the server must be certified by `authority`, or else by one
+    /// that the system knows; with `besideSystem`, by either. `identity` is presented to servers
     /// that ask for a certificate.
     package static func client(
         authority: String?, besideSystem: Bool = false, identity: TLSIdentity? = nil

@@ -2,7 +2,7 @@ import Records
 
 /// Which unique_ids the case holds keep, worked out from the committed rows.
 struct CaseHoldModel {
-    /// By name; only unions are taken of them.
+    /// The holds' scopes by name. Only their union is used, so order does not matter.
     var scopes: [[UInt8]: HoldScope] = [:]
 
     /// Those with a covered revision. From `cut` on, a first revision has no earlier ones to keep.

@@ -54,7 +54,7 @@ struct DeliveryCheck {
 
     /// One sink, from its creation to its deletion.
     private struct Account {
-        /// As the commands and the last comparison have left it.
+        /// The sink's row as the commands and the last comparison have left it.
         var row: SubscriptionRow
         /// Those that were in force since the last comparison, the current one last.
         var selections: [Selection]

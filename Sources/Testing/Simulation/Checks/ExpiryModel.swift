@@ -2,11 +2,11 @@ import Records
 
 /// Which events the steps of the policy `expire` take, worked out from the committed rows.
 struct ExpiryModel {
-    /// What a step reaches, and what it must keep.
+    /// The sequences that an expiry step covers, and the events that it must keep.
     struct Step {
         let compaction: Records.Compaction
         let sequences: Range<Int>
-        /// Of the step's removal records: they tell where its outputs begin.
+        /// The ranges of the step's removal records: they tell where its outputs begin.
         let ranges: [RemovalRange]
         let isErased: ([UInt8]) -> Bool
         let isHeld: (Int) -> Bool

@@ -18,7 +18,7 @@ struct OwnerCheck {
         let firstAsked = firstAsked
         for (sequence, row) in log.rows.enumerated() where !row.isAdministration {
             guard let content = history.content(withDigest: row.digest) else { continue }
-            // Of such a one its own writer is not known again.
+            // An anonymous stub has lost its writer, so even that writer's retry is not recognized.
             isThere[content] = !log.retention.anonymous.contains(sequence)
             let poster = history.contents[content].poster
             guard let owner = owners[row.uniqueID] else {

@@ -2,8 +2,8 @@ import Bytes
 import Crypto
 import Records
 
-/// What the compactions and erasures of a log take away, worked out from its entries as they were
-/// committed, without the product's own state.
+/// The data that the compactions and erasures of a log take away, worked out from its entries as
+/// they were committed, without the product's own state.
 package struct RetentionModel {
     struct Erased: Equatable {
         /// The ERASE entry.
@@ -34,7 +34,7 @@ package struct RetentionModel {
         var isDone = false
     }
 
-    /// By unique_id; looked up, never walked.
+    /// Erasures by unique_id; looked up, never walked.
     private(set) var erased: [[UInt8]: Erased] = [:]
     /// Sequences that a policy took away.
     private(set) var compacted: Set<Int> = []
@@ -59,7 +59,7 @@ package struct RetentionModel {
     private(set) var cases: CaseHoldModel = .init()
     private var run: Run?
     private var highestBound = Int64.min
-    /// What `highestBound` returns to if the run under way is abandoned.
+    /// The value that `highestBound` returns to if the run under way is abandoned.
     private var boundWithoutRun = Int64.min
     private var hasScheduledRun = false
     private var open: Open?
@@ -71,7 +71,7 @@ package struct RetentionModel {
     private var rules = LogRules.v1
     /// Entries that deleted users whom segments may describe yet.
     private var deletions: [LogIndex] = []
-    /// Whose an address is or was; looked up, never walked.
+    /// The current or former user of each e-mail address; looked up, never walked.
     private var addresses: [[UInt8]: UserID] = [:]
     private(set) var deletedUsers: Set<UserID> = []
 
@@ -84,7 +84,7 @@ package struct RetentionModel {
         !deletions.isEmpty || erased.values.contains { $0.removedBy == nil }
     }
 
-    /// What is left of an event when nothing is under way.
+    /// The expected remainder of an event when no compaction is running.
     func remains(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
         if expiry.expired[sequence] != nil { return .expired }
         guard !row.isAdministration else { return .whole }
@@ -92,7 +92,7 @@ package struct RetentionModel {
         return compacted.contains(sequence) ? .compacted : .whole
     }
 
-    /// What is left of it in the outputs of the open compaction, which spares later erasures.
+    /// The event's remainder in the outputs of the open compaction, which spares later erasures.
     func remainsInOutputs(of row: LogAudit.Row, at sequence: Int) -> LogAudit.Remains {
         guard expiry.expired[sequence] == nil, !row.isAdministration,
             let open, let erased = erased[row.uniqueID],

@@ -97,7 +97,7 @@ package struct ExpiryCrashScript: CrashScript {
         guard roots[0] == roots[1] else { throw Violation("a rebuilt tree has another root") }
     }
 
-    /// What must be found when the first `count` steps were done and no others.
+    /// The events that must be found when the first `count` steps were done and no others.
     private func expected(_ count: Int) -> [String] {
         var events: [(id: String, revision: Int)] = []
         for step in (prepared + steps).prefix(count) {

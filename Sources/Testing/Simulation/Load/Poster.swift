@@ -1,7 +1,7 @@
 import Bytes
 import Records
 
-/// Who posts an event: a token, or the session of a person, as it acts for an application.
+/// The author of an event: a token, or the session of a person, as it acts for an application.
 struct Poster: Equatable, Sendable {
     let credential: TokenID
     var application = "planox2"
@@ -23,7 +23,7 @@ struct Posters {
     private static let revise = "audit_events_fmp/revise"
     private static let people = [UserID(0xada), UserID(0xb0b)]
 
-    /// What is to be asked for next, each by whichever client has time.
+    /// Pending directory changes. Any idle client sends the next one.
     private var errands: [DirectoryCommand.Change]
     private(set) var all: [Poster]
 
@@ -75,7 +75,8 @@ struct Posters {
 
     mutating func forget(_ token: TokenID) { all.removeAll { $0.credential == token } }
 
-    /// Who posts the unique_id of this number: mostly one side, so that others are refused.
+    /// Picks the poster for the unique_id of this number: mostly one side, so that others are
+    /// refused.
     func draw(for number: Int, _ random: inout RandomSource) -> Poster {
         guard random.chance(80) else { return random.pick(all) }
         let side = number % (Self.applications.count + Self.people.count)

@@ -6,7 +6,7 @@ import Replica
 import RevisionTables
 import SegmentLog
 
-// What an operator asks for while everything else goes on: compactions, legal holds, erasures.
+// Operator requests while everything else goes on: compactions, legal holds, erasures.
 
 extension Simulation {
     func drawRetention() -> History.Request {
@@ -100,7 +100,7 @@ extension Simulation {
         }
     }
 
-    /// What is not settled yet, for messages.
+    /// Each node's unfinished retention work, for failure messages.
     var unsettled: String {
         nodes.map { node in
             guard let replica = node.replica else { return "node \(node.id) down" }

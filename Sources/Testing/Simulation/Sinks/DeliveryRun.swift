@@ -35,7 +35,7 @@ final class DeliveryRun {
     var sinkOperator: SinkOperator = .init()
     /// In the order of `SinkOperator.names`.
     var receivers: [SimulatedReceiver] = []
-    /// By number; looked up, never walked.
+    /// Running attempts by number; looked up, never walked.
     var attempts: [Int: RunningAttempt] = [:]
     var attemptCount: Int = 0
     /// The committed entries as far as the check has seen them.

@@ -3,7 +3,7 @@ import Records
 
 /// The service at the address of a sink: what it does with a request, and when.
 struct SimulatedReceiver {
-    /// What is wrong with it for a while.
+    /// A temporary failure of the receiver.
     enum Fault: CaseIterable {
         case unreachable, hangs, losesResponses, slow, overloaded, redirects, unauthorized
         /// It responds with a client error that says nothing about the events.

@@ -6,7 +6,7 @@ import Ledger
 import PeerWire
 import Records
 
-// What the gateway's loop and its worker threads do for the sink scheduler.
+// Simulates the work that the gateway's loop and its worker threads do for the sink scheduler.
 
 extension Simulation {
     /// Between two turns of a gateway that has no input.

@@ -5,7 +5,7 @@ import Ledger
 import PeerWire
 import Records
 
-/// What one gateway process knows and does about sinks. A restart replaces it.
+/// One gateway process's state for sinks. A restart replaces it.
 final class SinkProcess {
     let id: Identifier
     var scheduler: SinkScheduler
@@ -22,7 +22,7 @@ final class SinkProcess {
     var isStopping: Bool = false
     /// The unique_ids whose erasure it has acknowledged to a client.
     var acknowledgedErasures: Set<[UInt8]> = []
-    /// What each node has sent before a serving leader's directory was known.
+    /// The directory that each node has sent before a serving leader's directory was known.
     private var offered: [NodeID: Directory] = [:]
 
     init(gateway: Identifier, clockRate: UInt64) {
@@ -32,7 +32,7 @@ final class SinkProcess {
         self.clockRate = clockRate
     }
 
-    /// What its monotonic clock shows at a true time.
+    /// The reading of its monotonic clock at a true time.
     func clock(at time: Instant) -> Instant {
         Instant(nanoseconds: time.nanoseconds / 1_000 * clockRate)
     }
