@@ -5,10 +5,13 @@ from support.expiry import event_ids, expire, expiring, file_sizes, record
 from support.stored_files import holding
 
 OLD = [f"expiring-{number}" for number in range(3_000)]
+EMPTY_TABLE_BYTES = 8_192
 
 
 def index_bytes(cluster, node):
-    return sum(size for name, size in file_sizes(cluster.data(node)).items() if ".index" in name)
+    """The bytes that rows add to the node's tables."""
+    sizes = file_sizes(cluster.data(node))
+    return sum(max(size - EMPTY_TABLE_BYTES, 0) for name, size in sizes.items() if ".index" in name)
 
 
 def outcomes(receipts):
