@@ -231,6 +231,13 @@ def first_index(node):
     return min(node.glob("*.index"))
 
 
+def sequence_offset(index):
+    """The offset of the first row's sequence in a table's last block, which begins with its keys."""
+    data = index.read_bytes()
+    key_count = data[-14]
+    return len(data) - 4096 + 16 * key_count + 1
+
+
 def tail(node):
     return max(node.glob("0*.segment"))
 
@@ -255,7 +262,7 @@ WRONG_FIELDS = {
     ),
     "an index row outside its table": lambda node: (
         first_index(node),
-        first_index(node).stat().st_size - 4080,
+        sequence_offset(first_index(node)),
         LARGEST[:7],
     ),
     "an entry from before the year 1": lambda node: (tail(node), 64 + 40, struct.pack("<q", -(2**57))),
