@@ -188,7 +188,7 @@ def test_an_expiry_brings_back_a_node_whose_disk_is_too_small(cluster, rng):
 @pytest.mark.cluster(
     kind=SmallDiskCluster,
     disk_bytes=32 * MIB,
-    flags=("--segment-bytes", "65536"),
+    flags=("--segment-bytes", "118784"),
     small=(1,),
     nodes=1,
     fake_clock=True,
@@ -207,7 +207,7 @@ def test_an_erasure_without_room_for_the_index_blocks_no_expiry(cluster):
 
     def has_no_columns():
         is_done = not any(cluster.data().glob("*.columns"))
-        cluster.leave_free(1, 400_000)
+        cluster.leave_free(1, 300_000)
         return is_done
 
     until(has_no_columns, 60, "the column files make room")
