@@ -205,6 +205,14 @@ struct ArchiveIndexTests {
         }
         #expect(page.rows.reduce(0) { $0 + $1.figures.compacted } == UInt64(superseded.count))
         #expect(superseded.count > 10)
+        // The next page reuses the pass, although an event has arrived since.
+        try #require(page.next > 0)
+        try append(120..<121, to: &node, batch: 1)
+        node.ask(8, .estimate(order, from: page.next))
+        node.turn()
+        var reports: [MaintenanceReport] = []
+        while !node.maintenance.isEmpty { reports += try node.round() }
+        #expect(!reports.isEmpty && !reports.contains(.compaction(.planning)))
     }
 
     @Test(arguments: [false, true])

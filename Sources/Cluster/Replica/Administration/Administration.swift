@@ -60,6 +60,7 @@ struct Administration {
     /// The entry that raises the rules, while it is not applied.
     var rulesEntry: LogIndex?
     var estimate: RunningEstimate?
+    var estimateBasis: EstimateBasis?
     /// The measurement of the last run that was ordered here.
     var measurement: RunMeasurement?
     /// Plans that the maintainer makes and nobody waits for any more.

@@ -35,6 +35,18 @@ struct RunningEstimate {
     let reader: ObjectReach
 }
 
+/// The time and cut of a preview's first page. Later pages share them, or the maintainer would read the
+/// whole index again for each, and under `latest` every segment.
+struct EstimateBasis {
+    /// A page that begins this long after the one before it gets a new basis.
+    static let keptNanoseconds: UInt64 = 30_000_000_000
+
+    let order: CompactionOrder
+    let time: Timestamp
+    let cut: Sequence
+    let expiresAt: Instant
+}
+
 extension Administration {
     /// Has the segments from `place` on looked at, as many as one page takes. One estimate after the other.
     mutating func beginEstimate(
@@ -45,10 +57,19 @@ extension Administration {
             return .refused(.olderRelease, detail: "Expiry needs `daybook upgrade finish` first.")
         }
         guard estimate == nil else { return nil }
-        let (run, step) = log.ledger.previewRun(order, at: log.nextTimestamp(turn))
-        guard let rules = CompactionRules(step, log.ledger) else {
+        var basis = estimateBasis
+        if place == 0 || basis?.order != order || turn.now >= basis?.expiresAt ?? .zero {
+            basis = nil
+        }
+        let time = basis?.time ?? log.nextTimestamp(turn)
+        let (run, step) = log.ledger.previewRun(order, at: time)
+        guard var rules = CompactionRules(step, log.ledger) else {
             preconditionFailure("no rules for the policy \(order.policy)")
         }
+        rules.cut = basis?.cut ?? rules.cut
+        estimateBasis = EstimateBasis(
+            order: order, time: time, cut: rules.cut,
+            expiresAt: turn.now.advanced(byNanoseconds: EstimateBasis.keptNanoseconds))
         // The run counts segments as they were sealed, and an expiry has merged some since.
         let archive: Manifest = log.catalogue.archive
         let mergedCount: Int = Int(archive.sealCount) - archive.segments.count
