@@ -1,6 +1,7 @@
 import Bytes
 import Diagnosis
 import JSON
+import Linux
 import Records
 
 /// The space that each policy would free, for `daybook status --space`: one dry run for each.
@@ -34,6 +35,12 @@ struct PolicySavings {
             let sentences = CompactionAdvice(for: try CompactCommand.parse(policy: policy), status)
             let known = advice
             advice += EffectText.advice(sum.effect, sentences).filter { !known.contains($0) }
+        }
+        // The dry runs may have been the first to find the damage.
+        let latest = (try? ClusterView(asking: client)) ?? status
+        if let damage = CompactionObstacles(status: latest).damageWarning {
+            StandardStream.error.write(
+                "warning: the estimates leave out what cannot be read: \(Printable.text(damage))\n")
         }
     }
 

@@ -119,10 +119,17 @@ package enum StatusCommand {
         for node in view.nodes {
             var row = [cell(node.id), node.address, node.role]
             if hasPositions { row += [node.term, node.commit, node.applied].map(cell) }
-            row += [cell(node.lagEntries), free(node.storage), cell(node.storage.daysLeft)]
+            row += [cell(node.lagEntries), free(node.storage), daysLeft(node.storage)]
             table.append(row + [node.isReachable ? "yes" : "no"])
         }
         return table.text()
+    }
+
+    /// An idle store's forecast is cut off here. The cell stays a number, for scripts.
+    static let forecastDays: UInt64 = 9_999
+
+    private static func daysLeft(_ storage: StorageView) -> String {
+        cell(storage.daysLeft.map { min($0, forecastDays) })
     }
 
     /// The number, or a dash if it is unknown.

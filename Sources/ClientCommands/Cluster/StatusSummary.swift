@@ -62,10 +62,13 @@ enum StatusSummary {
         if view.nodes.count != 1 {
             lines += LinkText.lines(view)
         } else if let disk = view.nodes.first?.storage, disk.totalBytes > 0 {
-            let (bytes, days) = (Int(clamping: disk.freeBytes), disk.daysLeft)
+            let bytes = Int(clamping: disk.freeBytes)
+            let period = disk.daysLeft.map {
+                $0 < StatusCommand.forecastDays ? "about \(Counted.text($0, "day"))" : "decades"
+            }
             lines.append(
                 "free disk space: \(ByteText.text(bytes))"
-                    + (days.map { ", enough for about \(Counted.text($0, "day"))" } ?? ""))
+                    + (period.map { ", enough for \($0)" } ?? ""))
         }
         return lines.map { Printable.text($0) + "\n" }.joined()
     }

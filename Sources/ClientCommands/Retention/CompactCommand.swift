@@ -47,13 +47,15 @@ package enum CompactCommand {
             return .done
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
+        var warnings = ""
         if kind == .expire || kind == .newerThan, isInteractive(arguments) {
             try confirm(policy, client)
         } else {
-            CompactionPreview.warn(policy: policy, isDryRun: false, client)
+            warnings = CompactionPreview.warnings(policy: policy, isDryRun: false, client)
         }
         let answer = try JSONAnswer(
             try client.answer(to: IdempotentRequest.post("/v1/compactions", [("policy", policy)])))
+        StandardStream.error.write(warnings)
         let run = answer.text("run", answer.document.root)
         guard arguments.isSet("wait") else {
             StandardStream.output.write(

@@ -52,6 +52,11 @@ enum CompactionPreview {
 
     /// Writes to standard error what the figures do not show.
     static func warn(policy: String, isDryRun: Bool, _ client: HTTPClient) {
+        StandardStream.error.write(warnings(policy: policy, isDryRun: isDryRun, client))
+    }
+
+    /// The lines of `warn`, for a command that prints them only if its request is accepted.
+    static func warnings(policy: String, isDryRun: Bool, _ client: HTTPClient) -> String {
         let target = "/v1/compactions/warnings?policy=\(PercentEncoding.encode(policy))"
         var warnings: [String] = []
         do throws(CommandFailure) {
@@ -74,9 +79,7 @@ enum CompactionPreview {
                 "sinks and subscriptions could not be listed: any that lag will miss the unread events "
                     + "that this compaction removes")
         }
-        for warning in warnings {
-            StandardStream.error.write("warning: \(Printable.text(warning))\n")
-        }
+        return warnings.map { "warning: \(Printable.text($0))\n" }.joined()
     }
 }
 

@@ -76,7 +76,7 @@ package enum RetentionCommand {
             CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
             return .done
         }
-        CompactionPreview.warn(policy: wanted.policy, isDryRun: false, client)
+        let warnings = CompactionPreview.warnings(policy: wanted.policy, isDryRun: false, client)
         let earlier: [String] = runWarnings(try? ClusterView(asking: client))
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
@@ -88,7 +88,7 @@ package enum RetentionCommand {
             arguments.isSet("json")
                 ? String(decoding: response, as: UTF8.self) + "\n"
                 : Printable.text("retention is set: \(wanted.text)") + "\n")
-        for warning in earlier { StandardStream.error.write(warning) }
+        for warning in [warnings] + earlier { StandardStream.error.write(warning) }
         return .done
     }
 

@@ -31,6 +31,7 @@ package struct CompactionAdvice: StatusObject {
         } else if !status.hasRules(.v6), policy == .latest || policy == .newerThan {
             ifLarger += "; this policy leaves smaller files after `daybook upgrade finish`"
         }
+        if policy != .expire { ifLarger += "; an expired event that is sent again counts as new" }
     }
 
     package mutating func code(_ coder: inout some StatusCoder) {

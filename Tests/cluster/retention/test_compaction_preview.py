@@ -9,8 +9,8 @@ from support import releases
 from support.cluster import TIMEOUT
 from support.expiry import APPLICATION, record
 from support.harness import BINARY, SEED, until
-from support.stored_files import is_compressed
-from support.wire import event
+from support.stored_files import flip_stored, is_compressed
+from support.wire import event, json_lines
 
 SEGMENT_BYTES = 262_144
 POLICIES = ("latest", "newer-than:5", "expire:5")
@@ -143,3 +143,46 @@ def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
         for expected in ("20 revisions", "(0 whole events)", words, "in a preallocated segment"):
             assert expected in text
         assert "upgrade finish" not in text
+        assert "sent again counts as new" in text
+
+
+def test_an_open_segment_of_an_earlier_size_is_counted(start_cluster):
+    server = start_cluster(serve=True, flags=("--segment-bytes", str(8 * SEGMENT_BYTES)))
+    record(server, "a")
+    server.flags = ["--segment-bytes", str(SEGMENT_BYTES), "--uncompressed-segments", "all"]
+    server.restart()
+    assert compare(server, "uncompressed", "latest", 0) < 0
+
+
+def test_policies_that_remove_nothing_agree_and_refusals_do_not_warn(start_cluster):
+    server = start_cluster(
+        serve=True, flags=("--segment-bytes", str(SEGMENT_BYTES)), token_flags=("--application", APPLICATION)
+    )
+    # A run's two index tables would complete a merge of eight.
+    for number in range(6):
+        server.seal()
+        record(server, str(number))
+    settled_bytes(server, "all")
+    _, newer, expire = server.run("status", "--space", "--json").json["policies"]
+    assert expire["effect"]["directory_bytes"] == pytest.approx(newer["effect"]["directory_bytes"], abs=8_192)
+    assert "warning" not in server.run("compact", token=server.token, code=1).stderr
+
+
+def test_the_first_estimate_and_a_retry_point_to_damage(start_cluster):
+    server = start_cluster(serve=True, flags=("--segment-bytes", str(SEGMENT_BYTES)))
+    server.seal()
+    old = event("old", application=APPLICATION, notes=["x" * 4_000])
+    server.append([old])
+    for unique_id in "ab":
+        server.seal()
+        record(server, unique_id)
+    server.restart()
+    segment = sorted(server.files().glob("0*.segment"))[1]
+    flip_stored(segment, segment.stat().st_size // 2)
+    lines = json_lines([old, event("new", application=APPLICATION)])
+    warnings = server.run("status", "--space").stderr
+    answer = server.ask("POST", "/v1/events", lines, headers=[("Content-Type", "application/x-ndjson")])
+    retried, new = answer.lines
+    assert (retried["code"], new["data"]["duplicate"]) == (503, False)
+    assert "may be damaged: run `daybook doctor`" in retried["message"]
+    assert "the estimates leave out" in warnings

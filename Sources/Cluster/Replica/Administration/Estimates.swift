@@ -80,7 +80,7 @@ extension Administration {
             tail: log.tailSegments(through: log.ledger.applied),
             through: log.ledger.applied, next: first,
             end: min(first + CompactionEstimate.limit, last), last: last,
-            change: first == 0 ? log.overhead(of: order.policy) : DirectoryBytes(), reader: reader)
+            change: first == 0 ? log.overhead(of: rules) : DirectoryBytes(), reader: reader)
         guard first < running.end else { return running.answer(log.ledger) }
         estimate = running
         stage = .estimates
@@ -160,12 +160,16 @@ extension ReplicatedLog {
 
     /// The space that a run itself takes. Its order gets a segment of one block, with places, columns and
     /// an index table of two. Its other entries go into a new open segment.
-    fileprivate func overhead(of policy: CompactionPolicy) -> DirectoryBytes {
+    fileprivate func overhead(of rules: CompactionRules) -> DirectoryBytes {
         let newStates = max(StateTableFile.keptCount - catalogue.archive.segments.count, 0)
         // The new tables may complete a merge, which saves two blocks for each but one. An expiry counts
-        // those with its rows.
-        let unmerged = index.tables.tables.reversed().prefix { $0.level == 0 }.count
-        let merges = policy != .expire && unmerged + catalogue.tail.count + 1 >= IndexTables.fanIn
+        // those with its rows, if it reaches these tables.
+        let unmerged = index.tables.tables.reversed().prefix { $0.level == 0 }
+        let start = unmerged.last?.sequences.lowerBound ?? catalogue.nextSequence
+        let oldest = catalogue.archive.segments.first { $0.nextSequence > start }
+        let expires =
+            rules.policy == .expire && oldest.map { $0.seal.timestamp < rules.timeBound } == true
+        let merges = !expires && unmerged.count + catalogue.tail.count + 1 >= IndexTables.fanIn
         let saved = merges ? 2 * (IndexTables.fanIn - 1) : 0
         return DirectoryBytes(
             segments: DirectoryBytes.blockBytes,

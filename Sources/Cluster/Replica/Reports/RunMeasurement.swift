@@ -1,6 +1,7 @@
 import Ledger
 import Maintenance
 import PeerWire
+import Reading
 import Records
 import SegmentLog
 
@@ -63,7 +64,15 @@ extension ReplicatedLog {
         let open = catalogue.lastHeader?.kind == .seal ? nil : catalogue.tail.last
         return DirectoryBytes(
             segments: catalogue.tail.reduce(0) { $0 + $1.end },
-            preallocated: open.map { max(settings.log.segmentBytes - $0.end, 0) } ?? 0)
+            preallocated: open.map { max(fileBytes(of: $0) - $0.end, 0) } ?? 0)
+    }
+
+    /// The open file may date from another segment size, or the log writer may not have made it yet.
+    private func fileBytes(of open: SegmentCatalogue) -> Int {
+        guard open.firstIndex <= lastReadableIndex,
+            let byteCount = try? source.byteCount(of: FileName.segment(open.firstIndex))
+        else { return settings.log.segmentBytes }
+        return byteCount
     }
 }
 

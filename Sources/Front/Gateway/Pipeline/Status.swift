@@ -196,6 +196,14 @@ package struct Refusal: Error, Equatable, Sendable {
         retryAfterSeconds = max(1, (nanoseconds + 999_999_999) / 1_000_000_000)
     }
 
+    /// The leader could not compare an event with its stored revisions.
+    static var unjudged: Refusal {
+        Refusal(
+            .notReady,
+            "An earlier revision of this event cannot be read at the moment. Send it again. "
+                + "If this lasts, a segment may be damaged: run `daybook doctor`.")
+    }
+
     /// An event was not appended, or nobody knows.
     package init(_ why: NotAppended) {
         switch why {

@@ -55,7 +55,7 @@ package enum ReceiptResponse {
         case .appended, .duplicate, .erased: return
         case .tokenRefused: throw Refusal(.invalidToken)
         case .foreign: throw Refusal(.permissionDenied, "The unique_id is taken.")
-        case .unjudged: throw Refusal(.notReady)
+        case .unjudged: throw Refusal.unjudged
         case .conflict:
             let detail: String =
                 receipt.revision == .zero

@@ -81,7 +81,7 @@ struct PingExchange: BufferedReader {
             case .conflict: return try begin()
             case .tokenRefused: return [.respond(PingRoutes.unknownKey(context.requestID))]
             case .foreign: throw Refusal(.permissionDenied, "Another application has this run.")
-            case .unjudged: throw Refusal(.notReady)
+            case .unjudged: throw Refusal.unjudged
             }
         default: return try begin()
         }
