@@ -7,6 +7,8 @@ import Records
 /// The space that each policy would free, for `daybook status --space`: one dry run for each.
 struct PolicySavings {
     private static let defaultDays: String = "90"
+    /// An index row and a leaf hash on a leader that is too old to estimate them itself.
+    private static let olderEventBytes: UInt64 = 94
 
     private var rows: [(policy: String, sum: EstimateSum)] = []
     /// Explanations of the rows that grow, each once.
@@ -74,8 +76,10 @@ struct PolicySavings {
             object.member("policy", row.policy, to: &output)
             object.member("events_gone", row.sum.gone, to: &output)
             object.member("segment_bytes_freed", -row.sum.segmentChange, to: &output)
-            let derived = min(row.sum.effect?.derivedBytes ?? 0, 0)
-            object.member("index_and_tree_bytes_freed", derived.magnitude, to: &output)
+            let derived =
+                row.sum.effect.map { UInt64(min($0.derivedBytes, 0).magnitude) }
+                ?? min(row.sum.expired, .max / Self.olderEventBytes) * Self.olderEventBytes
+            object.member("index_and_tree_bytes_freed", derived, to: &output)
             if let effect = row.sum.effect {
                 object.name("effect", to: &output)
                 effect.appendJSON(to: &output)

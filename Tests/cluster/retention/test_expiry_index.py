@@ -51,8 +51,7 @@ class TestIndexAfterExpiry:
         cluster.until_settled()
         for node in cluster.founders:
             after = index_bytes(cluster, node)
-            # Even a nearly empty table takes 12 KiB.
-            assert after * 2 < before, f"node {node} has {after} of {before} bytes of index left"
+            assert after * 4 < before, f"node {node} has {after} of {before} bytes of index left"
             assert holding(cluster.data(node), b"expiring-") == [], (
                 f"the files of node {node} with an expired id"
             )
