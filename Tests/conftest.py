@@ -124,6 +124,8 @@ def mark_samples(items):
     """Leaves the cases of `one_in` tests to the long checks, except those whose turn it is in this round."""
     counts = collections.Counter()
     for item in items:
+        if item.get_closest_marker("long_only"):
+            item.add_marker("long")
         if marker := item.get_closest_marker("one_in"):
             item.add_marker("long")
             counts[item.function] += 1

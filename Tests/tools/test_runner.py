@@ -139,6 +139,7 @@ def test_a_run_that_stops_or_has_no_test_fails(summary, source):
         (("Tests/test_sample.py::TestStory::test_third",), "first second[1] second[2] third"),
         (("-k", "test_first or test_hours"), "first"),
         (("--long", "-k", "test_hours"), "hours"),
+        (("--long", "-m", "long"), "hours"),
     ],
 )
 def test_a_step_runs_after_the_earlier_steps_of_its_class(run_pytest, selection, expected):
