@@ -92,7 +92,7 @@ def filled(start_cluster, shape, store):
 
 
 def compare(server, store, policy, whole_events):
-    """Previews and runs the policy. Both have to be within 5% of the directory, which implies the sign."""
+    """Previews and runs the policy. Both have to be right to within 5% of the directory's size."""
     before = settled_bytes(server, STORES[store][0])
     preview = server.run("compact", "--policy", policy, "--dry-run", "--json").json
     report = server.run("compact", "--policy", policy, "--wait", "--json").json
