@@ -3,9 +3,9 @@ import HTTPWire
 import Linux
 import Records
 
-/// Sends the requests of a command that posts events, and repeats them through an outage.
+/// Sends the HTTP requests of a command that posts events, and retries them during an outage.
 final class EventPoster {
-    /// The size limit of a response. One is normally as long as its request, about a mebibyte.
+    /// The maximum response size in bytes. A typical response is about 1 MiB, like its request.
     private static let responseLimit: Int = 16 * 1_024 * 1_024
 
     struct Response: Sendable {
@@ -68,9 +68,9 @@ final class EventPoster {
         }
     }
 
-    /// Posts until every line has a final result, and passes those to `settle` after each attempt.
-    /// Throws a permanent `ServiceRefusal`. `sent`: the response, if the lines were already posted
-    /// once.
+    /// Posts `lines`, retrying until each has a final result. After each attempt, passes the new
+    /// final results to `settle`. Throws a `ServiceRefusal` on a permanent error. If the caller has
+    /// already posted the lines once, `sent` is the response to that attempt.
     func post(
         _ lines: consuming PendingLines, as request: ([UInt8]) -> HTTPRequest,
         sent: Response? = nil,

@@ -19,11 +19,12 @@ struct PendingLines {
 
     private var lines: [(index: Int, bytes: [UInt8])]
     private let keepsOrder: Bool
-    /// Results of lines recorded after a pending one, by index. They replace "duplicate" on a
-    /// resend.
+    /// The original results of lines that were recorded but will be resent to keep their order,
+    /// keyed by line index. They are reported in place of the "duplicate" that the resend gets.
     private var recorded: [Int: LineAnswer] = [:]
 
-    /// `keepsOrder`: all lines from the first unsettled one on are sent again, and settle in their order.
+    /// With `keepsOrder`, a retry resends everything from the first line without a final result, so
+    /// results are reported in line order. Otherwise only lines without a final result are resent.
     init(_ lines: [[UInt8]], keepsOrder: Bool) {
         self.lines = lines.enumerated().map { ($0.offset, $0.element) }
         self.keepsOrder = keepsOrder

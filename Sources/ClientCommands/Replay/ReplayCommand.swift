@@ -6,7 +6,7 @@ import Linux
 import PeerWire
 import Records
 
-/// `daybook replay`: the log's events as rows, each printed once and whole.
+/// `daybook replay`: prints the log's events, one per line, without duplicate or partial lines.
 package enum ReplayCommand {
     package static let commands: [Command] = [
         Command(
@@ -88,7 +88,8 @@ protocol RowOutput: ~Copyable {
     mutating func write(_ rows: [UInt8], _ range: Range<Int>) throws(SystemError)
     /// Takes the counts of omitted revisions from an export's last line; nil if it has none.
     mutating func report(_ leftOut: LeftOut?, countsErasures: Bool)
-    /// Takes the reasons for which a replay may lack rows, and returns those to warn of.
+    /// Tells the output why events may be missing. Returns the reasons that the caller should print
+    /// as warnings.
     mutating func report(_ missing: MissingEvents) -> MissingEvents
     /// Completes the output after the last row.
     mutating func finish() throws(SystemError)
@@ -128,7 +129,8 @@ struct ReplayQuery: Sendable {
     var resource: String?
     /// The query text, sent as the parameter `q`.
     var text: String = ""
-    /// The reference time for the query's relative times; by default that of the first response.
+    /// The reference time for relative times in the query. Defaults to the time that the gateway
+    /// reports in its first response.
     var queryTime: String?
     /// Names and values of further parameters.
     var conditions: [(name: String, value: String)] = []
@@ -166,7 +168,8 @@ struct ReplayQuery: Sendable {
                 throw UsageError(
                     "the condition \(filter.name) is given twice: use only one flag for it")
             }
-            // A gateway of 0.3.0 would pass over it, and select everything.
+            // Use strict mode: a 0.3.0 gateway would otherwise ignore this filter and return all
+            // events.
             if filter.name == "alerts_suppressed" { conditions.append(("strict", "true")) }
             conditions.append((filter.name, filter.value))
         }
@@ -322,7 +325,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         return isOver ? nil : Interruption(reason: "the stream ended")
     }
 
-    /// Fails if the gateway has ignored `removals`. Names the log to a reader who begins a copy.
+    /// Throws if the gateway ignored the `removals` parameter. If the replay starts at sequence 0,
+    /// prints the `--log` flag needed to resume it later.
     private func confirmRemovals(_ head: HTTPResponseHead) throws(CommandFailure) {
         guard head.value("daybook-removals") != nil else {
             throw CommandFailure(

@@ -6,7 +6,8 @@ import Records
 /// The state of compactions, from `GET /v1/cluster`.
 struct ClusterState {
     let view: ClusterView
-    /// Members that an earlier response listed, and this one does not.
+    /// The ids of nodes that an earlier status response listed but that have since left the
+    /// cluster.
     var removedNodes: [UInt64] = []
 
     /// The progress of deleting replaced files. It is computed here if an older gateway omits it.
@@ -34,7 +35,7 @@ struct ClusterState {
         }
     }
 
-    /// Whether deleted users' personal data is removed from the files. Older rules keep it.
+    /// Whether the cluster's feature version is new enough to remove deleted users' data from disk.
     var forgetsUsers: Bool { view.hasRules(.v3) }
 
     /// Whether all erased events and deleted users are gone from the responding nodes' files.
@@ -45,10 +46,10 @@ struct ClusterState {
         oldFiles.erasedThrough.map { $0 >= index } ?? false
     }
 
-    /// The newest entry that the leader has applied; nil unless it serves.
+    /// The index of the last log entry that the leader has applied; nil if no leader is serving.
     var applied: UInt64? { view.serves ? leader.applied : nil }
 
-    /// Whether the leader's status includes this entry: another gateway may have an earlier one.
+    /// Whether the leader had applied entry `index` as of this status, which may be out of date.
     func includes(entry index: UInt64) -> Bool { leader.applied >= index }
 
     /// Whether the leader's status includes all events before `sequence`, such as erasure records.
@@ -58,7 +59,8 @@ struct ClusterState {
 
     private var leader: NodeView { view.node(view.leader) ?? NodeView() }
 
-    /// A fingerprint that changes whenever a compaction or a takeover makes progress.
+    /// A value that changes whenever a compaction or a node's copying of a peer's archive
+    /// progresses.
     var progress: [UInt8] {
         var bytes = view.compaction?.json ?? []
         for node in view.nodes {

@@ -17,14 +17,14 @@ package protocol ArchivedRevisions: AnyObject {
         _ visit: (RevisionRow) -> Bool
     ) throws(IndexDamage)
 
-    /// The newest row of `key` that may have this content, of the events before `end`. However many rows the
-    /// key has, few are looked at.
+    /// The newest index row of `key` before sequence `end` whose content may match `digest`.
+    /// Examines only a few rows, even if the key has many revisions.
     func newest(
         of key: RevisionKey, with digest: Digest, before end: Sequence
     ) throws(IndexDamage) -> RevisionRow?
 }
 
-/// A revision as the index found it.
+/// The result of looking up an event's revision in the revision index.
 package struct IndexedRevision: Equatable, Sendable {
     package let row: RevisionRow
     /// The record's location; nil for an archived event, which is located through its segment.

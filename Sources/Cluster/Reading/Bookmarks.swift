@@ -3,16 +3,16 @@ package import Records
 import SegmentLog
 
 // Invariants:
-// - a slice has the same bytes with and without a bookmark: it keeps verified entries and no rows,
-//   and an entry is used only for its own `Place`, which a compaction changes
-// - a bookmark is used once, by a slice that begins where it was left
+// - a bookmark never changes the result of a read: it caches verified log entries, not rows, keyed
+//   by file location (`Place`), so an entry that a compaction rewrote is read again
+// - a bookmark is used once, by a read that starts where the previous read stopped
 
-/// Cached entries with which an ascending read continues in its next slice.
+/// Log entries cached between two consecutive slices (pages) of an ascending read.
 struct Bookmark {
     private typealias Kept = (place: Place, entry: Entry)
 
     fileprivate var next: Sequence = .zero
-    /// The job that saved this bookmark; nil once the following entries are read ahead.
+    /// The read job to prefetch entries for; nil if prefetching is done or not wanted.
     fileprivate var job: ReadJob?
     /// The cached entries in reverse order: the next one needed is last.
     private var entries: [Kept] = []
@@ -68,16 +68,16 @@ struct Bookmark {
     }
 }
 
-/// Where the last full slices ended, so that the next ones do not read and verify an entry again. For
-/// one thread.
+/// Caches the log entries at which recent paged reads stopped, so that the next page does not read
+/// and verify them again. Not thread-safe.
 package final class Bookmarks {
     /// The maximum number of bookmarks. Beyond it the oldest is dropped, and its reader's next
     /// slice reads from disk.
     package static let limit: Int = 4
-    /// Gateways ask for so many bytes of rows only for a fast client, and while nobody posts. Smaller
-    /// slices are not read ahead.
+    /// The smallest requested slice size that triggers prefetching. Gateways request this much only
+    /// for a fast client, and only while no events are being posted.
     package static let largeSliceBytes: Int = 256 * 1_024
-    /// Bytes of entries after which reading ahead ends.
+    /// Prefetching stops once a bookmark holds this many bytes of entries.
     package static let readAheadBytes: Int = 1_024 * 1_024
 
     private var saved: [Bookmark] = []
@@ -86,7 +86,7 @@ package final class Bookmarks {
 
     package var heldBytes: Int { saved.reduce(0) { $0 + $1.heldBytes } }
 
-    /// The sequences at which a slice would find a bookmark.
+    /// The sequences at which the saved bookmarks resume.
     package var positions: [Sequence] { saved.map(\.next) }
 
     /// The sequence at which the job would look for a bookmark.
@@ -104,7 +104,7 @@ package final class Bookmarks {
         return index.map { saved.remove(at: $0) } ?? Bookmark()
     }
 
-    /// Keeps the bookmark of a slice that ended because it was full of rows.
+    /// Saves the read's bookmark, if the read stopped at its byte limit and has more to return.
     func save(_ reading: SliceReading) {
         let byteLimit = Int(reading.job.request.byteLimit)
         guard var bookmark = reading.bookmark, reading.found.rows.count >= byteLimit,
@@ -116,13 +116,13 @@ package final class Bookmarks {
         saved.append(bookmark)
     }
 
-    /// Reads the entries that follow the last large slices, while their responses are on the way.
+    /// Prefetches the entries that follow recent large reads, while their responses are being sent.
     package func readAhead(_ source: any EntrySource) {
         for index in saved.indices {
             guard let job = saved[index].job else { continue }
             saved[index].job = nil
             let byteCount: Int = min(Int(job.request.byteLimit), Self.readAheadBytes)
-            // The slice that needs a damaged entry reads it again, and reports the damage.
+            // Ignore errors: the read that needs a damaged entry retries it and reports the damage.
             try? saved[index].read(job.pieces, upTo: byteCount, source)
         }
     }

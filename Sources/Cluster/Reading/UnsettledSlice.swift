@@ -14,7 +14,7 @@ package struct UnsettledSlice: Sendable {
     let indexed: Sequence
     var found: FoundMatches
     package let fingerprint: ReadFingerprint?
-    /// The places of the matches and their other revisions, if these are asked for.
+    /// The log positions of the matches and their other revisions, if the export lists revisions.
     var revisions: [EventPlace] = []
     /// The sequence at which the next slice resumes an unfinished list of revisions.
     var revisionsFrom: Sequence = .zero
@@ -55,8 +55,8 @@ package struct UnsettledSlice: Sendable {
         return found.matches.count
     }
 
-    /// Lists as many earlier revisions and late starts as the byte limit has room for. The slice ends at
-    /// the match that has more.
+    /// Adds each match's other revisions to `revisions`, up to the byte limit. The slice is cut at
+    /// the first match whose revisions do not all fit. Returns the number of index lookups.
     private mutating func listRevisions(_ ledger: Ledger) throws(IndexDamage) -> Int {
         var room: Int = min(max(Int(request.byteLimit) / 16, 1), ReadJob.historyRevisions)
         var lookups: Int = 0

@@ -38,13 +38,14 @@ extension Replica {
         }
     }
 
-    /// `observer` is told which read is being planned, and nil afterwards.
+    /// Registers a callback that gets each read's fingerprint before the read is planned, and nil
+    /// after.
     package mutating func observeReads(_ observer: @escaping (ReadFingerprint?) -> Void) {
         reads.onPlanning = observer
     }
 
-    /// Begins the reads that are confirmed and applied, as many as one turn has time for, and wakes
-    /// slices that waited for events.
+    /// Starts the queued reads whose consistency requirement is met, and resumes reads that waited
+    /// for new events, until this event loop iteration's lookup budget is spent.
     mutating func answerQueries(_ turn: inout Turn) {
         let isDue = reads.isDue(
             applied: log.ledger.applied, next: log.ledger.nextSequence, now: turn.now)
@@ -81,7 +82,8 @@ extension Replica {
         for read in reads.fail(ticket) { elsewhere(read.id, read.client, &turn) }
     }
 
-    /// Answers with those matches that are the newest of their unique_ids. Erasures count as of now.
+    /// Finishes a read from a reader thread: drops matches that have a newer revision or have been
+    /// erased meanwhile, and sends the response.
     package mutating func settle(_ unsettled: UnsettledSlice, _ turn: inout Turn) {
         var slice = unsettled
         do {
@@ -102,7 +104,8 @@ extension Replica {
         }
     }
 
-    /// Milliseconds since a leader was heard, or, while this node leads, a majority.
+    /// Milliseconds since this node last heard from the leader or, if it is the leader, from a
+    /// majority.
     func heardMilliseconds(now: Instant) -> UInt32 {
         milliseconds(since: log.consensus.majorityHeardAt(now: now) ?? heardLeaderAt, now: now)
     }

@@ -38,7 +38,8 @@ package struct EventFilter: Equatable, Sendable {
     package var query: QueryExpression?
     /// The applications whose events the reader may see.
     package var reach = EventReach.all
-    /// Whether the reader also gets `RemovalRow`s, which only `reach` narrows. Needs `PeerVersion.v8`.
+    /// Whether to also return `RemovalRow`s, which report removed events. They are filtered only by
+    /// `reach`, not by the other conditions. Needs `PeerVersion.v8`.
     package var wantsRemovals: Bool = false
 
     package enum State: UInt8, Sendable {
@@ -52,7 +53,7 @@ package struct EventFilter: Equatable, Sendable {
 
     package init() {}
 
-    /// The token that the query selects by, if any.
+    /// The token id in the query's `writtenBy` condition; nil if there is no such condition.
     package var writtenBy: TokenID? {
         for case .writtenBy(let id) in query?.terms ?? [] { return id }
         return nil
@@ -73,12 +74,12 @@ package struct EventFilter: Equatable, Sendable {
         (recordedSince.map { $0 <= time } ?? true) && (recordedUntil.map { time < $0 } ?? true)
     }
 
-    /// Whether administrative events, or their removal rows, are wanted at any time, so that no part
-    /// of the log can be skipped for its times alone.
+    /// Whether the read needs administrative events or removal rows regardless of the time bounds.
+    /// If so, those bounds cannot be used to skip parts of the log.
     package var wantsAllAdministration: Bool { resources == .allAdministration || wantsRemovals }
 
-    /// Adds `expression` to the query. Its top-level times also narrow the filter's own, so that they
-    /// skip entries and report expiry in the same way.
+    /// Adds `expression` to the query with AND. Its top-level time conditions also narrow the
+    /// filter's time bounds, which are used to skip log entries and to report expired events.
     package mutating func require(_ expression: QueryExpression) {
         var parts: [QueryExpression] = query?.conjuncts ?? []
         for part in expression.conjuncts where !parts.contains(part) {
@@ -146,8 +147,8 @@ package struct EventFilter: Equatable, Sendable {
         return [.time(first < end ? first...(end - 1) : nil, isRecorded: isRecorded)]
     }
 
-    /// Whether the filter accepts the stub of an erased event, which has no attributes. `isNamed`:
-    /// it was looked for by its unique_id.
+    /// Whether the filter matches an erased event, which has no attributes left. `isNamed` is true
+    /// if the event was looked up by its unique_id.
     package func acceptsErased(isNamed: Bool) -> Bool {
         reach.acceptsErased && resources != .administration && newestBefore == nil
             && state == .any && search == nil && (uniqueID == nil || isNamed) && scriptName == nil

@@ -13,8 +13,7 @@ package struct EventReach: Equatable, Sendable {
     package let administration: Reach
     /// The slug of the reader's application; empty if it has none, and so owns no events.
     package let application: [UInt8]
-    /// The application's number, which names the owner in revisions made by other writers;
-    /// 0 for none.
+    /// The application's numeric id; 0 for none. Revisions by other writers store it as the owner.
     package let number: UInt16
     /// The users who administer the cluster; see `RecordFiling`. The node that reads fills this in.
     package var clusterAdministrators: [UserID] = []
@@ -26,7 +25,8 @@ package struct EventReach: Equatable, Sendable {
             number: application.flatMap { UInt16(exactly: $0.number) } ?? 0)
     }
 
-    /// Drops the application if the reach is unlimited, so that all such readers compare equal.
+    /// Ignores `application` and `number` if both scopes are `.all`, so that all unrestricted
+    /// values compare equal.
     package init(
         auditEvents: Reach, administration: Reach, application: [UInt8], number: UInt16
     ) {
@@ -58,8 +58,8 @@ package struct EventReach: Equatable, Sendable {
             && !RecordFiling.concernsItsApplication(record, in: bytes)
     }
 
-    /// Whether the reader sees the stub of a compacted event. Stubs written under older rules name
-    /// no owner, so only readers of all applications see them.
+    /// Whether the reader may see the stub (tombstone) of a compacted event. Stubs in the older
+    /// format have no owner, so only readers with access to all applications see them.
     package func accepts(_ stub: RecordStub) -> Bool {
         guard auditEvents == .own else { return true }
         guard let authorship = stub.authorship else { return false }
@@ -67,7 +67,8 @@ package struct EventReach: Equatable, Sendable {
         return isOwn(authorship.foreignOwner, slug.span, 0..<slug.count)
     }
 
-    /// Whether the reader sees the stubs of erased events, which name no owner.
+    /// Whether the reader may see erased events' tombstones. They have no owner, so this requires
+    /// access to all applications.
     package var acceptsErased: Bool { auditEvents == .all }
 
     /// Whether the reader's application owns the event. `writer` is the range of the writer's slug.

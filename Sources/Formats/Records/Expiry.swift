@@ -3,7 +3,7 @@ package import Bytes
 /// The retention period of one application, if it is shorter than the cluster's.
 package struct ApplicationPeriod: Equatable, Sendable {
     package let slug: String
-    /// The application's number, which names the owner in revisions made by other writers.
+    /// The application's numeric id. Revisions by other writers store it as the event's owner.
     package let number: UInt32
     package let microseconds: UInt64
 
@@ -84,7 +84,8 @@ package struct ExpiryStep: Equatable, Sendable {
     package static let mergedSequenceLimit: UInt64 = 1 << 22
 
     package let applications: [ApplicationBound]
-    /// Merkle tree sizes across which no subtrees are joined, to keep their consistency proofs.
+    /// Merkle tree sizes whose consistency proofs must remain possible. Expiry never merges subtree
+    /// hashes across these positions.
     package let anchors: [UInt64]
     /// Output segments are merged while their total size is at most this many bytes.
     package let mergedByteLimit: UInt32

@@ -6,13 +6,13 @@ package enum Resource: UInt8, Sendable {
     case auditEvent = 1
     /// An administrative event: a token created or revoked, an erasure, a compaction.
     case administration = 2
-    /// The stub of a compacted record.
+    /// The stub (tombstone) that replaces a compacted record.
     case stub = 3
-    /// The stub of an erased record.
+    /// The tombstone of an erased record.
     case erased = 4
-    /// The stub of a record that has outlived its application's retention period.
+    /// The tombstone of a record that has outlived its application's retention period.
     case expired = 5
-    /// A `PrunedRun`, which stands for several sequences.
+    /// A `PrunedRun`: consecutive expired events, of which only Merkle subtree hashes remain.
     case pruned = 6
 }
 
@@ -23,11 +23,11 @@ package enum Resource: UInt8, Sendable {
 enum RecordLayout {
     static let format: UInt8 = 1
 
-    // The fixed part.
+    // Byte offsets within the record's fixed 72-byte header.
     static let lengthOffset = 0
     static let resourceOffset = 4
     static let flagsOffset: Int = 5
-    /// With `foreignFlag`: the number of the owner's application, in 16 bits.
+    /// Offset of the owning application's 16-bit id, which is valid only if `foreignFlag` is set.
     static let ownerOffset = 6
     static let startTimeOffset = 8
     static let stopTimeOffset = 16
@@ -37,14 +37,16 @@ enum RecordLayout {
 
     /// A writer other than the event's owner wrote the record.
     static let foreignFlag: UInt8 = 1
-    /// From rules 4 on: the record was posted with `alerts=false`.
+    /// Set if the record was posted with `alerts=false`. Used since `LogRules.v4`.
     static let suppressesAlertsFlag: UInt8 = 2
-    /// From rules 6 on: the record is a start that arrived after its stop.
+    /// Set if the record reports a script run's start but arrived after the run's stop was
+    /// recorded. Used since `LogRules.v6`.
     static let lateStartFlag: UInt8 = 4
-    /// From rules 6 on, only in a compacted stub: it has `StubContent.short`.
+    /// Set if a compacted record's tombstone holds `StubContent.short` instead of the full content
+    /// digest. Used since `LogRules.v6`.
     static let shortStubFlag: UInt8 = 8
 
-    // Inside the canonical record.
+    // Byte offsets relative to the start of the canonical record, which follows the fixed header.
     static let canonicalFormatOffset = 0
     static let canonicalResourceOffset = 1
     static let presenceOffset = 2
@@ -55,8 +57,8 @@ enum RecordLayout {
     static let presentNotes: UInt8 = 2
     static let presentUpdatedIn: UInt8 = 4
 
-    /// The number of the application that owns the event of the record or stub at `offset`; nil if
-    /// the owner wrote this revision.
+    /// Reads the owning application's numeric id from the record or tombstone at `offset`. Returns
+    /// nil if the event's owner wrote this revision.
     static func foreignOwner(_ bytes: Span<UInt8>, at offset: Int) -> UInt16? {
         bytes[offset + flagsOffset] & foreignFlag == 0
             ? nil : bytes.littleEndian(at: offset + ownerOffset)
@@ -81,5 +83,5 @@ enum RecordLayout {
     }
 }
 
-/// Size of a record's random salt, which keeps its content from being guessed from its leaf.
+/// Size of a record's random salt, which prevents guessing the content from its Merkle leaf hash.
 package let saltByteCount = 16

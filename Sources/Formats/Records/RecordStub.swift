@@ -5,8 +5,8 @@ package import Bytes
 /// A stub starts with a length and a resource, like every stored record. Then comes the leaf entry,
 /// which holds sequence and recorded_at; docs/reference/record-format.md has the tables.
 package enum RecordStub: Equatable, Sendable {
-    /// Keeps enough to give a late retry its original receipt and, from rules 3 on, to identify the
-    /// event's owner.
+    /// A compacted record. Keeps enough to give a retried post its original receipt and, since
+    /// `LogRules.v3`, to identify the event's owner.
     case compacted(
         leafEntry: [UInt8], content: StubContent, salt: [UInt8], revision: Revision,
         uniqueID: [UInt8], authorship: Authorship? = nil)
@@ -45,7 +45,7 @@ package enum RecordStub: Equatable, Sendable {
         }
     }
 
-    /// The writer of a compacted record; nil before rules 3, and for erased and expired records.
+    /// The writer of a compacted record; nil if compacted before `LogRules.v3`, erased or expired.
     package var authorship: Authorship? {
         if case .compacted(_, _, _, _, _, let authorship) = self { authorship } else { nil }
     }

@@ -34,8 +34,8 @@ package struct StoredRecords {
     private var left: Int
     /// The number of sequences covered by the item that `next` returned last.
     private var lastCount: Int = 0
-    /// The sequence and time of the item that `next` returned last. A pruned run gives its first
-    /// sequence, and a lower bound on its events' recording times.
+    /// The sequence and time of the item that `next` returned last. For a `PrunedRun` of expired
+    /// events, they are the first event's sequence and a lower bound on the recording times.
     package private(set) var sequence: Sequence
     package private(set) var recordedAt: Timestamp
 

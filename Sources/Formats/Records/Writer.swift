@@ -33,7 +33,7 @@ package struct Writer: Hashable, Sendable {
         return TokenID(bytes.extracting(range.lowerBound..<(range.lowerBound + 16)))
     }
 
-    /// The user of the session in `range` of `bytes`; nil when it is a token.
+    /// Parses the user id from the `writtenBy` text in `range`; nil if a token wrote the record.
     package static func user(_ bytes: Span<UInt8>, _ range: Range<Int>) -> UserID? {
         userRange(bytes, range).map { user(bytes.extracting($0)) }
     }

@@ -1,7 +1,7 @@
-/// How many bytes of events a bulk request may have in progress: what the cluster commits in about
-/// a second.
+/// Limits the bytes of events that a bulk request has in flight to what the cluster commits in
+/// about a second.
 ///
-/// The log is one queue. On a slow link a fixed window would delay all posts, including the bulk
+/// All posts share one log. On a slow link a fixed window would delay them all, including the bulk
 /// request's own, beyond the request deadline.
 package struct BulkWindow: Sendable {
     /// The initial and minimum window size. A larger event is sent alone.

@@ -4,8 +4,8 @@ package import Records
 
 // Sends each read to an eligible node, and resends it elsewhere if that node stops being eligible.
 //
-// Thousands of reads may wait. A turn looks only at those that it can send, and at the first of
-// each queue.
+// Thousands of reads may be queued, so an event loop iteration examines only the reads that it can
+// send, and the head of each queue.
 
 extension ClusterClient {
     /// Queues a read. `anywhere`: an `.after` read may go to any node that has applied the log that
@@ -47,7 +47,8 @@ extension ClusterClient {
                 goesAnywhere: anywhere, isPart: isPart))
     }
 
-    /// Whether the slice is empty, or begins at the end of the log by the leader's last status.
+    /// Whether the query asks for a log range that is empty, or that starts at or after the log's
+    /// end as last reported by the leader.
     private func hasNothingToScan(_ subject: Query.Subject) -> Bool {
         guard case .slice(let slice) = subject else { return false }
         if let until = slice.until, until <= slice.from { return true }
@@ -59,7 +60,7 @@ extension ClusterClient {
     /// The number of queries not yet sent to a node.
     package var queuedQueryCount: Int { queries.queues.reduce(0) { $0 + $1.count } }
 
-    /// Cancels the reads of an exchange. Its appends continue.
+    /// Cancels a request's pending reads. Events that the request is appending are not affected.
     package mutating func abandon(_ exchange: ExchangeID) {
         if readAhead?.exchange == exchange { readAhead = nil }
         for id in queries.ids(of: exchange) {
@@ -82,13 +83,14 @@ extension ClusterClient {
         guard var pending = queries[head.id] else { return }
         if head.outcome == .elsewhere {
             guard pending.node == node else { return }
-            // From a follower, this only means that it is further behind than assumed.
+            // Mark the node as refusing reads only if the query was meant for the leader. A
+            // follower that redirects a query is merely further behind than assumed.
             if !pending.goesAnywhere { update(node) { $0.isRefusing = true } }
             pending.goesAnywhere = false
             requeue(pending)
         } else if pending.query.consistency != .linearizable, !hasAppliedErasures(node) {
-            // An erasure became known meanwhile. A linearizable read is never repeated for that,
-            // so a series of erasures cannot starve it.
+            // Retry the read, because the node has not applied an erasure that became known
+            // meanwhile. Linearizable reads are exempt, so repeated erasures cannot starve them.
             guard pending.node == node else { return }
             if leader != nil { pending.makeLinearizable() }
             requeue(pending)
@@ -98,7 +100,8 @@ extension ClusterClient {
                 queries.remove(head.id)
                 return deliveries.append(.rows(pending.exchange, head, rows: bytes.copy(rows)))
             }
-            // Decode by the sender's version: the query may have been resent to another node.
+            // Decode with the responding node's protocol version. It may differ from that of
+            // `pending.node`, if the query was resent.
             let query = pending.query
             let sender = nodes.first { $0.id == node }
             let isPage = sender.map { node in
@@ -121,7 +124,7 @@ extension ClusterClient {
         readAhead?.store(result, of: pending.query.id)
     }
 
-    /// Takes the query back from its node.
+    /// Puts a sent query back in the send queue, or drops it if it was cancelled.
     private mutating func requeue(_ sent: PendingQuery) {
         guard !sent.isAbandoned else { return queries.remove(sent.query.id) }
         var pending: PendingQuery = sent
@@ -130,14 +133,14 @@ extension ClusterClient {
         queries.store(pending)
     }
 
-    /// Quarantines a read that the node, in its last frame, reported as the cause of its crash.
+    /// Temporarily blocks a read that `node` reported as the cause of its crash.
     package mutating func crashed(_ node: NodeID, in read: ReadFingerprint) {
         quarantine.add(read, crashing: node)
     }
 
-    /// Fails reads whose node is lost for the second time, because they may be the cause. A node
-    /// cannot report a crash when the kernel kills it for its memory, or when it runs an older
-    /// release.
+    /// Handles the loss of `node`: fails each of its reads that was also running during an earlier
+    /// node loss, because the read may be crashing nodes. A node cannot report the cause itself if
+    /// it was killed for lack of memory, or runs an older release.
     mutating func failQueries(lostWith node: NodeID) {
         for id in queries.ids(at: node) {
             guard var pending = queries[id] else { continue }
@@ -151,7 +154,8 @@ extension ClusterClient {
         }
     }
 
-    /// Requeues a former leader's queries that need a leader, or all of them if its link is closed.
+    /// Requeues the queries sent to `node` that only a leader can answer. If the connection to
+    /// `node` is closed, requeues all queries sent to it.
     mutating func recallQueries(from node: NodeID) {
         let isOpen = nodes.contains { $0.id == node && $0.isOpen }
         guard !isOpen || queries.loads[node]?.leaderCount ?? 0 > 0 else { return }
@@ -162,7 +166,8 @@ extension ClusterClient {
 
     // MARK: Reading ahead
 
-    /// True if the `ReadAhead` takes the request. Slices that were read before an erasure are dropped.
+    /// Tries to serve the request by prefetching (`ReadAhead`); returns false if it must be sent as
+    /// an ordinary query. Data prefetched before the latest erasure is discarded.
     private mutating func spread(
         _ request: SliceRequest, after logEnd: Sequence, _ exchange: ExchangeID
     ) -> Bool {
@@ -179,7 +184,7 @@ extension ClusterClient {
         return readAhead != nil
     }
 
-    /// Delivers the slice that the reader waits for, and requests further ones.
+    /// Delivers the next prefetched slice of the log if it is ready, and prefetches further slices.
     mutating func advanceReadAhead(now: Instant) {
         guard var ahead = readAhead.take() else { return }
         if let result = ahead.takeResult(now: now) { deliveries.append(result) }
@@ -273,8 +278,9 @@ extension ClusterClient {
 
     // MARK: Deadlines
 
-    /// A query does not time out while the queue of scans moves, or while data from its node is
-    /// arriving: if it were asked again, the link would fill up with unwanted responses.
+    /// The query's deadline, extended while the scans ahead of it are completing or its node is
+    /// still sending data. Timing out and retrying then would fill the link with unwanted
+    /// responses.
     private func extendedDeadline(of pending: PendingQuery) -> Instant {
         let progressAt: Instant? =
             if let node = pending.node {

@@ -4,12 +4,12 @@ package import Records
 /// Identifies a request to the cluster, so that the result can be routed to the requester.
 package struct ExchangeID: Hashable, Sendable {
     package enum Owner: Hashable, Sendable {
-        /// The connection in this slot.
+        /// An HTTP request. `slot` identifies its client connection.
         case request(slot: UInt32)
         case tail, sink, monitors, notice, witness, refusals
     }
 
-    /// Tells the exchanges of one owner apart.
+    /// Distinguishes requests that have the same `owner`.
     package let value: UInt64
     package let owner: Owner
 
@@ -26,12 +26,13 @@ package enum ClusterResult: Sendable {
     case rows(ExchangeID, RowsHead, rows: [UInt8])
     case slice(ExchangeID, Slice)
     case noRows(ExchangeID)
-    /// The read has crashed this node, and is sent to no other.
+    /// The read crashed the given node, so it is not retried on another node.
     case readCrashed(ExchangeID, NodeID)
     /// The chosen node runs an older release, whose protocol cannot express the query.
     case unspoken(ExchangeID)
     case command(ExchangeID, CommandReply.Outcome)
-    /// The outcome of a cluster command. `wasSo`: no earlier attempt of it can have taken effect.
+    /// The outcome of a cluster command. `wasSo` is true if no earlier attempt to send this command
+    /// can have taken effect.
     case cluster(ExchangeID, ClusterReply.Outcome, wasSo: Bool)
     /// The response to a fetch; nil if the node did not respond.
     case fetched(ExchangeID, FetchItem, Fetched?)
@@ -53,7 +54,7 @@ package enum NotAppended: Equatable, Sendable {
     case none
     /// The event may or may not have been appended.
     case unknown
-    /// Nothing was appended: the cluster's disks are short of room.
+    /// Nothing was appended: the cluster is low on disk space.
     case full
     /// Nothing was appended: too many events are in flight.
     case overloaded

@@ -6,14 +6,14 @@ package import Records
 // Invariants:
 // - a read that is not linearizable goes only to a node that has applied every known erasure
 // - a node that lags gets only stale reads, and only while there is no leader and no current node
-// - a follower of an older release is passed over for a read that it does not know
+// - a follower of an older release gets no query that its protocol cannot express
 
 extension NodeStatus {
     /// A follower whose state is older than this gets no reads while another node can take them.
     static let currentMilliseconds: UInt32 = 2_000
 
-    /// An entry at or after the newest erasure that the node has applied. Older nodes do not name
-    /// that erasure, but it is either pending or covered by a compaction.
+    /// A log index at or after the newest erasure that the node has applied. Older releases do not
+    /// report that erasure's index, so the bound is derived from their compaction status.
     var erasureBound: LogIndex {
         let compaction: CompactionStatus = storage.compaction
         return erasedThrough ?? (compaction.pendingErasures > 0 ? applied : compaction.doneThrough)
@@ -22,8 +22,9 @@ extension NodeStatus {
     /// The age of the node's state. Older releases report only when they last heard a leader.
     fileprivate var ageMilliseconds: UInt32 { staleMilliseconds ?? heardMilliseconds }
 
-    /// When the node last had every acknowledged change of the directory, if the status was made at
-    /// `time`; nil if that is unknown. Hearing a leader is not enough: a node that catches up does too.
+    /// The last time at which the node had every acknowledged change to tokens, users and other
+    /// access data; nil if unknown. `time` is when this status was made. Contact with a leader does
+    /// not suffice, because the node may still be catching up.
     package func currentAt(madeAt time: Instant) -> Instant? {
         let known: UInt32? = staleMilliseconds == .max ? nil : staleMilliseconds
         guard let milliseconds = known ?? (serves ? heardMilliseconds : nil) else { return nil }

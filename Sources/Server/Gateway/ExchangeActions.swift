@@ -45,7 +45,7 @@ extension GatewayServer {
             abandonReads(of: connection)
             begin(connection.exchange, connection)
         case .respond(let response):
-            // A count that ends early may have slices under way.
+            // Cancel pending reads: a count that finishes early may still have some in flight.
             cluster.abandon(connection.exchangeID)
             begin(.none, connection)
             respond(response, on: connection, now: now)
@@ -73,7 +73,7 @@ extension GatewayServer {
             perform(.respond(response), on: connection, now: now)
         case .releaseHeldProof: advanceHeldProof(.release, of: connection, now: now)
         case .deliverProof(let proof, let item):
-            // Start a new exchange, so that a late reply to a repeated fetch is dropped.
+            // Take a new exchange id, so that a late reply to a retried fetch is dropped.
             begin(connection.exchange, connection)
             deliver(Fetched(id: 0, outcome: .found, bytes: proof), of: item, connection, now: now)
         case .noteLogEnd(let end): core.state.logEnd = max(core.state.logEnd, end)

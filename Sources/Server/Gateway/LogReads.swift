@@ -5,7 +5,7 @@ import Linux
 import PeerWire
 import Records
 
-// Hands a connection's `LogReader` its inputs.
+// Drives a connection's `LogReader`: passes it inputs and performs the resulting actions.
 
 extension GatewayServer {
     func beginRead(_ reader: any LogReader, _ connection: ClientConnection, now: Instant) {
@@ -19,8 +19,8 @@ extension GatewayServer {
         guard reauthorize(connection, now: now) else { return }
         step(input, connection, now: now)
         if connection.stream?.awaitsQuerySent == false { offerRoom(connection, now: now) }
-        // Queue even if nothing was written: `flushQueued` continues a stream, and counts its
-        // memory.
+        // Queue the connection for flushing even if nothing was written, because `flushQueued` also
+        // advances streams and accounts for their memory.
         queue(connection)
     }
 
@@ -31,12 +31,13 @@ extension GatewayServer {
         offerRoom(connection, now: now)
     }
 
-    /// Lets a stream write the rows that it held back until its next request was sent.
+    /// Tells a waiting stream that its next query was sent, so that it writes its buffered rows.
     func writeHeldRows(_ connection: ClientConnection, now: Instant) {
         if connection.stream?.awaitsQuerySent == true { step(.querySent, connection, now: now) }
     }
 
-    /// Tells a stream if its connection has room for another slice. True if it has asked for one.
+    /// Lets a stream continue if the connection's output buffer has space. Returns true if the
+    /// stream acted on that, for example by requesting more rows.
     @discardableResult
     func offerRoom(_ connection: ClientConnection, now: Instant) -> Bool {
         connection.read?.isStream == true

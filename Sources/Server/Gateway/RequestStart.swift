@@ -3,7 +3,7 @@ import HTTPWire
 import Linux
 import Records
 
-// The beginning of a request: its id, its source and its line in the access log.
+// Assigns each request its id and client address, runs the first checks, and writes the access log.
 
 extension GatewayServer {
     /// Sets the request's id and source once its head has arrived, and checks the rate limit,
@@ -55,7 +55,7 @@ extension GatewayServer {
     }
 
     /// Refuses plain HTTP on an HTTPS port. The status is 503, because clients keep their events
-    /// after it, and drop them after a 400.
+    /// for a retry after a 503, but drop them after a 400.
     private func refusalOfPlainHTTP(_ connection: ClientConnection) -> Response? {
         guard web != nil, !connection.socket.isEncrypted else { return nil }
         switch configuration.plainClients {

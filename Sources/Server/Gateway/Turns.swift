@@ -7,8 +7,8 @@ import Records
 // Unauthenticated clients and clients with large requests share a bounded part of each event loop
 // iteration.
 
-/// The queue of connections with long requests. Connections with a valid token and those without
-/// alternate: a flood of bodies from clients without a token delays such clients only.
+/// The queue of connections with long requests. Authenticated and unauthenticated connections are
+/// served alternately, so a flood of unauthenticated requests cannot starve the others.
 struct WaitingClients {
     /// Two queues: unauthenticated connections, then authenticated ones.
     private var lists: [[ClientConnection]] = [[], []]
@@ -34,8 +34,8 @@ struct WaitingClients {
 }
 
 extension GatewayServer {
-    /// Serves unidentified clients, then the queue, until their part of the turn is over. False if
-    /// there was nothing to do.
+    /// Serves unauthenticated clients, then queued long requests, until their time budget for this
+    /// event loop iteration is spent. Returns false if there was nothing to do.
     func serveOthers(_ ready: [Readiness], now: Instant) throws -> Bool {
         let end = now.advanced(byNanoseconds: GatewayLimits.turnNanoseconds)
         let hasUnidentified = ready.contains { $0.token == Self.unidentifiedToken }
@@ -52,7 +52,7 @@ extension GatewayServer {
             }
             flushQueued(now: now)
         }
-        // Serve at least one, so that a flood of short requests does not stop the long ones.
+        // Serve at least one queued connection, so that short requests cannot starve long ones.
         repeat {
             guard let next = waiting.popFirst() else { break }
             serve(next, now: now)
@@ -61,7 +61,7 @@ extension GatewayServer {
         return true
     }
 
-    /// Puts the connection into the queue. Nothing is read from it until its turn.
+    /// Adds the connection to the queue of long requests. Its socket is not read while it waits.
     func waitForTurn(_ connection: ClientConnection) {
         guard !connection.isWaiting, !connection.isClosed else { return }
         connection.isWaiting = true
@@ -103,7 +103,7 @@ extension GatewayServer {
         }
     }
 
-    /// Whether the connection has work that no poller reports.
+    /// Whether the connection can make progress now, without waiting for a socket event.
     func canGoOn(_ connection: ClientConnection) -> Bool {
         if connection.unpacking != nil { return true }
         if !connection.unsentBody.isEmpty {

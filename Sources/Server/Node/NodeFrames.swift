@@ -69,7 +69,8 @@ extension NodeServer: NodeSpeaker {
 
     // MARK: Members
 
-    /// Keeps links to the members of the log, and drops connections that it no longer allows.
+    /// Updates connections after the cluster's state changes: connects to the current members, and
+    /// drops peers that are no longer allowed.
     func followMembers(now: Instant) {
         let basis = read { LinkBasis(of: $0) }
         guard basis != linked else { return }
@@ -81,8 +82,9 @@ extension NodeServer: NodeSpeaker {
         replica.elsewhere = addresses.filter { given in
             replica.members.contains { $0.id == given.id && $0.address != given.address }
         }
-        // A joining host's first entries have outdated addresses, such as the founder's loopback
-        // one. Without links, it answers on the connections that the members open.
+        // A joining host opens no connections until its log lists it as a member: early entries
+        // have outdated addresses, such as the first node's loopback address. Meanwhile it replies
+        // on the connections that the members open.
         let isNew =
             inProcessPort != nil && identity.isJoining
             && !replica.members.contains { $0.id == handshake.node }
@@ -94,7 +96,7 @@ extension NodeServer: NodeSpeaker {
         }
     }
 
-    /// The member with the address to connect to: the log's, unless `--nodes` overrides it.
+    /// Returns `member` with the address to connect to. `--nodes` overrides the address in the log.
     private func reached(_ member: Member) -> Member {
         guard let given = addresses.first(where: { $0.id == member.id }) else { return member }
         if !connections.links.contains(where: {

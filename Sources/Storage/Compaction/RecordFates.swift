@@ -2,7 +2,7 @@ import BugZoo
 import Bytes
 import Records
 
-/// The action that a compaction takes on a stored record, stub or pruned run.
+/// What a compaction does with one stored record, or with the remains of already removed records.
 enum RecordFate {
     case stays
     case compacted
@@ -54,7 +54,8 @@ struct RecordFates {
                     throw .record(offset: stored.range.lowerBound)
                 }
                 return .erased(mark: mark)
-            // An erasure can name what an expiry was removing at that moment.
+            // Nothing is left to erase. This can happen if an erasure and an expiry run
+            // concurrently.
             case .erased, .expired, .pruned: break
             }
         }
@@ -76,7 +77,8 @@ struct RecordFates {
         }
     }
 
-    /// Whether the policy removes the current revision of an event with this record.
+    /// Whether `fate` compacts or expires an audit event's current revision, not just a superseded
+    /// one.
     func endsEvent(_ fate: RecordFate, of stored: StoredHead, at sequence: Sequence) -> Bool {
         switch fate {
         case .stays, .erased: false
@@ -104,8 +106,8 @@ struct RecordFates {
         if rules.held.contains(bytes, record.uniqueID) || superseded.pinned.contains(sequence) {
             return true
         }
-        // `pinned` also has the records under case holds, but their safety should not depend on the
-        // index.
+        // Check case-wide legal holds directly. `pinned` covers them too, but it comes from the
+        // index, and an index error must not delete held records.
         for scope in rules.cases.scopes
         where scope.covers(record, in: bytes, recordedAt: recordedAt) {
             return true
@@ -145,8 +147,8 @@ struct RecordFates {
         }
     }
 
-    /// The expiry cutoff of the owner's application, so that all revisions of a unique_id share
-    /// one.
+    /// The expiry cutoff of the application that owns the event. Using the owner instead of the
+    /// writer gives all revisions of an event the same cutoff.
     private func bound(ofOwner foreignOwner: UInt16?, writer: [UInt8]) -> Timestamp {
         if let foreignOwner { return boundsByNumber[UInt32(foreignOwner)] ?? rules.timeBound }
         return boundsBySlug[writer] ?? rules.timeBound

@@ -3,15 +3,15 @@ import Crypto
 package import Records
 package import SegmentLog
 
-/// Runs the compaction of one segment against the files of a directory.
+/// Compacts one segment file on disk.
 ///
-/// Memory is bounded by two pieces and twice the longest entry. The output is written under its own name,
-/// which no manifest knows before the swap: what a crash leaves of it is removed at the next try
-/// or, as any file of a generation that the manifest does not name, at the next start.
+/// Memory use is at most twice `pieceBytes` plus twice the longest entry. The output gets a new
+/// file name, which the manifest lists only once the output replaces the input. A partial output
+/// left by a crash is deleted at the next attempt or the next start.
 ///
-/// The output of a compressed input is written compressed. Any other goes into the room of a replaced
-/// segment where there is one: to allocate and to discard blocks holds up the disk, and every flush of
-/// the log, for longer than to write them.
+/// A compressed input gives a compressed output. An uncompressed output overwrites an obsolete
+/// segment file if one is available, because allocating and freeing disk blocks delays log flushes
+/// longer than overwriting them does.
 package struct SegmentCompaction<D: Disk> {
     /// The bytes read, and roughly written, at a time; more for a longer entry. A posted event
     /// waits for at most one or two such disk operations.
@@ -71,8 +71,9 @@ package struct SegmentCompaction<D: Disk> {
         return compactor.tally
     }
 
-    /// Makes the output of a segment, sealed or not, without writing it. `take` gets pieces of whole
-    /// entries, each with the offset of its first. The places lack their summary.
+    /// Compacts a segment, sealed or not, without writing to disk. `take` gets the output in
+    /// buffers of whole entries, with the offset of each buffer's first entry. Returns the output's
+    /// offset index (with an empty summary) and its number of Merkle tree nodes.
     package func rehearse(
         _ take: ([UInt8], Int) throws(EntryDefect) -> Void
     ) throws(ReadFailure) -> (places: SegmentPlaces, treeNodes: Int) {
@@ -90,11 +91,12 @@ package struct SegmentCompaction<D: Disk> {
         return (places, compactor.leaves.hashes.count)
     }
 
-    /// Writes the output, unless it would be the input. It is durable once its file is synced.
-    /// Throws `corrupt` unless the bytes that it has read have the input's digest.
+    /// Writes the compacted segment, unless nothing would change. The caller must sync the file to
+    /// make it durable. Throws `corrupt` if the input does not match its digest.
     package func run() throws(ReadFailure) -> Output {
         let savedBytes: Int = try savedByteCount()
-        // A compressed output needs its length in advance, so its plan does not end at the first change.
+        // First scan for changes. Stop at the first one unless the input is compressed: compressing
+        // the output requires its total length in advance.
         var search = compactor(.plan)
         try read(into: &search, checksDigest: true) { search throws(ReadFailure) in
             savedBytes > 0 || !search.changes
@@ -126,7 +128,8 @@ package struct SegmentCompaction<D: Disk> {
             readers: compactor.readers, leaves: compactor.leaves.hashes)
     }
 
-    /// Makes the output of a damaged input from what is left of its `bytes`. It is written if `isWritten`.
+    /// Builds a replacement for a damaged segment from the `entries` recovered from its `bytes`.
+    /// Writes the file only if `isWritten` is true.
     package func salvage(
         _ entries: [SalvagedEntry], in bytes: [UInt8], isWritten: Bool
     ) throws(ReadFailure) -> Output {
@@ -146,7 +149,7 @@ package struct SegmentCompaction<D: Disk> {
             leaves: compactor.leaves.hashes)
     }
 
-    /// nil, with no file written, if compression would not make the output smaller.
+    /// Writes the output compressed. Returns nil and leaves no file if compression saves no space.
     private func writeCompressed(
         _ file: String, byteCount: Int
     ) throws(ReadFailure) -> (compactor: Compactor, storedByteCount: Int)? {
@@ -188,7 +191,7 @@ package struct SegmentCompaction<D: Disk> {
         return compactor
     }
 
-    /// Hands each piece of the output to `write`, with its offset.
+    /// Runs the compaction, passing each output buffer and its file offset to `write`.
     private func make(
         _ write: ([UInt8], Int) throws(DiskError) -> Void
     ) throws(ReadFailure) -> Compactor {

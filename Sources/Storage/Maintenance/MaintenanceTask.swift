@@ -6,21 +6,22 @@ package import Transparency
 /// Background work on the files that the log writer does not write. The `Replica` schedules the
 /// tasks, and one thread runs them in order. Each task is bounded.
 package enum MaintenanceTask: Equatable, Sendable {
-    /// A sealed, committed segment goes to the archive.
+    /// Adds a sealed, committed segment to the archive.
     case archive(SealedSegment)
     /// Rewrites the damaged state table of an archived segment.
     case storeState(StateTableFile)
     /// Finds the chunks of the file that do not match their digests.
     ///
-    /// `isResumed`: good ones may be what another process was writing when it was killed, in the
-    /// page cache and not on the disk; they are written again.
+    /// With `isResumed`, also rewrites the matching chunks: a killed process may have left them in
+    /// the page cache without syncing them to disk.
     case survey(file: String, ChunkDigests, isResumed: Bool)
     /// Prepares to fetch these segments, by deleting fetched files of their earlier generations.
     case resumeFetching([SegmentDescriptor])
-    /// Writes verified bytes of an archived segment, creating the file if needed. A file of a
-    /// takeover is durable only after a survey without bad chunks.
+    /// Writes verified bytes of an archived segment, creating the file if needed. When copying a
+    /// peer's archive, the file is durable only after a `survey` task finds no bad chunks.
     case store(file: String, offset: Int, [UInt8])
-    /// Deletes these segments at once to free disk space. The fetched one has their entries.
+    /// Deletes the listed segments now to free disk space. The segment `for`, fetched from a peer,
+    /// covers the same entries.
     case giveUp([SegmentDescriptor], for: SegmentDescriptor)
     /// Replaces this node's log with a peer's archive. The segments are already on this disk, the
     /// fetched ones under separate names. This node's index may still have rows of the `erased`
@@ -28,7 +29,7 @@ package enum MaintenanceTask: Equatable, Sendable {
     case install(Manifest, StateTableFile, erased: [Sequence])
     /// Rewrites the offset index of an archived segment after its file was repaired.
     case describe(SegmentDescriptor, after: SegmentDescriptor?)
-    /// One step of a merge of index tables, the one that is under way or the next.
+    /// Runs one step of the current merge of index tables, or starts the next merge.
     case mergeIndex
     /// Like `mergeIndex`, but the next merge drops the rows of expired and erased events.
     case purgeIndex
@@ -36,13 +37,14 @@ package enum MaintenanceTask: Equatable, Sendable {
     case shortenIndex
     /// Deletes the files of index tables that were merged and are no longer in use.
     case removeTables([String])
-    /// Verifies chunks of an archived segment against their digests. An audit follows the last
-    /// chunk, or a bad one.
+    /// Verifies chunks of an archived segment against their digests. After the last chunk or a bad
+    /// chunk, also checks the segment against the Merkle tree, as `audit` does.
     case scrub(SegmentDescriptor, after: SegmentDescriptor?, chunks: Range<Int>)
-    /// The events of a segment, and the tree's files, are compared with the tree's root. nil: only
-    /// the files' part after the archive.
+    /// Verifies a segment's events and the Merkle tree files against the tree's root. With nil,
+    /// verifies only the part of the tree files that covers unarchived events.
     case audit(SegmentDescriptor?)
-    /// An audit of a file that is about to be repaired or replaced. It reports edits only.
+    /// Like `audit`, for a segment about to be repaired or replaced, but reports only altered
+    /// events.
     case findEdit(SegmentDescriptor)
     /// Saves the reports of repairs that are not in the log yet.
     case storeRepairs([IntegrityReport])
@@ -55,16 +57,16 @@ package enum MaintenanceTask: Equatable, Sendable {
     case compression(CompressionTask)
     case columns(ColumnTask)
 
-    /// Whether it is a step of writing an index table from others.
+    /// Whether this task merges, purges or converts index tables.
     package var isIndexStep: Bool {
         self == .mergeIndex || self == .purgeIndex || self == .shortenIndex
     }
 }
 
-/// A segment whose SEAL is applied.
+/// A finished segment whose closing SEAL entry is applied, so that it can be archived.
 package struct SealedSegment: Equatable, Sendable {
     package let header: SegmentHeader
-    /// Bytes of the file.
+    /// The size of the segment file in bytes.
     package let byteCount: Int
     /// The Raft terms in the segment. The first may just continue the previous segment's term.
     package let runs: [Manifest.TermRun]
@@ -86,27 +88,27 @@ package struct SealedSegment: Equatable, Sendable {
 
 /// The durable result of a `MaintenanceTask`.
 package enum MaintenanceReport: Equatable, Sendable {
-    /// The manifest as it is on disk now, and the index table of the segment that was added; nil
-    /// when it has no events.
+    /// A segment was archived. Carries the new manifest and the segment's index table, which is nil
+    /// if the segment has no events.
     case archived(Manifest, IndexTable?)
     case surveyed(file: String, bad: [Int])
     /// The sizes of the files that already exist for the segments to fetch, keyed by name.
     case foundFetched([String: Int])
     case stored(file: String)
-    /// There was no room for the bytes of a `store`.
+    /// A `store` task failed for lack of disk space.
     case notStored(file: String)
     case gaveUp([SegmentDescriptor])
     /// The log on disk was replaced, or is about to be, so all files must be reopened.
     case installed
-    /// Fetched segments contradict the tree, first at this event. Those that do are removed, and the
-    /// archive is unchanged.
+    /// Segments fetched from a peer do not match the Merkle tree, starting at the given event. The
+    /// mismatching files were deleted, and the archive is unchanged.
     case refusedFetched(Alteration)
-    /// Fetched segments have another entry in place of a committed one. The log is unchanged.
+    /// Segments fetched from a peer conflict with a committed entry. The local log is unchanged.
     case fetchedDiverges
     /// The index merge needs more steps.
     case merging
-    /// A merge is finished, and its inputs are not removed yet; nil when there is none to do, or no
-    /// room for it.
+    /// An index merge produced this table; the input tables are not deleted yet. The table is nil
+    /// if there was nothing to merge or too little disk space.
     case merged(IndexTable?)
     /// The disk has no space for a purge's next table, which needs `byteCount` bytes.
     case notPurged(byteCount: Int)
@@ -115,12 +117,12 @@ package enum MaintenanceReport: Equatable, Sendable {
     case audited(AuditResult)
     case tree(TreeReport)
     case compaction(CompactionTaskReport)
-    /// The segments that a `CompressionTask` got to, in its order.
+    /// The segments that a `CompressionTask` processed, in the order that the task listed them.
     case compressed([StoredSegment])
     case columns([ColumnOutcome])
     case done
 
-    /// Whether the task may have removed files that others have open.
+    /// Whether the task may have deleted files that other threads still have open.
     package var mayRemoveFiles: Bool {
         switch self {
         case .compaction(.made), .compaction(.failed), .compaction(.swept), .compressed, .done,

@@ -9,7 +9,7 @@ struct ManifestChange {
     /// The indexes of the segments that `segments` replace.
     let replaced: Range<Int>
     let segments: [SegmentDescriptor]
-    /// The term runs to append to the manifest.
+    /// The Raft terms to append to the manifest, each with the index of its first entry.
     let termRuns: [Manifest.TermRun]
 
     /// Computes the difference. The term runs of `earlier` must be a prefix of those of `later`.

@@ -7,7 +7,7 @@ import SegmentLog
 
 /// The plan for serving a read job from column data.
 struct ColumnPlan: Sendable {
-    /// The inputs of a count or aggregate, which needs none of the job's pieces.
+    /// The inputs of a count or aggregate that is computed from columns, without `ReadJob.pieces`.
     struct Count: Sendable {
         /// The requested range, and the part of it in which events can match.
         let whole: Range<Sequence>
@@ -21,8 +21,8 @@ struct ColumnPlan: Sendable {
 }
 
 extension ReadContext {
-    /// Plans the request's use of columns; nil if columns cannot help: they know only whole audit
-    /// events, and no unique_ids.
+    /// Plans how to serve the request from column data; nil if that is not possible. Columns hold
+    /// only audit events that have not been removed, and omit their unique_ids.
     func columnPlan(
         for request: SliceRequest, whole: Range<Sequence>, stretch: Range<Sequence>
     ) -> ColumnPlan? {
@@ -73,7 +73,8 @@ extension ReadContext {
 }
 
 extension Range<Sequence> {
-    /// The rest of the range after a read has passed `part`, with which the range begins or ends.
+    /// This range without the already read `part`, which is its prefix, or its suffix if
+    /// `isFalling`.
     func after(_ part: Range<Sequence>, isFalling: Bool) -> Range<Sequence> {
         isFalling ? lowerBound..<part.lowerBound : part.upperBound..<upperBound
     }

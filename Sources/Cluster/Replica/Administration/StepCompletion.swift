@@ -4,21 +4,24 @@ import PeerWire
 import Records
 
 // Invariants:
-// - removal records stand in the COMPACT_DONE of their step, so neither is committed without the other
-// - a COMPACT_DONE with records is never void: no entry between the applied state and it can void its step
+// - the removal records of a step are inside its COMPACT_DONE entry, so both commit together
+// - a COMPACT_DONE with records always takes effect: it is proposed only when no unapplied entry
+//   can invalidate its step
 
 /// The outputs of a compaction step that a majority agreed on. Builds the step's COMPACT_DONE
 /// entry.
 struct StepCompletion {
     private let open: OpenCompaction
     private let outputs: [Digest]
-    /// The ranges for the step's removal records; nil under rules without removal records.
+    /// The sequence ranges that the step removed; nil if the log's feature version predates removal
+    /// records.
     private let removals: [RemovalRange]?
-    /// The removed ranges, by who may read them. They follow from inputs and outputs, so any member
-    /// of the majority may supply them.
+    /// The removed ranges, grouped by which readers may see them. They are determined by the step's
+    /// input and output files, so any node of the agreeing majority can supply them.
     private let readers: RemovedRanges?
 
-    /// Fails unless `quorum` of the reported stages have the same files and the same stubs.
+    /// Returns nil unless at least `quorum` nodes report the same output digests and removed
+    /// ranges.
     init?(_ open: OpenCompaction, agreedAmong reports: [CompactionReport], quorum: Int) {
         let stages = reports.map(\.stage)
         for case .made(let outputs, let removals) in stages
@@ -33,7 +36,8 @@ struct StepCompletion {
         return nil
     }
 
-    /// Proposes the entry and returns its index; nil while it has to wait for a command.
+    /// Proposes the COMPACT_DONE entry and returns its index. Returns nil while a pending command
+    /// could still invalidate the compaction step.
     func propose(
         dropping dropped: DroppedEvents?, _ notices: inout RemovalNotices,
         _ log: inout ReplicatedLog, _ turn: inout Turn
@@ -48,12 +52,14 @@ struct StepCompletion {
         var records = records(log.ledger)
         notices.add(readers, of: open, log.ledger, to: &records)
         if let dropped, dropped.count > 0, log.ledger.rules.version >= .v6 {
-            // The baseline that follows records the ranges.
+            // Leave `ranges` empty: the removal baseline (a scan for removed events) that follows
+            // this step records them.
             var loss = RemovalRecord(
                 cause: CompactionPolicy.dropDamaged.slug, cut: open.compaction.cut, timeBound: nil,
                 ranges: [])
             loss.dropped = dropped
-            // The last range of a full list also covers events that stay.
+            // If the list reached its limit, omit its last range, which also covers surviving
+            // events.
             loss.readers.add(Array(dropped.ranges.prefix(DroppedEvents.rangeLimit - 1)), for: .all)
             records.append(loss)
         }
@@ -69,8 +75,9 @@ struct StepCompletion {
         return log.propose(.compactDone, records: records.count, body: body, &turn)
     }
 
-    /// Notifies of the sinks and subscriptions that the step overtakes. The entry comes before the
-    /// COMPACT_DONE, so no change of leader can lose it while the removal stays.
+    /// Proposes a notification about sinks and subscriptions that have not yet read events that
+    /// this step removes. It precedes COMPACT_DONE in the log, so a leader change cannot keep the
+    /// removal but lose the notification.
     private func reportPassedReaders(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard open.compaction.isStepOfRun, let ranges = removals,
             let from = ranges.map(\.first).min(),
@@ -92,7 +99,8 @@ struct StepCompletion {
             }
         let ranges: [RemovalRange] = removals ?? []
         let isComplete: Bool = ledger.hasRemovalBaseline(after: step) && !step.dropsDamaged
-        // The end of a baseline is recorded even if its last segments have no stubs.
+        // The last step of a baseline scan always writes a record, to mark the scan as complete,
+        // even if the step found no removed events.
         let end: Int = max(ranges.count, step.isBaseline && isComplete ? 1 : 0)
         return stride(from: 0, to: end, by: RemovalRecord.rangeLimit).map { start in
             RemovalRecord(
@@ -107,7 +115,7 @@ struct StepCompletion {
 }
 
 extension ReplicatedLog {
-    /// Whether the command that is proposed and not applied may void a step of a run.
+    /// Whether a proposed but unapplied command could invalidate the current compaction step.
     func mayVoidStep(sparingErasures: Bool) -> Bool {
         switch openCommand?.change {
         case nil, .createToken, .revokeToken, .look, .directory, .compact: false
@@ -118,8 +126,8 @@ extension ReplicatedLog {
 }
 
 extension CompactionReport.Stage {
-    /// Whether the report counts towards a majority; false for the report of a node that has yet to
-    /// apply the UPGRADE to removal records.
+    /// Whether the report counts towards a majority. False if the reporting node has not yet
+    /// applied the upgrade that enables removal records.
     func counts(under rules: LogRules) -> Bool {
         guard case .made(_, let removals) = self else { return true }
         return (removals != nil) == (rules >= .v4)

@@ -5,13 +5,14 @@ import SegmentLog
 /// The input segments of the next step of a compaction run or a removal baseline.
 struct StepInputs {
     private(set) var segments: [SegmentDescriptor]
-    /// The progress that the step makes, counted in segments as sealed, before any merging.
+    /// How many segments the step covers. A merged segment counts as all of its original segments.
     private(set) var sealCount: UInt64
 
-    /// At most `limit` segments after the first `doneCount` of `segmentCount` sealed ones; nil while
-    /// the archive has none of them.
+    /// Selects up to `limit` segments among the first `segmentCount`, skipping the `doneCount`
+    /// already processed. Returns nil if none of the remaining segments is archived yet.
     init?(after doneCount: UInt64, of segmentCount: UInt64, limit: Int, _ archive: Manifest) {
-        // A run can merge segments between two steps of a baseline, and across its ends.
+        // Count original segments (`sealCount`): a compaction may have merged segments since the
+        // previous step, even across the boundaries `doneCount` and `segmentCount`.
         var sealed: UInt64 = 0
         segments = []
         for segment in archive.segments where sealed < segmentCount && segments.count < limit {
@@ -22,9 +23,9 @@ struct StepInputs {
         sealCount = min(sealed, segmentCount) - doneCount
     }
 
-    /// Selects the inputs of the run's next step; nil until the archive has a segment after those
-    /// of the run. An expiry also visits the segments of `releasedHolds`, which are entries in log
-    /// order. The step passes over `lost` ones.
+    /// Selects the segments for a compaction's next step, skipping `lost` segments. Returns nil
+    /// until a segment beyond the compaction's range is archived. An expiry also visits the
+    /// segments that contain `releasedHolds`, which are log indexes in ascending order.
     init?(
         of run: CompactionRun, limit: Int, mergedByteLimit: Int, releasedHolds: [LogIndex],
         lost: [SegmentDescriptor] = [], _ archive: Manifest
@@ -47,7 +48,8 @@ struct StepInputs {
         _ archive: Manifest
     ) {
         guard let first = segments.first else { return }
-        // In segments that begin after every bound, only commands about holds lose something.
+        // Skip segments that begin after the latest expiry cutoff, unless they contain a command
+        // about a released legal hold. Nothing else in them can expire.
         let bound: Timestamp = run.applications.map(\.timeBound).reduce(run.timeBound, max)
         if let last = segments.firstIndex(where: { $0.seal.timestamp >= bound }) {
             segments.removeSubrange((last + 1)...)
@@ -60,7 +62,8 @@ struct StepInputs {
             }
             sealCount = end - run.doneCount
         }
-        // Merge into the previous step's last output while that is small.
+        // Include the preceding segment if it is small, so that this step's output can merge with
+        // it.
         if first.seal.timestamp < run.timeBound,
             let place = archive.place(holding: first.firstIndex.previous),
             archive.segments[place].byteCount < mergedByteLimit / 2

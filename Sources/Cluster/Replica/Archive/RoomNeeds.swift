@@ -16,8 +16,8 @@ struct RoomNeeds {
     var purge: UInt64 = 0
     var catchUp: UInt64 = 0
 
-    /// Bytes of both copies of the manifest, which are written beside the old ones, with the list of
-    /// `erasedCount` events.
+    /// Estimates the disk space needed to write two new copies of the manifest and a list of
+    /// `erasedCount` erased events, while the old files still exist.
     static func bytes(toStore manifest: Manifest, erasedCount: Int = 0) -> Int {
         roundingBytes + 2 * 200 * manifest.segments.count + 8 * erasedCount
     }

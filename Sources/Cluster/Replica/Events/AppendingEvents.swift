@@ -63,7 +63,8 @@ extension ReplicatedLog {
         }
     }
 
-    /// The event's current revision. Passing its late starts counts against the turn's look-ups.
+    /// The event's current revision: the newest one that is not a late start (a start posted after
+    /// its stop). The search counts against this event loop iteration's lookup budget.
     private mutating func current(
         upTo newest: IndexedRevision?
     ) throws(IndexDamage) -> IndexedRevision? {
@@ -72,7 +73,8 @@ extension ReplicatedLog {
         return try ledger.index.current(upTo: newest)
     }
 
-    /// Whether `item` is the start of the run that `current` has stopped; nil if that cannot be read now.
+    /// Whether `item` reports the start of a script run whose stop is already recorded in
+    /// `current`. Returns nil if the record of `current` cannot be read now.
     private mutating func isLateStart(
         _ item: Submit.Item, after current: IndexedRevision?, _ turn: inout Turn
     ) -> Bool? {
@@ -85,7 +87,7 @@ extension ReplicatedLog {
                 return try Self.isStop(at: place.offset, in: batch.bytes, ofRunAt: start)
             }
             guard let entry = entry(toCompare: current.sequence, &turn) else { return nil }
-            // A compaction moves the records of archived entries.
+            // Use the cached offset only for unarchived entries: compaction moves archived records.
             if let place = current.place, catalogue.place(of: place.entry) != nil {
                 return try Self.isStop(at: place.offset, in: entry.bytes, ofRunAt: start)
             }
@@ -109,8 +111,8 @@ extension ReplicatedLog {
         return entry(holding: sequence, &turn)
     }
 
-    /// Whether the record at `offset` stops the run that began at `start`; false for a stub, which
-    /// has no times.
+    /// Whether the record at `offset` reports the end of the script run that began at `start`.
+    /// False for a removed record, whose start and stop times are gone.
     private static func isStop(
         at offset: Int, in bytes: [UInt8], ofRunAt start: Timestamp
     ) throws(EntryDefect) -> Bool {
@@ -120,9 +122,10 @@ extension ReplicatedLog {
         return record.stopTime != nil && record.startedAt == start
     }
 
-    /// Builds the decision for a duplicate. Where events expire, the receipt of an archived one is
-    /// read at once: its record may be gone when the answer is due. A leader that lacks a finished
-    /// compaction does not know whether an old event is still recorded, and has the post repeated.
+    /// Builds the decision for a post that duplicates `first`. If expiry is enabled and `first` is
+    /// archived, reads its receipt now, because the record may expire before the response is sent.
+    /// Returns `.unread`, so that the client retries, if a compaction that this node has yet to
+    /// apply may have removed the record.
     private mutating func duplicate(
         of first: IndexedRevision, current: Revision?, _ turn: inout Turn
     )
@@ -177,7 +180,8 @@ extension ReplicatedLog {
         guard let id = Writer.credential(bytes, record.writtenBy) else { return false }
         if PlantedBug.revocationLeftToGateways.isPlanted { return true }
         guard allows({ $0.standing(of: id, at: wall) == .usable }) else { return false }
-        // A token's permissions never change, so its gateway's check still holds.
+        // Recheck permissions only for sessions. A token's permissions never change, so the
+        // gateway's check still holds.
         guard Writer.user(bytes, record.writtenBy) != nil else { return true }
         let slug = String(decoding: bytes.copy(record.application), as: UTF8.self)
         return allows {
@@ -216,7 +220,7 @@ extension ReplicatedLog {
                 entry(holding: revision.sequence, &turn)
             }
         guard let entry else { return nil }
-        // The offset is valid only in the tail: a compaction may have moved an archived record.
+        // Use the cached offset only for unarchived entries: compaction moves archived records.
         let isHeld = catalogue.place(of: entry.header.index) != nil
         do {
             var found = try receipt(

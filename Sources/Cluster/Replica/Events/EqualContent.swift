@@ -2,11 +2,11 @@ import Bytes
 import Ledger
 import Records
 
-// Finds the revision that a post repeats. Only the leader does, before it proposes.
+// Finds the stored revision that a posted event duplicates. Runs on the leader before proposing.
 //
 // Invariants:
-// - a row without the whole digest is only a candidate, and its record or stub decides
-// - a candidate that cannot be read is neither taken nor skipped: the event is not judged
+// - an index row with a partial digest is only a candidate, to be checked against the stored record
+// - if a candidate cannot be read, the post stays undecided and the client must retry
 
 enum EqualContent {
     case found(IndexedRevision)
@@ -16,7 +16,8 @@ enum EqualContent {
 }
 
 extension ReplicatedLog {
-    /// The verdict on an event whose newest revision is `newest`; nil as for `EqualContent.unread`.
+    /// Decides whether a posted event is a new revision, a duplicate or a conflict. Returns nil if
+    /// a stored record needed for the comparison cannot be read now.
     mutating func verdict(
         on record: RecordView, _ bytes: Span<UInt8>, expected: Revision?,
         after newest: IndexedRevision?, _ turn: inout Turn
@@ -31,10 +32,11 @@ extension ReplicatedLog {
         }
     }
 
-    /// The newest revision with this content, from `candidate` back.
+    /// Searches backwards from `candidate` for the newest revision whose content has `digest`.
     ///
-    /// Fingerprints are seeded, so a client can cause a false candidate only with two contents of one
-    /// unique_id whose SHA-256 digests share 64 bits. Eight such contents take about 2⁵⁶ hashes.
+    /// False candidates are rare. Index fingerprints are seeded, so a client can force one only by
+    /// posting two revisions whose SHA-256 digests share 64 bits. Finding eight such revisions
+    /// takes about 2⁵⁶ hashes.
     mutating func confirm(
         _ candidate: IndexedRevision?, has digest: Digest, _ turn: inout Turn
     ) throws(IndexDamage) -> EqualContent {
@@ -55,7 +57,8 @@ extension ReplicatedLog {
     ) -> Bool? {
         guard let entry = entry(toCompare: sequence, &turn) else { return nil }
         lookupCount += 1 + entry.header.recordCount / 256
-        // A repeated import goes through an entry in order, while the search for owners jumps back.
+        // Use a separate cached record position for content comparisons. In a repeated import they
+        // advance through an entry in order, while owner lookups jump backwards.
         (lastRecord, lastComparedRecord) = (lastComparedRecord, lastRecord)
         defer { (lastRecord, lastComparedRecord) = (lastComparedRecord, lastRecord) }
         return try? storedContent(of: sequence, in: entry, is: digest)

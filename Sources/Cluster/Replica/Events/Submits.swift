@@ -18,7 +18,7 @@ import SegmentLog
 struct OpenSubmit {
     let client: ClientID
     let batch: UInt64
-    /// The client no longer waits for batches before this one.
+    /// The id of the oldest batch for which the gateway still awaits a response.
     let oldest: UInt64
     /// Byte offset of the next event in the payload.
     var offset: Int
@@ -33,17 +33,19 @@ struct OpenSubmit {
 /// applied.
 struct PendingSubmit {
     enum Decision {
-        /// `current` is `Receipt.currentRevision`, here and in the next case.
+        /// The event was appended. Here and in `duplicate`, `current` becomes
+        /// `Receipt.currentRevision`.
         case appended(IndexedRevision, current: Revision?)
         case duplicate(IndexedRevision, current: Revision?)
-        /// A duplicate whose record may expire before it is answered.
+        /// A duplicate whose receipt was read early, because the original record may expire soon.
         case repeated(Receipt)
         case conflict(Revision)
         case tokenRefused
         case erased
         /// The event belongs to another writer.
         case foreign
-        /// A record that decides about the event cannot be read now, or an earlier event waits for one.
+        /// A stored record needed to validate this event, or an earlier post with the same
+        /// unique_id, cannot be read now. The client must retry.
         case unread
     }
 
@@ -65,8 +67,8 @@ extension Replica {
         log.bytesReadInTurn < (log.settings.readBytesPerTurn + 1) / 2
     }
 
-    /// Handles a submit from a gateway. It is answered in this turn or a later one; nothing is
-    /// answered when the frame is malformed, for then the driver closes the connection.
+    /// Handles a batch of events from a gateway. The response may be sent in a later event loop
+    /// iteration. Throws without responding if the frame is malformed; the caller then disconnects.
     package mutating func submit(
         _ payload: Range<Int>, in bytes: Span<UInt8>, from client: ClientID, _ turn: inout Turn
     ) throws(ByteDefect) {
@@ -97,7 +99,7 @@ extension Replica {
 
     /// Continues validating the submits left over from earlier loop iterations.
     mutating func judgeOpenSubmits(_ turn: inout Turn) {
-        // No submit is accepted during a leadership transfer.
+        // Refuse the waiting batches if this node has stopped serving, as in a leadership transfer.
         guard log.serves else { return refuseOpenSubmits(&turn) }
         while !openSubmits.isEmpty, turn.failure == nil {
             var submit = openSubmits.removeFirst()
@@ -194,7 +196,8 @@ extension Replica {
             PendingSubmit(
                 client: submit.client, batch: submit.batch, await: isEarly ? .zero : last,
                 ticket: ticket, proposed: submit.proposed, decisions: submit.decisions))
-        // This must follow the append: with a single voter, the read is confirmed at once.
+        // Run the leadership check only after `submits.append`: in a single-node cluster it
+        // completes immediately, and must find the submit in the queue.
         if ticket != nil { log.carryOut(&turn) }
     }
 

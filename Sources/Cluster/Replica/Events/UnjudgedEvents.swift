@@ -8,14 +8,15 @@ import Records
 
 /// Tracks events that could not be validated, until their gateway has the response.
 struct UnjudgedEvents {
-    /// Events remembered for one client. Beyond it, later ones of their unique_ids may be taken first.
+    /// The maximum number of events tracked per client. An event beyond the limit may be overtaken
+    /// by a later post with the same unique_id.
     static let limit = 16_384
 
-    /// The batch that each such event arrived in, keyed by client and unique_id.
+    /// The batch id of each event that could not be validated, keyed by client and unique_id.
     private var batches: [ClientID: [[UInt8]: UInt64]] = [:]
 
-    /// Called when `batch` arrives, perhaps again. Keeps only the events of earlier batches from
-    /// `oldest` on, whose responses the client still lacks.
+    /// Called when `batch` arrives or is resent. Forgets the client's events except those in the
+    /// batches `oldest..<batch`, whose responses the client has not yet received.
     mutating func begin(_ client: ClientID, _ batch: UInt64, oldest: UInt64) {
         guard let known = batches[client] else { return }
         let left = known.filter { $0.value >= oldest && $0.value < batch }

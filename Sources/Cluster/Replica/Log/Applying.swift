@@ -5,8 +5,8 @@ import Records
 import SegmentLog
 
 extension ReplicatedLog {
-    /// Applies the next committed entry. False when there is none, it cannot be read now, or this turn has
-    /// no time for it.
+    /// Applies the next committed entry. Returns false if there is none, it cannot be read or
+    /// applied, or this event loop iteration's work budget is spent.
     mutating func applyNext(_ turn: inout Turn) -> Bool {
         guard ledger.applied < consensus.commitIndex, turn.failure == nil else { return false }
         guard hasLookups, bytesReadInTurn < settings.readBytesPerTurn else {
@@ -49,7 +49,9 @@ extension ReplicatedLog {
         let digest = StateTableFile.digest(of: bytes, hash)
         ledger.wroteStateTable(digest)
         if let place = catalogue.archive.place(holding: seal) {
-            // The SEAL was replayed from an older state table, because its own table was damaged.
+            // The segment is already archived: the log is being reapplied from an older snapshot
+            // because this segment's snapshot was damaged. Verify the rebuilt snapshot and store
+            // it.
             guard catalogue.archive.segments[place].stateTable == digest else {
                 turn.failure = .ledger("the state at \(seal) is not what it was")
                 return

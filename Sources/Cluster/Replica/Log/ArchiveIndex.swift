@@ -14,9 +14,9 @@ package protocol ArchiveIndex: ArchivedRevisions {
     var hasWideTables: Bool { get }
     /// Adds a durable table. Returns the tables that it replaces, which this index no longer uses.
     func adopt(_ table: IndexTable) -> [IndexTable]
-    /// Look-ups skip these rows from now on.
+    /// Makes future lookups skip the given expired rows.
     func adopt(_ expired: ExpiredRows)
-    /// Blocks that look-ups have read so far.
+    /// The number of index blocks that lookups have read so far.
     var blockCount: Int { get }
 }
 

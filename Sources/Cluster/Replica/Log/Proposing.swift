@@ -6,8 +6,8 @@ import PeerWire
 import Records
 import SegmentLog
 
-// The leader's proposal of log entries. Events wait in the open batch until the turn ends or
-// another entry is proposed.
+// Proposes log entries on the leader. Events collect in a batch until the event loop iteration ends
+// or another entry is proposed.
 
 /// The events that the next entry will hold.
 struct OpenBatch {
@@ -39,7 +39,8 @@ extension ReplicatedLog {
         return propose(payload.kind, body: body, &turn)
     }
 
-    /// Proposes an internal directory change, for which no administrative event is recorded.
+    /// Proposes a change to the cluster's metadata that the node itself makes, without an audit
+    /// record.
     @discardableResult
     mutating func propose(_ change: DirectoryChange, _ turn: inout Turn) -> LogIndex {
         var body: [UInt8] = []
@@ -76,7 +77,8 @@ extension ReplicatedLog {
         timestamp(after: catalogue.lastHeader, wall: cappedTime(turn.wall, now: turn.now))
     }
 
-    /// The time of the entry after `previous`: the wall clock's, but always later than the log.
+    /// The timestamp for the entry after `previous`: the wall clock time, raised if necessary to be
+    /// later than every record in `previous`.
     func timestamp(after previous: EntryHeader?, wall: Timestamp) -> Timestamp {
         guard let previous else { return wall }
         let last = previous.timestamp.advanced(byMicroseconds: max(previous.recordCount - 1, 0))
@@ -96,8 +98,8 @@ extension ReplicatedLog {
     mutating func seal(_ turn: inout Turn) {
         closeBatch(&turn)
         guard catalogue.lastHeader?.kind != .seal else { return }
-        // The ledger has the digest of the previous SEAL's state table only once that SEAL is
-        // applied.
+        // A SEAL entry carries the digest of the previous segment's state snapshot, which is known
+        // only once that segment's SEAL is applied.
         let isKnown = catalogue.end().segment.previous <= ledger.applied
         ledger.proposeSeal(before: catalogue.nextSequence)
         let index = propose(

@@ -3,8 +3,8 @@ import Ledger
 import PeerWire
 import Records
 
-// Reads single events from entries. In a compacted entry a stub may replace a record, which shifts
-// the records after it.
+// Reads single events from log entries. Compaction may replace a record with a stub (tombstone),
+// which shifts the offsets of the records after it.
 
 extension ReplicatedLog {
     /// Builds the receipt for an event of `entry` from its record or stub. `offset` is the record's
@@ -67,8 +67,8 @@ extension ReplicatedLog {
         return stored.hasContent(digest, in: bytes, hash)
     }
 
-    /// The writer of an event of `entry`; nil where a compaction of an earlier release took that
-    /// away.
+    /// The writer of the event at `sequence`; nil if the event was erased, has expired, or was
+    /// compacted by an older release that did not keep writers.
     mutating func storedWriter(
         of sequence: Sequence, in entry: Entry
     ) throws(EntryDefect) -> Writer? {

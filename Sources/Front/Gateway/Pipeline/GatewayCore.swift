@@ -8,7 +8,7 @@ package import Times
 // Invariant: on every route, a request with several errors gets the one that comes first in
 // docs/reference/http-api.md.
 
-/// Checks each request and hands it to its route's handler. One for each loop of a gateway.
+/// Checks each request and passes it to its route's handler. Each event loop has one instance.
 package struct GatewayCore {
     package var state: GatewayState
     package var features: FeatureState
@@ -18,10 +18,10 @@ package struct GatewayCore {
     package var console: Console = .init(files: [], settings: [:])
     /// The id of the last request's token; nil without a valid one.
     package private(set) var credentialID: TokenID?
-    /// The last request's handling, such as whether it was strict.
+    /// How the last request was validated, for example whether strict mode applied.
     package private(set) var handling: RequestHandling = .init()
     private var authenticator: Authenticator = .init()
-    /// Lent to each request, so that its memory is reused.
+    /// A buffer for parsed parameters, reused across requests to avoid allocations.
     private var parameters: ParameterSet = .init()
     private var requestCount: UInt64 = 0
     private let requestPrefix: String
@@ -32,7 +32,8 @@ package struct GatewayCore {
     ) {
         state = GatewayState(settings: settings, zones: zones, router: router)
         features = FeatureState(settings: settings, seed: seed)
-        // With the number, an id stays within the 15 bytes that a String holds without allocating.
+        // Keep the prefix short, so that prefix and request counter together fit in the 15 bytes
+        // that a String holds without allocating.
         requestPrefix = String(seed >> 28 | 1 << 35, radix: 36)
     }
 
@@ -43,7 +44,8 @@ package struct GatewayCore {
 
     // MARK: Before the body
 
-    /// The 429 for a source that sends too many requests. It comes before any other check.
+    /// Returns a 429 response if the client's IP address exceeds its rate limit, otherwise nil.
+    /// This check runs before all others.
     package mutating func refusalOfAddress(
         _ head: HTTPHead, in bytes: Span<UInt8>, from source: RequestSource, requestID: String,
         at now: Instant
@@ -58,8 +60,8 @@ package struct GatewayCore {
         }
     }
 
-    /// The 409 for a request whose `Daybook-Log` names another log. It comes before the token is
-    /// checked, because a restored log may not know the token.
+    /// Returns a 409 response if the `Daybook-Log` header names a log other than this cluster's.
+    /// Runs before authentication, because a cluster restored from backup may not know the token.
     package func refusalOfOtherLog(
         _ head: HTTPHead, in bytes: Span<UInt8>, requestID: String
     ) -> Response? {
@@ -126,8 +128,9 @@ package struct GatewayCore {
 
     // MARK: The whole request
 
-    /// Decides what to do for a request. `refusalOfAddress` has counted its source; its token and its
-    /// attempts to log in are counted here.
+    /// Routes and checks a request, and returns the work that the server must do for it. Applies
+    /// the token and login rate limits; `refusalOfAddress` has already applied the per-address
+    /// limit.
     package mutating func plan(
         _ incoming: IncomingRequest, in bytes: Span<UInt8>
     ) -> (plan: RequestPlan, route: Route?) {
@@ -155,7 +158,8 @@ package struct GatewayCore {
         }
     }
 
-    /// Parses the parameters of a compatible route, which may hold its token, and continues.
+    /// Calls `handle`. For a route of the compatible API, first parses the parameters, because they
+    /// may contain the token.
     private mutating func decode(
         _ route: Route, _ incoming: IncomingRequest, _ bytes: Span<UInt8>
     ) throws(Refusal) -> RequestPlan {
@@ -179,10 +183,12 @@ package struct GatewayCore {
         return try handle(route, incoming, bytes, decoded.span)
     }
 
-    /// The remaining checks in their order: leader, token, rate, session age, record, application,
-    /// permission, parameter names, reach. Then the handler, which checks the values.
+    /// Runs the remaining checks, then the route's handler, which validates parameter values. The
+    /// order is: leader contact, token, rate limit, session expiry, user registration, application,
+    /// permission, parameter names, access to the object in the path.
     ///
-    /// `raw` is the request as it came; `bytes` is what the parameters were parsed from.
+    /// `raw` is the request as received; `bytes` is the buffer that the parameters were parsed
+    /// from.
     private mutating func handle(
         _ route: Route, _ incoming: IncomingRequest, _ raw: Span<UInt8>, _ bytes: Span<UInt8>
     ) throws(Refusal) -> RequestPlan {
@@ -224,7 +230,8 @@ package struct GatewayCore {
             do throws(Refusal) {
                 query = try NativeQuery(head.query, raw, of: route)
             } catch {
-                // Probes and public tiles are served even if their query string is malformed.
+                // Ignore a malformed query on anonymous routes, such as health checks and public
+                // tiles.
                 if credential != .anonymous { throw error }
             }
         }
@@ -232,21 +239,23 @@ package struct GatewayCore {
             route: route, incoming: incoming, credential: credential,
             source: credentialID == nil || incoming.source.isExempt ? incoming.source : .local,
             query: query, hash: state.hash)
-        // The handler of a sensitive route does not get the bytes that the id is derived from.
+        // Compute and cache the command id now: it is derived from the raw request, and the handler
+        // of a sensitive route gets only the decoded body.
         if route.body == .sensitive, route.needsToken { _ = request.commandID(raw) }
         swap(&request.parameters.set, &parameters)
         defer { swap(&request.parameters.set, &parameters) }
         try PathObject.requireReach(&request, bytes, state)
         let plan: RequestPlan = try route.handler(&request, bytes, state, &features)
-        // This comes after the handler, because a refused compatible request does not count as a
-        // use of its session.
+        // Record the session's use. The compatible API does so after the handler, because there a
+        // refused request does not count as a use.
         if !isNative, try sessionUses.mustWait(credential, at: time, state) {
             return .awaitUse(credential.id)
         }
         return state.recordsReads ? readAudit.recording(plan, of: request, bytes) : plan
     }
 
-    /// The request's credential. Its token is counted against `source`'s limit; nil counts nothing.
+    /// Verifies the request's token and returns its credential. Also applies the token's rate
+    /// limit, unless `source` is nil or exempt.
     private mutating func authenticate(
         _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>, counting source: RequestSource?,
         at time: Moment
@@ -274,8 +283,8 @@ package struct GatewayCore {
         return credential
     }
 
-    /// Counts the refusal for the log, if it says that the request's token or session is invalid,
-    /// expired or suspended.
+    /// Counts a failed authentication for the audit log. Ignores errors other than an invalid
+    /// token, an expired session or a suspended user.
     private mutating func count(
         _ refusal: Refusal, _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>,
         from source: RequestSource, at time: Moment
@@ -291,7 +300,8 @@ package struct GatewayCore {
         features.rateLimits.refusedAttempts.count(attempt, at: time.wall)
     }
 
-    /// Refuses while the directory may be too old to check a token against.
+    /// Throws if no leader was heard recently, because the gateway's copy of the tokens may be
+    /// outdated. Routes and stale reads that are allowed without a leader are exempt.
     private func requireLeader(
         _ route: Route, _ head: HTTPHead, _ bytes: Span<UInt8>, at now: Instant
     ) throws(Refusal) {
@@ -306,8 +316,8 @@ package struct GatewayCore {
         throw .silence
     }
 
-    /// Refuses API requests while the directory is unreadable, because the deployed routes are
-    /// unknown.
+    /// Returns an error for API requests while the gateway cannot read the cluster's access data,
+    /// which says which routes are enabled. Otherwise returns nil.
     private func refusalOfUnreadableDirectory(
         _ incoming: IncomingRequest, _ bytes: Span<UInt8>
     ) -> Response? {
@@ -322,7 +332,8 @@ package struct GatewayCore {
             requestID: incoming.id)
     }
 
-    /// Under `/api/`, clients depend on a 500 for an unknown path or method.
+    /// The response for an unknown path or method. Under `/api/` it is a 500, which clients depend
+    /// on.
     private func response(
         toUnmatched match: Router.Match, _ incoming: IncomingRequest, _ bytes: Span<UInt8>
     ) -> Response {

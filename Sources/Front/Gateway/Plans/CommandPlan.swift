@@ -14,11 +14,12 @@ package struct CommandPlan: Sendable {
         case application(String, WidenedAccess)
         case notification(UInt64)
         case rules
-        /// Makes the body from the number of erased records, and the index of the newest erasure.
+        /// A closure that builds the response body from the number of erased records and the log
+        /// index of the newest erasure.
         case erasedRecords(@Sendable (UInt64, LogIndex) -> [UInt8])
-        /// A monitor, with its due times after this time.
+        /// The named monitor, with the times after `at` when its job is due.
         case monitor(String, at: Timestamp, warning: String? = nil)
-        /// The tokens that a user created and that are valid at this time.
+        /// The tokens that the user created and that are still valid at the time `at`.
         case tokens(madeBy: UserID, at: Timestamp)
     }
 
@@ -59,8 +60,9 @@ package struct CommandPlan: Sendable {
 }
 
 extension Request {
-    /// A command for the leader in the credential's name, with the administrative event that records
-    /// it. `details` is a JSON object without secrets. `then` replaces the command's own response.
+    /// Builds a command for the leader on behalf of the request's credential, with the event that
+    /// audits it. `details` is a JSON object without secrets. `next`, if given, runs after the
+    /// commit in place of the default response.
     mutating func command(
         _ change: DirectoryCommand.Change, auditedAs action: String, subject: String,
         details: [UInt8] = AuditRecord.noDetails, _ bytes: Span<UInt8>,

@@ -9,17 +9,17 @@ package import Records
 package enum ExchangeAction: Sendable {
     /// Request a slice of the log. `anywhere`: a follower may answer.
     case query(Query.Consistency, SliceRequest, anywhere: Bool)
-    /// Send a read that no `TailReader` shares.
+    /// Send a query directly to the cluster, without sharing it through a `TailReader`.
     case ask(Query.Consistency, Query.Subject)
     case fetch(FetchItem)
-    /// Send a stored record to the leader, and hand the reader its `receipt`.
+    /// Send an encoded event to the leader. The reader gets the result as `ReadInput.receipt`.
     case append([UInt8], expected: Revision)
-    /// Call the reader's `compute` on a worker thread, and then hand it `computed`.
+    /// Run `LogReader.compute` on a worker thread, then pass `ReadInput.computed` to the reader.
     case compute
-    /// Drop the replies to everything that was asked so far.
+    /// Cancel the request's pending reads, and ignore their replies.
     case cancelReads
     case respond(Response)
-    /// Respond with a native error.
+    /// Respond with an error in the format of the native (`/v1`) API.
     case refuse(Refusal)
     /// Begin a streamed 200.
     case begin(StreamHead)
@@ -33,7 +33,8 @@ package enum ExchangeAction: Sendable {
     indirect case carryOut(RequestPlan)
     /// Plan the request again from its start.
     case planAgain
-    /// If the client prefers to wait, carry out `then` once this event is signed. Otherwise respond.
+    /// If the client asked to wait for a proof, run `then` once a signed checkpoint covers the
+    /// event. If not, send the response `otherwise`.
     indirect case awaitSignature(of: Sequence, then: RequestPlan, otherwise: Response)
     /// Stop waiting for cosignatures of this request's proof.
     case releaseHeldProof

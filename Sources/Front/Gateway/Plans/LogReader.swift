@@ -5,7 +5,8 @@ package import Records
 // - a reader gets `start` first, and nothing after the action that finishes or replaces it
 // - the server checks the `grant` again before each reply that it hands to the reader
 
-/// A request that reads the log in steps. The server knows readers only by this interface.
+/// A state machine for a request that reads the log in several steps. The server passes it inputs
+/// and performs the actions that it produces.
 package protocol LogReader: Sendable {
     /// The access that the server rechecks; nil if the reader shows no events, or checks access
     /// itself.
@@ -22,9 +23,9 @@ package protocol LogReader: Sendable {
     var heldBytes: Int { get }
     /// The state of the streamed response; nil if the reader does not stream.
     var stream: StreamState? { get }
-    /// The reader's pending request, if a `TailReader` can answer it.
+    /// The reader's pending request for new events, if the shared `TailReader` can serve it.
     var follower: Follower? { get }
-    /// Whether the slices after the pending request may be read early, and end anywhere.
+    /// Whether later slices of the log may be prefetched, with boundaries chosen by the prefetcher.
     var readsAhead: Bool { get }
 
     mutating func step(
@@ -47,7 +48,7 @@ extension LogReader {
 }
 
 package enum ReadInput: Sendable {
-    /// The first input. For `HEAD` a stream reads nothing.
+    /// The first input. `isHead` is true for a `HEAD` request, for which a stream reads no events.
     case start(isHead: Bool)
     case slice(Slice)
     /// A slice that arrives while the connection has no output waiting. A stream may request the
@@ -68,14 +69,15 @@ package enum ReadInput: Sendable {
     /// The node runs an older release, which does not understand the read.
     case sliceUnsupported
 
-    // Only streams get the following.
+    // The remaining inputs go only to readers that stream their response.
 
-    /// The stream's next query was sent. Arrives in the same turn as `sliceWhileDrained`.
+    /// The stream's next query was sent. Follows `sliceWhileDrained` in the same event loop
+    /// iteration.
     case querySent
-    /// The connection has room for another slice.
+    /// The connection's output buffer has space for more rows.
     case outputDrained
-    /// A timer tick, several times a second. While a `TailReader` serves the stream, it arrives by
-    /// `nextTick`.
+    /// A periodic timer fired, normally several times a second. A stream served by a `TailReader`
+    /// can rely on this input only when `StreamState.nextTick` is due.
     case tick
     /// A `TailReader` found no matching row before this sequence. The request is still pending.
     case skipped(to: Sequence, logEnd: Sequence)
@@ -86,7 +88,7 @@ package struct ReaderContext: Sendable {
     let time: Moment
     /// Whether the process was just paused, in which case a silent leader may still be alive.
     let wasPaused: Bool
-    /// The end of the log by the leader's last status; nil without a leader.
+    /// The log's next sequence number, as last reported by the leader; nil without a leader.
     let leaderEnd: Sequence?
     package var requestID: String = ""
     /// The number of slices that the leader can read at once. Set when the input is a slice.
@@ -101,14 +103,14 @@ package struct ReaderContext: Sendable {
 
 /// The conditions that a streamed response is waiting for.
 package struct StreamState: Sendable {
-    /// Whether the stream may wait for events for ever. A page of a subscription waits for a
-    /// limited time.
+    /// Whether the stream may wait for new events indefinitely. False for a subscription read,
+    /// which has a timeout.
     package let isEndless: Bool
     /// Whether the stream waits for new events at the end of the log, with or without a limit.
     package let follows: Bool
     package let awaitsQuerySent: Bool
     /// Whether the stream waits for a node, and has sent nothing yet.
     package let awaitsFirstSlice: Bool
-    /// When a tick next has something to write; nil if never.
+    /// The next time at which the stream needs a timer input to write output; nil if never.
     package let nextTick: Instant?
 }

@@ -9,9 +9,9 @@ package enum RequestPlan: Sendable {
     case respond(Response)
     /// Send an event to the leader. Its record is in `FeatureState.events`.
     case append(EventPlan)
-    /// Read the events of a bulk body, and send them.
+    /// Parse the events of a bulk body, and send them to the leader.
     case bulk(Credential, BulkOptions)
-    /// Read the events of a bulk body, and send none.
+    /// Validate the events of a bulk body without recording them.
     case dryRun(Credential, BulkOptions)
     case read(ReadPlan)
     /// Read the log in steps.
@@ -21,7 +21,7 @@ package enum RequestPlan: Sendable {
     indirect case hash(PasswordWork)
     /// Call the identity provider on another thread, then continue.
     case askProvider(ProviderWork)
-    /// Wait until the log has this use of the session, then plan the request again.
+    /// Wait until the session's latest use is recorded in the log, then plan the request again.
     case awaitUse(TokenID)
     /// Respond with the cluster's settings, read when this plan runs.
     case settings
@@ -42,10 +42,10 @@ package enum RequestPlan: Sendable {
     /// Send a test message to the target, and respond with the outcome.
     case tryTarget(ChatTarget)
     case mail(MailPlan)
-    /// Respond once a monitor's test messages have been tried.
+    /// Respond once delivery of a monitor's test notifications has been attempted.
     case awaitTrial(MonitorTrial)
-    /// Look for the target key now, and plan the request again if it is there. `isNew`: the key may
-    /// be created.
+    /// Load the key that encrypts notification targets, and plan the request again. Without a key,
+    /// send `otherwise`. `isNew` allows creating the key.
     case findTargetKey(isNew: Bool, otherwise: Response)
     case live
     case ready(verbose: Bool)

@@ -7,8 +7,8 @@ import Times
 
 /// Turns posted events into stored records. It runs for every event, so it reuses its buffers.
 package struct EventIngest {
-    /// The record of the last single event, or the records of the bulk events read since the server
-    /// emptied it.
+    /// A buffer of encoded records: the last single event, or all bulk events parsed since the
+    /// server last cleared the buffer.
     package var draft: [UInt8] = []
     private var parsing: EventParsing = .init()
     private var times: ApplicationTimes = .init()
@@ -39,7 +39,7 @@ package struct EventIngest {
     }
 
     /// Validates the event in `range` of a bulk body, and appends its record to `draft`. A dry run
-    /// leaves nothing for the log, not even a warning.
+    /// does not add to `warnings`, because those are written to the log.
     mutating func read(
         _ range: Range<Int>, of bulk: BulkParsing, isDryRun: Bool,
         _ warnings: inout SettingWarnings, _ state: GatewayState
@@ -53,7 +53,7 @@ package struct EventIngest {
         parsing.read(&bulkParameters, bulk.bytes.span, times: reading)
         let refusal: Refusal? = try validate(for: credential.application, state)
         if isDryRun, let refusal { throw refusal }
-        // A request with its own date order says nothing about the application's setting.
+        // Check the application's day/month order setting, unless the request overrides it.
         if !isDryRun, bulk.options.dateOrder == nil {
             warnings.checkDateOrder(of: parsing, bulkParameters, credential.application, state)
         }
@@ -90,11 +90,12 @@ package struct EventIngest {
         return acting
     }
 
-    /// Refuses the parsed event if it is invalid.
+    /// Throws if the parsed event is invalid, and returns nil if it is valid.
     ///
-    /// If only the application's present time settings make it so, it may repeat a post from before
-    /// they changed. Then the refusal is returned instead, and the event expects an impossible revision:
-    /// the leader accepts it as a duplicate or not at all.
+    /// An event that is invalid only under the application's current time settings may be a retry
+    /// from before the settings changed. In that case the error is returned instead of thrown, and
+    /// the expected revision is set to an impossible value, so the leader can accept the event only
+    /// as a duplicate.
     private mutating func validate(
         for application: String, _ state: GatewayState
     ) throws(Refusal) -> Refusal? {

@@ -3,7 +3,7 @@ import ExportFormat
 import PeerWire
 import Records
 
-/// Where a replay is in the log, and which slice it needs next.
+/// Tracks a replay's position in the log, and builds the request for the next slice (page).
 struct ReplayCursor: Sendable {
     enum Progress {
         /// The replay's start or end is not known yet.
@@ -12,20 +12,24 @@ struct ReplayCursor: Sendable {
         case malformed
     }
 
-    /// The range still to be read. The first reply fixes `until`, unless the stream follows.
+    /// The log range still to be read. Unless the replay follows new events, the first reply from a
+    /// node fixes the range's end.
     private(set) var range: SliceRequest
-    /// Chooses the slices in place of `range`, for an export without a proof.
+    /// Set for an export without Merkle proofs. It then decides what to read next, instead of
+    /// `range`.
     private var export: ExportRun?
     /// The search for the start of a replay with `newest`; nil once the start is known.
     private var search: StartSearch?
     private let follows: Bool
-    /// The point at which the client began its copy; nil unless it reads removals and began at
+    /// When the client began copying the log, used to drop earlier rows that would tell it to
+    /// restart. Comes from the subscription, or from a read with removal rows that starts at
     /// sequence 0.
     private var copyStart: CopyStart?
     /// Whether a read from sequence 0 starts a new copy. False for a subscription's page, whose
     /// reader may hold unacknowledged rows of an earlier page.
     private let beginsCopy: Bool
-    /// The furthest end of the log that a node has shown. The next node must have applied as much.
+    /// The highest log end that any node has reported. Later reads need a node that has applied the
+    /// log at least this far.
     private(set) var logEnd: Sequence = .zero
     /// The expiry horizon; nil unless events in the range read so far may have expired.
     private(set) var horizon: ExpiryHorizon?
@@ -38,7 +42,8 @@ struct ReplayCursor: Sendable {
         export = plan.export
         search = plan.newest.map(StartSearch.init)
         follows = plan.follow
-        // A page of a subscription has no such header, and a tar has a line for each sequence.
+        // Ask the node whether events may be missing, for the `Daybook-May-Lack` header.
+        // Subscription pages lack that header, and tar exports already account for every sequence.
         if !plan.form.isPage, !range.form.isEvidence { range.check = MissingCheck() }
         beginsCopy = !plan.form.isPage
         copyStart = plan.copyBeganAt.map(CopyStart.time)
@@ -49,7 +54,8 @@ struct ReplayCursor: Sendable {
     /// Whether every row has been read.
     var isFinished: Bool { export?.isOver ?? range.until.map { $0 <= range.from } ?? false }
 
-    /// Whether each record alone decides if it has a row in the next slice.
+    /// Whether the next read can be shared with other streams. That requires a filter that can be
+    /// evaluated on each record alone.
     var isShareable: Bool {
         export == nil && search == nil && (range.form == .rows || range.form == .export)
             && range.filter.newestBefore == nil && !range.filter.wantsAllAdministration
@@ -62,14 +68,16 @@ struct ReplayCursor: Sendable {
     /// could not count.
     var leftOut: LeftOut? { export?.leftOut }
 
-    /// The request for the next slice, given the reader's current reach.
+    /// Builds the request for the next slice of the log. `reach` limits which events an export
+    /// sees.
     func request(reach: EventReach) -> SliceRequest {
         export?.request(reach: reach) ?? search?.request(in: range) ?? range
     }
 
     mutating func restrict(to reach: EventReach) { range.filter.reach = reach }
 
-    /// Takes the reply to `request`. Once the response has begun, its end does not move.
+    /// Advances the cursor with a node's reply, and returns any rows to send. Once the HTTP
+    /// response has begun (`hasBegun`), the end of the range no longer changes.
     mutating func take(_ slice: Slice, hasBegun: Bool) -> Progress {
         let head: RowsHead = slice.head
         logEnd = max(logEnd, head.end)
@@ -85,11 +93,12 @@ struct ReplayCursor: Sendable {
             guard let start = search?.take(slice, from: range.from, logEnd: logEnd) else {
                 return .preparing
             }
-            // Expired events could have made up the number, although the replay starts after them.
+            // Report missing events only if fewer than `newest` matches were found: removed events
+            // before the start might then have been part of the result.
             if search?.lacksMatches == true { horizon = head.horizon } else { missing = [] }
             (range.from, search) = (start, nil)
             guard start >= logEnd else { return .preparing }
-            // It starts at the end, so another slice would only say that there are no rows.
+            // The replay starts at the end of the log, so skip a read that would return no rows.
             (range.waits, range.check) = (follows, nil)
             return .rows([])
         }
@@ -113,18 +122,20 @@ struct ReplayCursor: Sendable {
         range.form == .export && range.filter.reach.acceptsErased && range.filter.uniqueID == nil
     }
 
-    /// Whether events before the reader have expired since the last slice, and no row will say so.
+    /// Whether events that the client has yet to read have expired since the previous slice,
+    /// without any row in the response to report them.
     func isOvertaken(by head: RowsHead) -> Bool {
         !hasExpiredRows && ExpiryHorizon.later(horizon, head.horizon) != horizon
     }
 
-    /// Moves past events that have no row.
+    /// Advances the cursor to `next`, past events that did not match the filter.
     mutating func skip(to next: Sequence, logEnd end: Sequence) {
         logEnd = max(logEnd, end)
         range.from = next
         range.waits = next >= logEnd
     }
 
-    /// The leader runs an older release. True if an export can continue with plain rows.
+    /// Tries to switch an export to plain row queries, for a leader that runs an older release.
+    /// Returns false if that is not possible.
     mutating func fallBack() -> Bool { export?.fallBack() ?? false }
 }

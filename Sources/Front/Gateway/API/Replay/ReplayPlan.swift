@@ -13,9 +13,9 @@ package struct ReplayPlan: Sendable {
     package let after: Sequence?
     /// The sequence in `Last-Event-ID`.
     package var lastEvent: Sequence?
-    /// The state of an export without a proof.
+    /// The export's progress; nil unless this replay is an export without Merkle proofs.
     package var export: ExportRun?
-    /// See `SubscriptionRow.copyBeganAt`.
+    /// When the subscriber began its copy of the events; see `SubscriptionRow.copyBeganAt`.
     package var copyBeganAt: Timestamp?
 }
 
@@ -37,7 +37,8 @@ extension ReplayPlan: LogReader {
             details: form.isErasureListing ? ErasureListing.details : nil)
     }
 
-    /// Creates the `Replay` only now, so that its timers exclude any wait for its audit record.
+    /// Starts the `Replay`. It is created this late so that its timeouts exclude the time spent
+    /// writing the read's audit record.
     package func step(
         _ input: ReadInput, _ context: ReaderContext, _ state: GatewayState,
         into actions: inout [ExchangeAction]

@@ -40,8 +40,8 @@ enum CompactionJSON {
         return view
     }
 
-    /// One node's compaction progress. `withheld`: the microseconds by which its clock was ahead of
-    /// the log's time, if it declined to take part in a run.
+    /// One node's compaction progress. `withheld` is set if the node declined to compact because
+    /// its clock was ahead of the log's time, and gives the difference in microseconds.
     static func nodeView(_ status: CompactionStatus, withheld: Int64?) -> NodeCompactionView {
         var view = NodeCompactionView()
         (view.run, view.stage) = (status.run?.index.value ?? 0, status.stage.slug)

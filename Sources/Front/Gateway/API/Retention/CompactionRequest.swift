@@ -7,7 +7,7 @@ struct CompactionRequest {
     let policy: String
     let order: CompactionOrder
     let isDryRun: Bool
-    /// Where the page of a dry run begins.
+    /// The pagination cursor for a dry run's estimate; 0 for the first page.
     let from: UInt64
 
     init(

@@ -2,7 +2,7 @@ import HTTPWire
 import PeerWire
 import Records
 
-/// Routes for compactions, and the legal holds that exempt events from them and from erasure.
+/// Routes for compactions and for legal holds, which protect events from compaction and erasure.
 enum RetentionRoutes {
     static let all: [Route] = [compact, warnings, listHolds, addHold, removeHold]
 

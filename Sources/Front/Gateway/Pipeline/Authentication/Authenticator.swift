@@ -4,14 +4,15 @@ import HTTPWire
 import Ledger
 import Records
 
-/// Turns a token into a credential, and caches it until the directory changes.
+/// Verifies tokens, and caches their credentials until the cluster's access data changes.
 struct Authenticator {
     private var directoryGeneration: UInt64 = 0
     private var checkedTokens: CheckedTokens = .init()
-    /// The last credential that acted for an application named in the parameters.
+    /// The cached result of the last `acting` call that switched to another application.
     private var lastActing: Credential?
 
-    /// The token of a request. `set`: a compatible route's parameters; the header wins over them.
+    /// Extracts the request's token from the ping URL or the `Authorization` header. Routes of the
+    /// compatible API fall back to the `token` parameter in `set`.
     static func token(
         _ head: HTTPHead, _ bytes: Span<UInt8>, for route: Route, _ set: ParameterSet
     ) throws(Refusal) -> [UInt8] {

@@ -15,8 +15,8 @@ package enum Authorization {
         }
     }
 
-    /// Refuses a credential that was accepted earlier, if it has expired or been revoked, or if the
-    /// directory is too old to tell.
+    /// Rechecks a token or session, and throws if it has expired or been revoked. Unless `isStale`,
+    /// also throws if no leader was heard recently, because a revocation could have been missed.
     package static func requireValid(
         _ id: TokenID, isStale: Bool, at time: Moment, _ state: GatewayState
     ) throws(Refusal) {
@@ -30,12 +30,13 @@ package enum Authorization {
         }
     }
 
-    /// Ping keys work only for pings, and no other token does.
+    /// Throws if a ping key is used on a non-ping route, or any other token on a ping route.
     static func requireKind(_ credential: Credential, for route: Route) throws(Refusal) {
         if (credential.authority.kind == .ping) != (route.access == .pingKey) { throw .wrongRoute }
     }
 
-    /// Refuses a session whose user has no record, if the route needs one.
+    /// Throws if the session's user has no registration record, unless the route accepts any
+    /// session.
     static func requireRecord(
         _ credential: Credential, for route: Route, _ state: GatewayState
     ) throws(Refusal) {
@@ -45,8 +46,8 @@ package enum Authorization {
         }
     }
 
-    /// The refusal for a user without a record: either the user must register first, which the
-    /// session allows, or an administrator has blocked the user.
+    /// The error for a user without a registration record. It says either that an administrator has
+    /// blocked the user, or that the user must first register with this session.
     static func missingRecord(_ session: SessionRow, text: [UInt8], _ state: GatewayState)
         -> Refusal
     {
@@ -62,8 +63,8 @@ package enum Authorization {
         return refusal
     }
 
-    /// Returns `slug` if that application exists, and throws otherwise. Only a `reader` who may
-    /// list them is told which exist.
+    /// Returns `slug` if that application exists, and throws otherwise. The error names the
+    /// existing applications only if `reader` has permission to list them.
     static func application(
         _ slug: String, for reader: Authority?, _ state: GatewayState
     ) throws(Refusal) -> String {
@@ -84,7 +85,7 @@ package enum Authorization {
         return Credential(authority, session: credential.session, text: credential.text)
     }
 
-    /// An application's token acts only for its own application.
+    /// Throws if an application's token tries to act for a different application.
     static func require(_ credential: Credential, mayActFor slug: String) throws(Refusal) {
         guard !credential.authority.mayAdminister, slug != credential.application else {
             return
@@ -101,8 +102,8 @@ package enum Authorization {
         try authorize(credential.authority, permission)
     }
 
-    /// Requires a permission. An application's token is limited to event permissions, whatever it
-    /// holds. Erasing counts as administration.
+    /// Throws unless `authority` has the permission. An application's token can use only event
+    /// permissions, whatever it was granted; erasing events is not one of them.
     static func authorize(
         _ authority: Authority, _ permission: Route.Permission
     ) throws(Refusal) {
@@ -126,7 +127,8 @@ package enum Authorization {
                 "\(permission.resource)/\(permission.action) concerns the events of all "
                     + "applications, so the role needs the reach `all`.")
         }
-        // An application's administrator can give a token `*`, but must not silence the cluster.
+        // An application's token needs this permission by name. If `*` sufficed, an application's
+        // administrator, who can grant `*`, could suppress the cluster's alerts.
         guard permission == suppressAlerts, !authority.mayAdminister,
             !authority.permissions.contains("events/suppress_alerts")
         else { return }

@@ -1,8 +1,8 @@
 import Ledger
 package import Records
 
-// Access control for events. A request is checked on arrival, and a long response is checked
-// repeatedly against the current directory.
+// Access control for events. A request is checked on arrival, and a long response is rechecked
+// repeatedly against the current tokens and permissions.
 
 /// The operation that a request performs on events.
 package enum EventUse: Equatable, Sendable {
@@ -13,7 +13,7 @@ package enum EventUse: Equatable, Sendable {
     case export(EventFilter.Resources)
     /// An export of all applications' audit events and administrative events.
     case completeExport
-    /// A read from a subscription with this reach.
+    /// A read from a subscription, which covers either one application's events or all events.
     case subscription(Reach)
 
     /// Whether the operation shows administrative events.
@@ -45,7 +45,7 @@ package enum EventUse: Equatable, Sendable {
     }
 }
 
-/// The credential, operation and reach with which a request for events was authorized.
+/// An authorized request for events: its credential, its operation and the events it may see.
 package struct EventAccess: Equatable, Sendable {
     package let credential: Credential
     package let use: EventUse
@@ -60,8 +60,8 @@ extension EventAccess {
         reach = try Self.reach(of: credential.authority, in: use, state)
     }
 
-    /// Rechecks access during a response, and returns the current reach. Throws if access has
-    /// ended.
+    /// Rechecks access during a response, and returns which events the client may see now. Throws
+    /// if the client has lost access.
     package func renewedReach(
         isStale: Bool, at time: Moment, _ state: GatewayState
     ) throws(Refusal) -> EventReach {
@@ -103,7 +103,7 @@ extension EventAccess {
                 "This search shows earlier revisions of all applications' events, so "
                     + "audit_events_fmp/history needs the reach `all`.")
         }
-        // The reach may shrink while a page waits for events.
+        // The client may lose access to other applications while its request waits for events.
         if use == .subscription(.all), reaches.contains(.own) { throw .subscriptionOfAll }
         let isBounded = use == .subscription(.own)
         return EventReach(
