@@ -29,7 +29,7 @@ extension Run {
     }
 
     fileprivate mutating func merge(_ stored: Run) {
-        // Of two ends, the later one is that of a run whose start was missed.
+        // If there are two ends, the later one belongs to a run whose start was missed.
         let isStoredBetter: Bool =
             stored.certainty == certainty
             ? stored.stop ?? .min <= stop ?? .min : stored.certainty > certainty

@@ -32,7 +32,7 @@ package struct ScriptAssessment: Sendable {
     /// Set if a schedule shows only across the hosts.
     package private(set) var sharedSchedule: Schedule?
     /// The median duration of the finished runs of the last 35 days, or of the last 40 runs if
-    /// those are fewer.
+    /// those days have fewer.
     package var medianMicroseconds: UInt64? { script.jobs[0].baseline.durations?.median }
     package var p95Microseconds: UInt64? { script.jobs[0].baseline.durations?.p95 }
 

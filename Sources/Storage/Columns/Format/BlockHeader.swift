@@ -4,8 +4,8 @@ package import Records
 /// The columns with one number for each row. The first six hold codes of a dictionary.
 package enum Column: Int, CaseIterable, Sendable {
     case scriptName, hostName, fileName, application, updatedIn
-    /// The fields that `EventReach` checks: whether the revision is foreign (1), the owner's number
-    /// (2), and the application.
+    /// The fields that `EventReach` checks: whether the revision is foreign (1 byte), the owner's
+    /// number (2 bytes), and the application.
     case owner
     case startedAt
     /// In microseconds; 0 without a stop_time.
