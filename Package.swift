@@ -366,8 +366,8 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "Bytes", "ClientCommands", "Delivery", "Diagnosis", "EventFiles", "Gateway",
-                "HTTPWire", "JSON",
+                "Bytes", "ClientCommands", "Crypto", "Delivery", "Diagnosis", "EventFiles",
+                "Gateway", "HTTPWire", "ImportSuggestions", "JSON",
                 "Linux", "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
                 "Times",
             ]),

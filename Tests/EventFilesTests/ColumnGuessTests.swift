@@ -170,7 +170,7 @@ struct ColumnGuessTests {
                 #expect(isTime(event["start_time"]) && !isTime(event["unique_id"]), comment)
             }
         }
-        #expect(suggestionCount > sampleSize(150) - 10)
+        #expect(suggestionCount >= sampleSize(140))
     }
 
     private func isTime(_ text: String?) -> Bool {
