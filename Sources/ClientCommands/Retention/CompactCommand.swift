@@ -138,7 +138,7 @@ struct RunSummary {
     private let segments: String
     private var compacted: UInt64 = 0
     private var erased: UInt64 = 0
-    private(set) var expired: UInt64 = 0
+    private var expired: UInt64 = 0
     private var before: UInt64 = 0
     private var after: UInt64 = 0
     private var effect: CompactionEffectView?

@@ -89,6 +89,8 @@ struct EstimateSum {
     private var drop: DropSum = .init()
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
+    /// The revisions among `gone` that expire.
+    private(set) var expired: UInt64 = 0
     /// nil from older servers.
     private(set) var effect: CompactionEffectView?
     private(set) var before: UInt64 = 0
@@ -116,6 +118,7 @@ struct EstimateSum {
                 .saturatingAdd(number("events_expired"))
             kept = kept.saturatingAdd(number("events_kept"))
             gone = gone.saturatingAdd(goes)
+            expired = expired.saturatingAdd(number("events_expired"))
             before = before.saturatingAdd(number("bytes_before"))
             after = after.saturatingAdd(number("bytes_after"))
             table.append([
