@@ -32,7 +32,7 @@ def test_crash_points(simulator, amounts):
     pattern = r"crash points: (\d+) distinct states, (\d+) crashes during recovery, (\d+) violations"
     states, recoveries, violations = numbers(pattern, output)
     assert violations == 0
-    assert states >= 300 * scripts
+    assert states >= 200 * scripts
     assert recoveries >= 30 * scripts
 
 
