@@ -68,8 +68,11 @@ def go_on(page):
     page.get_by_role("button", name="Continue").click()
 
 
-def log_in(page, name):
+def log_in(page, name, after=""):
     press(page, LOG_IN)
+    if after:
+        # The provider fills in the previous user late, and would overwrite the new name.
+        expect(page.get_by_placeholder("Your username")).to_have_value(after)
     enter_password(page, name)
     go_on(page)
 
@@ -178,7 +181,7 @@ class TestState:
             log_in(page, "bob")
             expect(page.get_by_role("dialog")).to_contain_text(re.compile("as bob@example.com.*no password"))
             visit.look(page, "sign-in-refused")
-            log_in(page, "ada")
+            log_in(page, "ada", after="bob")
             press(page, "planoorder ▾")
             visit.look(page, "sign-in-applications")
             press(page, "Switch to planox2")
