@@ -26,6 +26,15 @@ struct ExpiryModel {
         }
     }
 
+    /// Removal records expire only in an output that can restate all their ranges, also those for
+    /// removal rows. A record that tells readers to start again stays.
+    mutating func allow(_ sequences: Range<Sequence>, ofRemovals records: [RemovalRecord]) {
+        guard records.allSatisfy({ $0.restart == nil }) else { return }
+        let starts = records.flatMap(\.ranges).map(\.first)
+        let listed = records.flatMap(\.readers.groups).flatMap(\.ranges).map(\.lowerBound)
+        allow(sequences, from: (starts + listed).min() ?? Sequence(.max))
+    }
+
     /// Returns the revisions that become compacted stubs, because their unique_id goes on.
     mutating func take(_ step: Step, at index: LogIndex, rows: [LogAudit.Row]) -> [Int] {
         let cut: Int = min(Int(step.compaction.cut.value), rows.count)

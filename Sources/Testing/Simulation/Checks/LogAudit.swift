@@ -240,7 +240,7 @@ package struct LogAudit {
             let records: [RemovalRecord] = try entry.removalRecords()
             retention.apply(
                 try ControlPayload(header.kind, &cursor, bytes), at: header, rows: rows,
-                ranges: records.flatMap(\.ranges))
+                records: records)
             removals.add(
                 records, of: header.index,
                 isVoid: retention.doneCount == doneCount, model: retention, rows: rows)

@@ -175,10 +175,10 @@ package struct RetentionModel {
         }
     }
 
-    /// `rows` are those of the entries so far, `ranges` those of the entry's removal records.
+    /// `rows` are those of the entries so far, and `records` are the entry's removal records.
     mutating func apply(
         _ payload: ControlPayload, at header: EntryHeader, rows: [LogAudit.Row],
-        ranges: [RemovalRange] = []
+        records: [RemovalRecord] = []
     ) {
         switch payload {
         case .compact(let compaction): begin(compaction, at: header, rows: rows)
@@ -188,10 +188,8 @@ package struct RetentionModel {
             else { return }
             self.open?.isDone = true
             doneCount += 1
-            take(open, rows, ranges)
-            expiry.allow(
-                header.firstSequence..<header.nextSequence,
-                from: ranges.map(\.first).min() ?? Sequence(.max))
+            take(open, rows, records.flatMap(\.ranges))
+            expiry.allow(header.firstSequence..<header.nextSequence, ofRemovals: records)
         case .compactAbandoned(let kept, .outputsLost): undo(after: kept, at: header)
         case .compactAbandoned(let index, let reason):
             guard let open, open.index == index, !open.isDone else { return }
