@@ -98,7 +98,7 @@ package enum RevisionOrder: Sendable {
     case oldestFirst
 }
 
-/// As much as a row knows of its content's SHA-256.
+/// The SHA-256 of a revision's content as an index row stores it: whole or shortened.
 package enum RowContent: Equatable, Sendable {
     case digest(Digest)
     /// `Digest.prefix`, from a short stub.

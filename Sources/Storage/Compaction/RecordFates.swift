@@ -2,7 +2,7 @@ import BugZoo
 import Bytes
 import Records
 
-/// What a compaction does with one stored record, or with the remains of already removed records.
+/// A compaction's decision about one stored record, or about the stubs of removed records.
 enum RecordFate {
     case stays
     case compacted

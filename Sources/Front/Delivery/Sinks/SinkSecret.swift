@@ -6,7 +6,7 @@ package import Records
 /// of the log.
 ///
 /// Its first line is the host that it is for, so that nobody who changes a sink's address gets it.
-/// For Slack, Teams and JSON webhooks it is the whole URL. What follows is Splunk's token, or
+/// Slack, Teams and JSON webhooks have the whole URL there. Later lines hold Splunk's token, or
 /// signing keys and headers. No error quotes the file.
 package struct SinkSecret: Equatable, Sendable {
     /// Bytes of such a file.
