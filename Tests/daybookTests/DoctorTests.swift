@@ -216,6 +216,13 @@ struct DoctorTests {
         #expect(none.map(\.name) == ["no-majority", "node-silent", "node-silent"])
     }
 
+    @Test func `the advice for a stopped node also holds without systemd`() throws {
+        let found = try findings(
+            others: "\"reachable\":false,", root: "\"leader\":null,", serves: false)
+        let advised = found.filter { $0.meaning.contains("If systemd does not run the node") }
+        #expect(advised.map(\.name) == ["no-majority", "node-silent", "node-silent"])
+    }
+
     @Test func `an entry that is damaged on every node cannot be mended`() throws {
         let found = try findings(
             second: "\"damaged_entries\":\"8-20\",", others: "\"damaged_entries\":\"1-9\",")

@@ -152,6 +152,11 @@ package struct ClusterExamination {
 
     package func daybook(_ command: String) -> String { "daybook \(command)\(flags)" }
 
+    /// The status does not say how a node was started. `adaptedToUnits` advises a single server.
+    private var adviceWithoutSystemd: String {
+        isOneProcess ? "" : " If systemd does not run the node, start it as you did before instead."
+    }
+
     // MARK: Leader and nodes
 
     private var answeringVoters: Int { voters.count(where: \.isReachable) }
@@ -180,7 +185,7 @@ package struct ClusterExamination {
                         "Acknowledged events are safe on the nodes' disks. Clients must post "
                         + "refused events again. Start \(missing) more. If the nodes are "
                         + "running, this gateway is cut off from them, and other gateways may "
-                        + "still accept events.",
+                        + "still accept events." + adviceWithoutSystemd,
                     host: down.map(host), command: "systemctl start daybook-node"))
             return
         }
@@ -240,8 +245,8 @@ package struct ClusterExamination {
         findings.append(
             Finding(
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
-                meaning: meaning + LinkText.lastAttempt(node) + replacement, host: host(node),
-                command: "systemctl restart daybook-node"))
+                meaning: meaning + LinkText.lastAttempt(node) + replacement + adviceWithoutSystemd,
+                host: host(node), command: "systemctl restart daybook-node"))
     }
 
     /// Whether it has the log that it should have.
