@@ -65,7 +65,8 @@ package enum RecordStub: Equatable, Sendable {
             let ownership = try cursor.take(3)
             guard Int(length) == range.count else { throw ByteDefect(offset: range.lowerBound) }
             let leafEntry = bytes.copy(try cursor.take(Leaf.entryByteCount))
-            guard leafEntry[0] == Leaf.format else {
+            let leafSequence = Sequence(leafEntry.span.littleEndian(at: 1))
+            guard leafEntry[0] == Leaf.format, leafSequence < .greatest else {
                 throw ByteDefect(offset: cursor.offset - Leaf.entryByteCount)
             }
             switch resource {
