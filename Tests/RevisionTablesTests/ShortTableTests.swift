@@ -176,6 +176,69 @@ struct ShortTableTests {
         #expect((100..<900).contains(refused))
     }
 
+    /// Changes one byte of the header, the fences or a block, and corrects all checksums.
+    private func forge(_ bytes: inout [UInt8], _ header: TableHeader, _ random: inout RandomSource)
+    {
+        let block = header.blocksOffset + random.below(header.blockCount) * BlockLayout.byteCount
+        let parts: [(start: Int, count: Int)] = [
+            (56, 40), (112, 8), (header.fencesOffset, header.blockCount * 8),
+            (block, BlockLayout.countOffset), (block + BlockLayout.countOffset, 4),
+        ]
+        let part = parts[random.below(parts.count)]
+        let offset = part.start + random.below(part.count)
+        bytes[offset] = UInt8(truncatingIfNeeded: random.next())
+        let blockEnd = block + BlockLayout.checksumOffset
+        let checksums: [(range: Range<Int>, offset: Int)] = [
+            (block..<blockEnd, blockEnd), (header.fencesOffset..<header.blocksOffset, 100),
+            (0..<4_092, 4_092),
+        ]
+        for field in checksums {
+            let checksum = CRC32C.checksum(bytes.span.extracting(field.range))
+            bytes.put(littleEndian: checksum, at: field.offset)
+        }
+    }
+
+    private func allRows(of table: IndexTable, on disk: SimulatedDisk) throws -> [RevisionRow] {
+        var stream = RowStream(table)
+        var rows: [RevisionRow] = []
+        while try stream.advance(disk: disk) { rows.append(stream.row) }
+        return rows
+    }
+
+    @Test func `a forged table is damage, or can be searched and rewritten`() throws {
+        var random = RandomSource(seed: 3)
+        let rows = history(300, &random)
+        let original = try writeTable(rows, 0..<300, on: disk, format: .short)
+        var refused = 0
+        for _ in 0..<200 {
+            var bytes = try #require(disk.contents(of: original.file))
+            forge(&bytes, original.header, &random)
+            let forged = SimulatedDisk(copying: disk)
+            forged.replace(original.file, with: bytes)
+            do {
+                let table = try IndexTable.load(original.file, disk: forged)
+                var tables = IndexTables(seed: testSeed)
+                _ = tables.adopt(table)
+                let wanted = rows[random.below(rows.count)]
+                var blocks = BlockReader(forged)
+                if let found = try tables.newest(
+                    of: wanted.key, with: collidingDigest(&random), before: wanted.sequence, &blocks
+                ) {
+                    #expect(found.key == wanted.key && found.sequence < wanted.sequence)
+                }
+                let before = try allRows(of: table, on: forged)
+                var merge = try TableMerge(purging: [table], of: ExpiredRows(), disk: forged)
+                try finish(&merge, &tables, on: forged)
+                let after = try allRows(of: tables.tables[0], on: forged)
+                #expect(after == before)
+            } catch let error as IndexFailure {
+                #expect(error.file == original.file)
+                refused += 1
+            }
+        }
+        #expect((20..<180).contains(refused))
+    }
+
     @Test func `the bytes of format 2`() throws {
         let rows = (UInt32(1)...2).map {
             RevisionRow(
