@@ -38,6 +38,18 @@ struct PendingLinesTests {
         #expect(second.obstacle == nil && sent.isEmpty)
     }
 
+    @Test func `results behind an unsettled line are kept until it is settled`() {
+        var sent = lines(3)
+        let (own, old) = (Self.recorded(7, duplicate: true), Self.recorded(2, duplicate: true))
+        _ = sent.take(response(Self.notReady, Self.recorded(7), old))
+        _ = sent.take(response(Self.notReady, own, Self.notReady))
+        let expected: [Int: LineAnswer] = [1: .recorded(sequence: 7), 2: .duplicate(sequence: 2)]
+        let answers = sent.answered.mapValues(\.answer)
+        #expect(answers == expected)
+        _ = sent.take(response(Self.recorded(8), own, old))
+        #expect(sent.answered.isEmpty)
+    }
+
     @Test func `without order, only unsettled lines are sent again`() {
         var sent = lines(3, keepsOrder: false)
         let taken = sent.take(response(Self.refused, Self.notReady, Self.recorded(7)))

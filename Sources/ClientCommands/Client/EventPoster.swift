@@ -72,7 +72,7 @@ final class EventPoster {
     /// final results to `settle`. Throws a `ServiceRefusal` on a permanent error. If the caller has
     /// already posted the lines once, `sent` is the response to that attempt.
     func post(
-        _ lines: consuming PendingLines, as request: ([UInt8]) -> HTTPRequest,
+        _ lines: inout PendingLines, as request: ([UInt8]) -> HTTPRequest,
         sent: Response? = nil,
         notice: Notice, settle: ([PendingLines.Settled], HTTPResponseHead) throws -> Void
     ) throws {

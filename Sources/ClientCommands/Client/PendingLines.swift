@@ -19,9 +19,9 @@ struct PendingLines {
 
     private var lines: [(index: Int, bytes: [UInt8])]
     private let keepsOrder: Bool
-    /// The original results of lines that were recorded but will be resent to keep their order,
-    /// keyed by line index. They are reported in place of the "duplicate" that the resend gets.
-    private var recorded: [Int: LineAnswer] = [:]
+    /// The results of pending lines that will be resent only to keep their order, by line index.
+    /// A line that was recorded keeps that result in place of the "duplicate" that the resend gets.
+    private(set) var answered: [Int: Settled] = [:]
 
     /// With `keepsOrder`, a retry resends everything from the first line without a final result, so
     /// results are reported in line order. Otherwise only lines without a final result are resent.
@@ -57,16 +57,20 @@ struct PendingLines {
         var rest = lines[..<0]
         for (offset, line) in lines.enumerated() {
             var answer = offset < texts.count ? LineAnswer(texts[offset]) : nil
-            if case .duplicate? = answer { answer = recorded[line.index] ?? answer }
+            let earlier: LineAnswer? = answered[line.index]?.answer
+            if case .duplicate? = answer, case .recorded? = earlier { answer = earlier }
             switch answer {
             case nil: obstacle = obstacle ?? .mismatch
             case .transient(let refusal)?, .fatal(let refusal)?:
                 obstacle = obstacle ?? .refusal(refusal)
             case let answer? where obstacle == nil || !keepsOrder:
                 settled.append(Settled(index: line.index, answer: answer, text: texts[offset]))
+                answered[line.index] = nil
                 continue
-            case .recorded?: recorded[line.index] = answer
-            default: break
+            case let answer?:
+                if case .recorded? = earlier { break }
+                answered[line.index] = Settled(
+                    index: line.index, answer: answer, text: texts[offset])
             }
             rest.append(line)
         }

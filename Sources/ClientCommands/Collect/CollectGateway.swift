@@ -59,10 +59,8 @@ final class CollectGateway {
         settle: (PendingLines.Settled) -> Void
     ) throws {
         try outlasting {
-            try poster.post(
-                PendingLines(lines, keepsOrder: false), as: request, sent: sent, notice: report
-            ) {
-                settled, _ in
+            var pending = PendingLines(lines, keepsOrder: false)
+            try poster.post(&pending, as: request, sent: sent, notice: report) { settled, _ in
                 if !settled.isEmpty { noteProgress() }
                 for line in settled { settle(line) }
             }

@@ -59,8 +59,9 @@ final class JobClient {
         var answers = [LineAnswer?](repeating: nil, count: events.count)[...]
         var failure: CommandFailure?
         do {
+            var pending = PendingLines(events, keepsOrder: false)
             try poster.post(
-                PendingLines(events, keepsOrder: false),
+                &pending,
                 as: { .events("/v1/events", body: $0, dateOrder: nil) },
                 notice: { _ in },
                 settle: { lines, _ in for line in lines { answers[line.index] = line.answer } })

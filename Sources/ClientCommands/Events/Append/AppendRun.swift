@@ -210,6 +210,30 @@ struct AppendRun: ~Copyable {
             if case .event(let bytes) = $0.content { bytes } else { nil }
         }
         settleFaults()
+        do { try send(lines) } catch let interruption as RowPoster.Interruption {
+            countAnswered(interruption.results, of: events)
+            throw interruption.cause
+        }
+        window = []
+    }
+
+    /// Counts the rows of a failed window that have a result. `place` stays in front of them.
+    private mutating func countAnswered(_ results: [Int: PostedRow], of events: [FileEvent]) {
+        let settledCount = events.count - window.count
+        var position = 0
+        window = []
+        for (offset, event) in events.enumerated() {
+            var result: PostedRow?
+            if case .event = event.content {
+                result = results[position]
+                position += 1
+            }
+            guard offset >= settledCount else { continue }
+            if let result { count(event, result) } else { window.append(event) }
+        }
+    }
+
+    private mutating func send(_ lines: [[UInt8]]) throws {
         if plan.isCopy || plan.renewalLabel != nil {
             let posted = try poster.postWithSubstitutes(lines, &plan, &progress)
             try settle(posted)
@@ -224,7 +248,6 @@ struct AppendRun: ~Copyable {
                 try settle($0)
             }
         }
-        window = []
     }
 
     private mutating func makeRowsCurrent() throws {
@@ -268,6 +291,11 @@ struct AppendRun: ~Copyable {
 
     private mutating func settleNext(_ posted: PostedRow) {
         let event = window.removeFirst()
+        count(event, posted)
+        place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)
+    }
+
+    private mutating func count(_ event: FileEvent, _ posted: PostedRow) {
         totals.count(posted)
         switch posted.answer {
         case .refused(let refusal):
@@ -289,7 +317,6 @@ struct AppendRun: ~Copyable {
             earlier.addKnownRow()
         default: break
         }
-        place = AppendCheckpoint.Place(nextLine: event.nextLine, file: event.next)
     }
 
     // MARK: Telling

@@ -4,6 +4,12 @@ import Records
 
 /// Posts the rows of an import, and makes the further posts that `--copy` and `--anew` need.
 struct RowPoster {
+    /// A post that failed, and the results that it had not yet passed on, by the event's position.
+    struct Interruption: Error {
+        let cause: any Error
+        var results: [Int: PostedRow]
+    }
+
     /// Posts of a row that is to become current. After them the copy fails.
     private static let attemptLimit: Int = 8
 
@@ -12,21 +18,29 @@ struct RowPoster {
 
     init(_ poster: EventPoster) { self.poster = poster }
 
-    /// Calls `settle` with the results in their order, as they come.
+    /// Calls `settle` with the results in their order, as they come. Throws an `Interruption`.
     func post(
         _ events: [[UInt8]], order: DateOrder?, suppressesAlerts: Bool, notice: (String) -> Void,
         settle: ([PostedRow], HTTPResponseHead) throws -> Void
     ) throws {
-        try poster.post(
-            PendingLines(events, keepsOrder: true),
-            as: {
-                .events(
-                    "/v1/events", body: $0, dateOrder: order, suppressesAlerts: suppressesAlerts)
-            },
-            notice: { notice("waiting: \(Printable.text($0))") },
-            settle: { lines, head in
-                try settle(lines.map { PostedRow($0.answer, text: $0.text) }, head)
-            })
+        var pending = PendingLines(events, keepsOrder: true)
+        do {
+            try poster.post(
+                &pending,
+                as: {
+                    .events(
+                        "/v1/events", body: $0, dateOrder: order, suppressesAlerts: suppressesAlerts
+                    )
+                },
+                notice: { notice("waiting: \(Printable.text($0))") },
+                settle: { lines, head in
+                    try settle(lines.map { PostedRow($0.answer, text: $0.text) }, head)
+                })
+        } catch {
+            throw Interruption(
+                cause: error,
+                results: pending.answered.mapValues { PostedRow($0.answer, text: $0.text) })
+        }
     }
 
     private func results(
@@ -34,11 +48,16 @@ struct RowPoster {
         _ progress: inout ProgressLine
     ) throws -> [PostedRow] {
         var results: [PostedRow] = []
-        try post(events, order: order, suppressesAlerts: plan.suppressesAlerts) {
-            progress.say($0)
-        } settle: {
-            results += $0
-            plan.validate($1)
+        do {
+            try post(events, order: order, suppressesAlerts: plan.suppressesAlerts) {
+                progress.say($0)
+            } settle: {
+                results += $0
+                plan.validate($1)
+            }
+        } catch var interruption as Interruption {
+            for (position, row) in results.enumerated() { interruption.results[position] = row }
+            throw interruption
         }
         return results
     }
@@ -49,18 +68,30 @@ struct RowPoster {
     ) throws -> [PostedRow] {
         let order = plan.requestOrder
         var posted = try results(of: events, order: order, &plan, &progress)
-        let substitutes = try substitutes(for: events, posted, plan)
-        guard let first = substitutes.keys.min() else { return posted }
-        // The rows after a substitute go again too, to learn whether it has superseded them.
-        let rest = first..<events.count
-        let again = try results(
-            of: rest.map { substitutes[$0] ?? events[$0] }, order: order, &plan, &progress)
-        for (position, var row) in zip(rest, again) {
-            row.substitute = substitutes[position]
-            if posted[position].isRecorded { row.answer = posted[position].answer }
-            posted[position] = row
+        var substitutes: [Int: [UInt8]] = [:]
+        var first = 0
+        do {
+            substitutes = try self.substitutes(for: events, posted, plan)
+            first = substitutes.keys.min() ?? events.count
+            // The rows after a substitute go again too, to learn whether it has superseded them.
+            let rest = first..<events.count
+            let again = try results(
+                of: rest.map { substitutes[$0] ?? events[$0] }, order: order, &plan, &progress)
+            for (position, var row) in zip(rest, again) {
+                row.substitute = substitutes[position]
+                if posted[position].isRecorded { row.answer = posted[position].answer }
+                posted[position] = row
+            }
+            return posted
+        } catch {
+            let second = error as? Interruption
+            var known: [Int: PostedRow] = [:]
+            for (position, row) in posted.enumerated() {
+                let isFinal = row.isRecorded || substitutes[position] == nil
+                known[position] = isFinal ? row : second?.results[position - first]
+            }
+            throw Interruption(cause: second?.cause ?? error, results: known)
         }
-        return posted
     }
 
     private mutating func substitutes(
@@ -105,8 +136,16 @@ struct RowPoster {
             rest = rest.dropFirst(open.count)
             // The first post learns the current revision. More than two are needed only if others write too.
             for _ in 0..<Self.attemptLimit where !open.isEmpty {
-                let posted = try results(
-                    of: open.map(\.content), order: first.order, &plan, &progress)
+                let posted: [PostedRow]
+                do {
+                    posted = try results(
+                        of: open.map(\.content), order: first.order, &plan, &progress)
+                } catch let interruption as Interruption {
+                    for row in interruption.results.values {
+                        if case .recorded(let sequence, _) = row.answer { recorded(sequence) }
+                    }
+                    throw interruption.cause
+                }
                 open = zip(open, posted).compactMap { row, result in
                     if case .recorded(let sequence, _) = result.answer { recorded(sequence) }
                     if case .refused(let refusal) = result.answer {
