@@ -13,6 +13,8 @@ struct ServeCommand {
     private let isDemo: Bool
     private let directory: String
     private let flags: MemberFlags
+    private let gatewayFlags: GatewayFlags
+    private let replicaSettings: ReplicaSettings
     private let store: (path: String, node: NodeID)
     private let certificates: HostCertificates
     private let renewal: CertificateRenewal
@@ -33,7 +35,7 @@ struct ServeCommand {
         try ServeCommand(arguments, isDemo: isDemo).serve(signals, greeting, ready)
     }
 
-    /// Prepares the store and the certificates.
+    /// Checks the flags, and only then prepares the store and the certificates.
     private init(_ arguments: Arguments, isDemo: Bool) throws {
         self.arguments = arguments
         self.isDemo = isDemo
@@ -41,11 +43,17 @@ struct ServeCommand {
         let isMember = arguments.value("node-listen") != nil
         try UnitChoice.checkServe(directory, isMember: isMember)
         flags = try MemberFlags(arguments)
+        let certifiedNames: [String] = flags.configuredWeb == nil ? flags.names : []
+        _ = try certifiedNames.flatMap(SetupHosts.names)
+        if let files = flags.configuredWeb { _ = try TLSContext.web(files) }
+        gatewayFlags = try GatewayFlags(arguments)
+        _ = try TargetKeyCommand.givenKey(arguments)
+        replicaSettings = try ServerCommands.replicaSettings(arguments)
+        _ = try SocketAddress.numeric(ServerCommands.listenAddress(arguments))
         store = try StartCheck.prepareServe(directory, isDemo: isDemo, isMember: isMember)
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
-            certificates, names: flags.configuredWeb == nil ? flags.names : [],
-            node: isMember ? store.node : nil)
+            certificates, names: certifiedNames, node: isMember ? store.node : nil)
     }
 
     private var web: TLSFiles? {
@@ -60,7 +68,7 @@ struct ServeCommand {
         node.security = try security(certificates.node)
         // Only a leader checks the token, and a member may never lead.
         if flags.nodeListen == nil { node.tokenCheck = greeting?.makeTokenCheck() }
-        node.settings = try ServerCommands.replicaSettings(arguments)
+        node.settings = replicaSettings
         let peers = [node.security, gateway.security]
         try StartCheck.advising(on: directory) {
             node.settings.signer = try LogKeyFile.read(for: store.path)
@@ -95,7 +103,7 @@ struct ServeCommand {
         let own =
             genesis.members.first { $0.id == store.node } ?? Member(id: store.node, address: "")
         var configuration = try ServerCommands.gatewayConfiguration(
-            arguments, clusterID: genesis.clusterID, members: [own], web: web)
+            arguments, clusterID: genesis.clusterID, members: [own], web: web, flags: gatewayFlags)
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
         configuration.fitToHost(loops: 1)
         configuration.isDemo = isDemo

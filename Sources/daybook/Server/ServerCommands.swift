@@ -164,7 +164,7 @@ enum ServerCommands {
         let given = try arguments.value("nodes").map { try nodes($0, of: genesis) }
         var configuration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: given ?? genesis.members,
-            web: try webFiles(arguments))
+            web: try webFiles(arguments), flags: try GatewayFlags(arguments))
         configuration.addresses = given ?? []
         configuration.targetKey = try TargetKeyCommand.file(
             arguments, genesis: try required(arguments, "genesis"))
@@ -221,7 +221,8 @@ enum ServerCommands {
     }
 
     static func gatewayConfiguration(
-        _ arguments: Arguments, clusterID: Identifier, members: [Member], web: TLSFiles?
+        _ arguments: Arguments, clusterID: Identifier, members: [Member], web: TLSFiles?,
+        flags: GatewayFlags
     ) throws -> GatewayConfiguration {
         var configuration = GatewayConfiguration(
             listen: listenAddress(arguments), clusterID: clusterID,
@@ -231,14 +232,7 @@ enum ServerCommands {
         configuration.web = try web.map { files throws(TLSFailure) in
             try .web(files)
         }
-        configuration.settings = try gatewaySettings(arguments)
-        if let mebibytes = try arguments.number("query-memory-mib", in: 1...65_536) {
-            configuration.queryByteLimit = Int(mebibytes) << 20
-        }
-        configuration.mail = try MailFlags.delivery(arguments)
-        configuration.sinks = try SinkFlags.delivery(arguments)
-        configuration.heartbeat = try HeartbeatFlags.settings(arguments, sinks: configuration.sinks)
-        configuration.witnesses = try WitnessFlags.witnesses(arguments)
+        flags.apply(to: &configuration)
         configuration.accessLog = try arguments.value("access-log").map { try AccessLog($0) }
         return configuration
     }

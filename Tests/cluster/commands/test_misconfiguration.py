@@ -47,6 +47,22 @@ def test_a_comment_that_systemd_takes_into_a_variable_gets_a_warning(scratch):
     assert "line of its own" in errors
 
 
+@pytest.mark.parametrize(
+    ("flag", "value", "code"),
+    [
+        ("--readers", "0", 2),
+        ("--columns", "maybe", 2),
+        ("--trusted-proxy", "nobody", 2),
+        ("--heartbeat-every-s", "0", 2),
+        ("--request-deadline-ms", "0", 4),
+    ],
+)
+def test_serve_refuses_a_bad_value_before_it_creates_anything(tmp_path, flag, value, code):
+    files = ("--data", tmp_path / "data", "--access-log", tmp_path / "access.log")
+    assert flag in daybook("serve", *files, "--listen", "127.0.0.1:0", flag, value, code=code).stderr
+    assert list(tmp_path.iterdir()) == []
+
+
 def test_switches_are_read_in_any_case(scratch):
     cases = {"FALSE": "false", "True # yes": "true", "Off": "false", "ON": "true"}
     assert {text: configured(scratch, f"tlog-public = {text}\n")[0]["tlog-public"] for text in cases} == cases
