@@ -152,7 +152,9 @@ import Testing
         #expect(changed.code == 200, "\(changed.text)")
         #expect(!changed.text.contains("horse") && !changed.text.contains("digest"))
         #expect(gateway.answer(.post("sessions/read", token: token)).status == 401)
-        #expect(try login(&gateway).string("status") == "invalid-password")
+        let refused = try login(&gateway)
+        #expect(refused.string("status") == "invalid-password")
+        #expect(refused.string("message") == "The password is wrong.")
         #expect(
             try login(&gateway, password: "\"other horse\"").string("status") == "client-required")
     }

@@ -109,7 +109,7 @@ package enum Status: CaseIterable, Sendable {
         case .notReady:
             "The cluster does not answer at the moment: no leader, no majority, or too much to do. Send it again."
         case .emailNotFound: "No user has this e-mail address."
-        case .invalidPassword: "The password is another one."
+        case .invalidPassword: "The password is wrong."
         case .userHasNoPassword: "The user has no password: an administrator sets one."
         case .userRequiresRole: "The user has no role in this application."
         case .emailAlreadyRegistered: "The user is registered as a client already."
