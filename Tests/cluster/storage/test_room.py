@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from support.files import segments
 from support.harness import until
 from support.small_disks import MIB, SmallDiskCluster
 from support.stored_files import holding
@@ -194,8 +195,11 @@ def test_an_expiry_brings_back_a_node_whose_disk_is_too_small(cluster, rng):
     fake_clock=True,
 )
 def test_an_erasure_without_room_for_the_index_blocks_no_expiry(cluster):
-    for first in range(0, 50_000, 200):
+    # Two levels of merges make one table of 64 segments. The faster the posts, the more fit into each.
+    first = 0
+    while len(segments(cluster.data())) < 67:
         cluster.append(event(f"e{number}", application="planox2") for number in range(first, first + 200))
+        first += 200
     cluster.advance(40)
 
     def has_large_table():
