@@ -57,7 +57,7 @@ struct PendingLines {
         var rest = lines[..<0]
         for (offset, line) in lines.enumerated() {
             var answer = offset < texts.count ? LineAnswer(texts[offset]) : nil
-            let earlier: LineAnswer? = answered[line.index]?.answer
+            let earlier = answered[line.index]?.answer
             if case .duplicate? = answer, case .recorded? = earlier { answer = earlier }
             switch answer {
             case nil: obstacle = obstacle ?? .mismatch

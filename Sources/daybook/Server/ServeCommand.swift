@@ -43,7 +43,7 @@ struct ServeCommand {
         let isMember = arguments.value("node-listen") != nil
         try UnitChoice.checkServe(directory, isMember: isMember)
         flags = try MemberFlags(arguments)
-        let certifiedNames: [String] = flags.configuredWeb == nil ? flags.names : []
+        let certifiedNames = flags.configuredWeb == nil ? flags.names : []
         _ = try certifiedNames.flatMap(SetupHosts.names)
         if let files = flags.configuredWeb { _ = try TLSContext.web(files) }
         gatewayFlags = try GatewayFlags(arguments)
