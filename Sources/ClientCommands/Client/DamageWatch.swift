@@ -20,7 +20,8 @@ struct DamageWatch {
         noteProgress()
         guard let refusal, refusal.isDamage else { return }
         damage = refusal
-        warnings.printOnce("\(refusal.message). Retrying, in case another node repairs it")
+        warnings.printOnce(
+            "\(refusal.message). Retrying, in case it is repaired: `daybook doctor` says how")
     }
 
     /// A response that had begun broke off. That is all a gateway can do about damage at that point.

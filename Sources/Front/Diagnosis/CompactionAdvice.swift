@@ -18,10 +18,15 @@ package struct CompactionAdvice: StatusObject {
             case .newerThan, .expire: "all revisions were recorded within the period, or are held"
             case .dropDamaged, .erasures: "no damaged entry holds a revision"
             }
-        ifNothingGoes = "nothing to remove: \(reason)"
+        ifNothingGoes =
+            policy == .dropDamaged || status.nodes.allSatisfy(\.damage.isEmpty)
+            ? "nothing to remove: \(reason)"
+            : "nothing to remove from the readable segments; damaged ones may hold more: "
+                + "run `daybook doctor`"
         ifPreallocated =
             "new events are written in a preallocated segment, where removing them frees nothing: "
-            + "a run archives that segment and preallocates the next"
+            + "a run archives that segment and preallocates the next; "
+            + "a server with a smaller --segment-bytes preallocates less"
         ifLarger =
             policy == .expire
             ? "deleting old events (the policy expire) frees space once enough archived ones are older than the period"

@@ -42,9 +42,9 @@ package struct CompactionObstacles {
         let silent = status.nodes.filter { !$0.isReachable }.map(\.id)
         let runs =
             silent.isEmpty
-            ? "damaged segments are left as they are by runs"
-            : "runs wait at damaged segments for \(LinkText.nodes(silent))"
-        return "\(runs), and an erasure in one keeps all erasures from finishing "
+            ? "compactions skip damaged segments"
+            : "compactions wait at damaged segments for \(LinkText.nodes(silent))"
+        return "\(runs), and an erasure in one would keep all erasures from finishing "
             + "(entries \(status.lostEntries)); run `daybook doctor`"
     }
 

@@ -142,6 +142,7 @@ def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
         text = server.run("compact", flag).stdout
         for expected in ("20 revisions", "(0 whole events)", words, "in a preallocated segment"):
             assert expected in text
+        assert "--segment-bytes" in text
         assert "upgrade finish" not in text
         assert "sent again counts as new" in text
 
@@ -186,3 +187,7 @@ def test_the_first_estimate_and_a_retry_point_to_damage(start_cluster):
     assert (retried["code"], new["data"]["duplicate"]) == (503, False)
     assert "may be damaged: run `daybook doctor`" in retried["message"]
     assert "the estimates leave out" in warnings
+    for policy in POLICIES:
+        preview = server.run("compact", "--policy", policy, "--dry-run").stdout
+        assert "damaged ones may hold more" in preview
+        assert "nothing to remove:" not in preview

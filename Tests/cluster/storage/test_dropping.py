@@ -161,7 +161,7 @@ def test_a_run_that_waits_for_a_copy_holds_up_no_erasure(cluster):
     cluster.stop(3)
     cluster.leader()
     cluster.run("compact")
-    until(lambda: "runs wait at damaged" in cluster.run("status", code=None).output, TIMEOUT, "the run waits")
+    until(lambda: "wait at damaged" in cluster.run("status", code=None).output, TIMEOUT, "the run waits")
     cluster.run("erase", f"e{COUNT - 1}", "--reason", "r")
     until(lambda: cluster.status()["compaction"]["pending_erasures"] == 0, TIMEOUT, "the erasure ends")
 

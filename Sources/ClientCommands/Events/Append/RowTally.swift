@@ -346,7 +346,7 @@ struct RowTally {
     }
 
     private static func moveAdvice(to application: String) -> String {
-        " To move events to \(application), remove them with `daybook erase`, and import again with --anew 2."
+        " If some are not in \(application) and should be, remove those with `daybook erase`, and import again with --anew 2."
     }
 
     /// Says what became of events that an earlier import has recorded. `application`: that of the flag.
