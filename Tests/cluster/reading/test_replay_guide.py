@@ -217,6 +217,7 @@ class TestCopies:
         until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
         assert "daybook sink resume copy --from 0" in server.run("sink", "list").stdout
         assert copies.receiver.taken[-1]["type"] == "dev.daybook.restart.v1"
+        server.run("backup", server.directory / "backup-while-paused")
         server.run("sink", "resume", "copy", "--from", "0")
         found = copies.assert_right()
         assert "c-1" in found and "lost-1" not in found
@@ -238,6 +239,15 @@ class TestCopies:
             until(has_passed, TIMEOUT, f"it has passed {sequence}", 0.002)
             copies.interrupt()
         assert "e-899" in copies.assert_right()
+
+    def test_a_backup_of_a_sink_that_awaited_its_refill_tells_the_receiver_again(self, copies):
+        server = copies.server
+        copies.consumer.kill()
+        restore(server, server.directory / "backup-while-paused")
+        until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
+        assert table_of(copies.delivered()) == {}
+        server.run("sink", "resume", "copy", "--from", "0")
+        assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
 
     def test_requests_that_cannot_have_the_rows_are_refused(self, copies):
         server = copies.server
