@@ -240,15 +240,6 @@ class TestCopies:
             copies.interrupt()
         assert "e-899" in copies.assert_right()
 
-    def test_a_backup_of_a_sink_that_awaited_its_refill_tells_the_receiver_again(self, copies):
-        server = copies.server
-        copies.consumer.kill()
-        restore(server, server.directory / "backup-while-paused")
-        until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
-        assert table_of(copies.delivered()) == {}
-        server.run("sink", "resume", "copy", "--from", "0")
-        assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
-
     def test_requests_that_cannot_have_the_rows_are_refused(self, copies):
         server = copies.server
         server.call("POST", SUBSCRIPTIONS, {"name": "plain"})
@@ -295,6 +286,15 @@ class TestCopies:
         assert "plain" not in [row["name"] for row in copies.call("GET")["subscriptions"]]
         server.run("subscription", "delete", "plain")
         assert server.call("GET", SUBSCRIPTIONS)["subscriptions"] == []
+
+    def test_a_backup_of_a_sink_that_awaited_its_refill_tells_the_receiver_again(self, copies):
+        server = copies.server
+        copies.consumer.kill()
+        restore(server, server.directory / "backup-while-paused")
+        until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
+        assert table_of(copies.delivered()) == {}
+        server.run("sink", "resume", "copy", "--from", "0")
+        assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
 
 
 def test_an_older_gateway_and_an_unfinished_upgrade_refuse_removals(start_cluster):
