@@ -19,7 +19,7 @@ package struct CompactionAdvice: StatusObject {
             case .dropDamaged, .erasures: "no damaged entry holds a revision"
             }
         ifNothingGoes =
-            policy == .dropDamaged || status.nodes.allSatisfy(\.damage.isEmpty)
+            policy == .dropDamaged || status.node(status.leader)?.damage.isEmpty != false
             ? "nothing to remove: \(reason)"
             : "nothing to remove from the readable segments; damaged ones may hold more: "
                 + "run `daybook doctor`"

@@ -54,3 +54,11 @@ def test_lines_behind_one_that_is_given_up_count_by_their_results(append, proxy,
     counts = [summary[name] for name in ("recorded", "duplicates", "not_recorded", "next_line")]
     assert counts == [2, 1, 1, next_line]
     assert "0 recorded, 4 already there" in append(log).stdout
+
+
+def test_an_erased_line_whose_substitute_was_never_sent_is_not_recorded(server, append, proxy):
+    append(lines("gone"))
+    server.run("erase", "gone", "--reason", "request", "--wait")
+    done = append(lines("gone", "damaged"), "--anew", "2", "--to", proxy, "--wait", "1", "--json", code=3)
+    assert done.json["not_recorded"] == 2
+    assert "--anew 3" not in done.stderr

@@ -229,6 +229,8 @@ struct AppendRun: ~Copyable {
                 position += 1
             }
             guard offset >= settledCount else { continue }
+            // With `--anew`, a row that is gone still awaits its substitute.
+            if plan.renewalLabel != nil, result?.isGone == true { result = nil }
             if let result { count(event, result) } else { window.append(event) }
         }
     }
