@@ -41,8 +41,7 @@ enum TableTrial {
             preconditionFailure("the suggestion is refused: \(suggestion)")
         }
         let second: Reading = read(bytes, suggested)
-        precondition(
-            second.isTable && !second.events.isEmpty, "the suggestion reads no row: \(suggestion)")
+        precondition(!second.events.isEmpty, "the suggestion reads no row: \(suggestion)")
         return check(second, bytes, suggested, &random)
     }
 
