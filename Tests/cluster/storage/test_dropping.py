@@ -62,14 +62,14 @@ def test_an_expiry_passes_over_it_and_says_so(cluster):
     fill(cluster)
     name = damage(cluster, 1, "middle")
     cluster.advance(40)
-    assert "damaged segments are left" in cluster.run("compact", "--policy", "expire:30", "--dry-run").output
+    assert "skip damaged segments" in cluster.run("compact", "--policy", "expire:30", "--dry-run").output
     done = json.loads(cluster.run("compact", "--policy", "expire:30", "--wait", "--json", code=1).stdout)
     assert done["state"] == "completed" and "damaged" in done["because"]
     assert COUNT * 0.7 < done["events_expired"] < COUNT
     assert name in cluster.run("backup", cluster.directory / "backup", code=1).output
     findings = cluster.run("doctor", code=1).output
     assert "drop-damaged" in findings and "altered" not in findings
-    assert "damaged segments are left" in cluster.run("status", code=None).output
+    assert "skip damaged segments" in cluster.run("status", code=None).output
     cluster.run("compact", "--policy", "drop-damaged", "--wait")
     until(lambda: "alteration" not in cluster.view()[1], TIMEOUT, "the damage is gone")
     assert "differed_from" not in cluster.view()[1]
@@ -126,7 +126,7 @@ def test_nothing_goes_while_one_node_has_a_good_copy(cluster):
     assert "0 revisions dropped" in cluster.run("compact", "--policy", "drop-damaged", "--wait").output
     assert len(cluster.replay()) == COUNT
     damage(cluster, 1, "middle", nodes=(1, 2, 3))
-    assert "damaged segments are left" in cluster.run("compact", "--wait", code=1).output
+    assert "skip damaged segments" in cluster.run("compact", "--wait", code=1).output
     cluster.stop(3)
     until(lambda: not cluster.view()[3]["reachable"], TIMEOUT, "node 3 is down")
     assert "good copy" in cluster.run("compact", "--policy", "drop-damaged", code=3).output
