@@ -14,6 +14,8 @@ struct RecordedFramesTests {
         let payload: [UInt8]
     }
 
+    static let released = PeerVersion.allCases.filter { $0 <= .v8 }
+
     static func frames(of version: PeerVersion) throws -> [Recorded] {
         let tests = "\(#filePath)".split(separator: "/").dropLast(2).joined(separator: "/")
         let disk = try DirectoryDisk(
@@ -29,7 +31,7 @@ struct RecordedFramesTests {
         }
     }
 
-    @Test(arguments: PeerVersion.allCases.dropLast())
+    @Test(arguments: released)
     func `frames of an older version are read, and written again as they were`(
         version: PeerVersion
     ) throws {
@@ -39,7 +41,7 @@ struct RecordedFramesTests {
         }
     }
 
-    @Test(arguments: PeerVersion.allCases.dropLast())
+    @Test(arguments: released)
     func `frames of every kind of an older version are recorded`(version: PeerVersion) throws {
         let kinds = Set(try Self.frames(of: version).map(\.kind))
         // Version 5 added these two, but sends them only for a directory longer than a frame and

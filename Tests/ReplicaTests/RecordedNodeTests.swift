@@ -13,6 +13,7 @@ import Testing
 
 /// The files of a node of an earlier release (`tools/record-release`), in a cluster of three.
 struct RecordedNodeTests {
+    static let released = LogRules.allCases.filter { $0 <= .v6 }
     private static let input = FileName.segment(LogIndex(1))
 
     /// All of them, the inputs of a compaction among them.
@@ -42,7 +43,7 @@ struct RecordedNodeTests {
         return entries
     }
 
-    @Test(arguments: LogRules.allCases.dropLast())
+    @Test(arguments: released)
     func `a node goes on with the files of an earlier release`(rules: LogRules) throws {
         let disk = SimulatedDisk()
         for (name, bytes) in try Self.files(of: rules) where name != Self.input {
@@ -57,7 +58,7 @@ struct RecordedNodeTests {
         #expect(node.replica.catalogue.archive.segments.map(\.generation) == [1, 0])
     }
 
-    @Test(arguments: LogRules.allCases.dropLast())
+    @Test(arguments: released)
     func `while the rules are old a follower writes the files of an earlier release`(
         rules: LogRules
     ) throws {

@@ -23,7 +23,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case fourthRules = 7
     /// That of logs with the fifth rules.
     case fifthRules = 8
-    /// The format of logs with rules 6; open until the next release.
+    /// The format of logs with rules 6.
     case sixthRules = 9
 
     package static let current = StateFormat.sixthRules

@@ -16,7 +16,7 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v6 = 6
     /// Release 0.4.0: stored targets, sign-in, `drop-damaged`.
     case v7 = 7
-    /// Open until the next release (docs/reference/versions.md).
+    /// Release 0.5.0 (docs/reference/versions.md).
     case v8 = 8
 
     package static let newest = allCases[allCases.count - 1]
@@ -46,7 +46,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v4 = 4
     /// Release 0.4.0: erasures in steps, quiet times, ping keys, stored targets, sign-in.
     case v5 = 5
-    /// Open until the next release.
+    /// Release 0.5.0.
     case v6 = 6
 
     package static let newest = allCases[allCases.count - 1]

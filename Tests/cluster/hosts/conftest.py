@@ -6,6 +6,7 @@ import pytest
 from support.harness import ROOT, require
 from support.machine import require_namespaces
 from support.packaging import Packages, output
+from support.releases import PREVIOUS
 
 
 @pytest.fixture(scope="session")
@@ -21,3 +22,9 @@ def base_system():
     for program in ("mmdebstrap", "systemd-nspawn", "ip", "pgrep"):
         require(program)
     return Path(output(Path(ROOT, "tools", "base-system")))
+
+
+@pytest.fixture(scope="session")
+def upgraded_release(pytestconfig):
+    """The release that hosts are upgraded from. 0.4.0 is the last one without invitations and default backups."""
+    return "0.4.0" if pytestconfig.getoption("long") else PREVIOUS.version

@@ -111,7 +111,6 @@ class TestInvitedHosts:
             assert_backs_up_by_itself(new)
             site.until_well()
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_the_restored_host_grows_again(self, site):
         for name in (DB2, DB3):
@@ -120,7 +119,6 @@ class TestInvitedHosts:
             grow(site)
             site.until_well()
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_a_remote_copy_has_no_vote_and_outlives_the_main_site(self, site):
         copy = site.new_host(COPY)

@@ -30,12 +30,12 @@ def balancer_step(words):
 class TestThreeHosts:
     @pytest.fixture(scope="class")
     @classmethod
-    def site(cls, scratch, base_system, packages):
-        with booted_site(base_system, scratch, packages.released_deb) as site:
+    def site(cls, scratch, base_system, packages, upgraded_release):
+        with booted_site(base_system, scratch, packages.released_deb(upgraded_release)) as site:
             yield site
 
-    def test_setup_of_release_0_4_0_makes_a_cluster(self, site):
-        assert site.run("daybook version").startswith("daybook 0.4.0")
+    def test_setup_of_an_earlier_release_makes_a_cluster(self, site, upgraded_release):
+        assert site.run("daybook version").startswith(f"daybook {upgraded_release}")
         # The README's service stays enabled on this host.
         site.run("systemctl enable --now daybook-serve; systemctl stop daybook-serve", DB1)
         site.run("mv /var/lib/daybook/node unused", DB1)
@@ -74,7 +74,6 @@ class TestThreeHosts:
             assert site.run(PROCESSES, DB1) == before
             assert site.run("systemctl show --property SubState --value daybook-serve", DB1) == "failed\n"
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_a_pulled_cable_and_a_power_cut_lose_nothing(self, site):
         with site.load("outages", DB2) as load:
@@ -86,7 +85,6 @@ class TestThreeHosts:
                 repair()
                 site.until_well()
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_the_backup_service_copies_all_events_and_exports_metrics(self, site):
         site.run("mkdir -p /var/lib/prometheus/node-exporter", DB3)
@@ -97,7 +95,6 @@ class TestThreeHosts:
         assert events >= len(site.acknowledged), f"{events} of {len(site.acknowledged)} events"
         site.run("test -f /usr/share/doc/daybook/examples/backup.conf", DB3)
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_the_renewal_service_replaces_certificates_also_on_a_host_that_was_down(self, site):
         before = {host: site.certificate(host) for host in HOSTS}
@@ -120,7 +117,6 @@ class TestThreeHosts:
         assert [site.run(PROCESSES, host) for host in HOSTS] == processes, "the processes"
         assert list(site.home.glob("setup/*.com.tar")) == [], "archives"
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_a_node_whose_disk_is_lost_refuses_to_start_and_joins_again(self, site):
         with site.load("disk", *HOSTS):
@@ -131,7 +127,6 @@ class TestThreeHosts:
             site.run("systemctl stop daybook-node; chown root: /var/lib/daybook", DB1)
             join_again(site)
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_a_host_that_is_installed_anew_joins_again_and_votes(self, site, packages):
         with site.load("host", *HOSTS):
@@ -144,7 +139,6 @@ class TestThreeHosts:
         with site.load("majority", DB1):
             site.run("systemctl start daybook-node", DB2)
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_clients_of_the_load_balancer_do_not_notice_a_killed_gateway(self, site):
         site.run(balancer_step("tls issue"))
@@ -162,7 +156,6 @@ class TestThreeHosts:
             load.until_more(500, 60)
         assert load.retries == retries, "requests that clients had to repeat"
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_a_purge_leaves_only_the_backups_and_their_owner(self, site):
         traces = "find /etc /usr /var -name '*daybook*' -prune; getent passwd daybook | cut -d: -f1"

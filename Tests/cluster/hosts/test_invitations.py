@@ -25,7 +25,7 @@ POST = "daybook run --script job --token-file token --to http://127.0.0.1:7400 -
 
 
 @pytest.fixture(scope="module")
-def hosts(tmp_path_factory, base_system, packages):
+def hosts(tmp_path_factory, base_system, packages, upgraded_release):
     """Three hosts as the README installs them. The first was upgraded, and it and the third have an event."""
     require("nft")
     desk = tmp_path_factory.mktemp("invitations")
@@ -34,7 +34,7 @@ def hosts(tmp_path_factory, base_system, packages):
         found = {name: network.new_host(name) for name in HOSTS}
         for name, host in found.items():
             shutil.copy(desk / "kill_once.so", host.path("/"))
-            host.install(packages.released_deb if name == DB1 else packages.deb)
+            host.install(packages.released_deb(upgraded_release) if name == DB1 else packages.deb)
             host.run("systemctl enable --now daybook-serve")
             if name != DB2:
                 host.until_done(f"daybook token create --application planox2 --out token {ADMINISTRATOR}")
@@ -92,6 +92,7 @@ def closed_node_port(host):
         finished([*nft, "delete table ip wall"])
 
 
+@pytest.mark.long_only
 def test_invite_asks_to_finish_an_upgrade(hosts):
     refused(hosts[DB1], INVITE, 1, "daybook upgrade finish")
     hosts[DB1].until_done(f"daybook upgrade finish {ADMINISTRATOR}")

@@ -23,14 +23,12 @@ from support.load import Load, account_for
 from support.machine import Machine, Service, finished, require_namespaces
 from support.outbound import Certificate
 from support.outputs import download
-from support.packaging import Packages, inspect_image, output
+from support.packaging import RELEASED_VERSIONS, Packages, inspect_image, output
 from support.ports import allocate
 from support.program import daybook
 from support.wire import CREATE, event, post, replay
 
 IMAGE_NAME = "localhost/daybook:latest"
-# The versions of the packages that were made of releases 0.2.0 to 0.4.0.
-RELEASED_PACKAGES = ("0.1.0+750", "0.3.0~dev+1232.commit.41a9b0a6b5f3", "0.4.0~dev+1636.commit.4561cab89c38")
 
 
 @pytest.fixture(scope="class")
@@ -47,7 +45,6 @@ def sums(packages):
     return {path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in files}
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_two_runs_give_the_same_bytes_whatever_the_time_zone_and_the_umask(packages, scratch):
     again = Packages(scratch / "again", environment={"TZ": "Asia/Tokyo"}, umask=0o077)
@@ -111,7 +108,7 @@ def test_the_packages_name_the_version_and_the_commit_of_their_program(packages,
 
 def test_debian_sorts_the_version_after_the_releases_and_before_later_builds(packages):
     version = debian_version(packages)
-    for released in RELEASED_PACKAGES:
+    for released in RELEASED_VERSIONS.values():
         assert is_lower(released, version)
     release, _, suffix = daybook("version", "--json").json["version"].partition("-")
     next_commit = re.sub(r"\+(\d+).*", lambda count: f"+{int(count[1]) + 1}.commit.000000000000", version)

@@ -62,7 +62,7 @@ def new_installation(site):
 
 
 def upgrade_with_a_timer(site):
-    site.follow_readme(site.packages.released_deb)
+    site.follow_readme(site.packages.released_deb("0.4.0"))
     assert site.host.run("daybook version").startswith("daybook 0.4.0")
     # The guide of 0.4.0, with a directory of the administrator's choice.
     directory, settings = "/srv/daybook", "cat /etc/daybook/backup-token /etc/daybook/backup.conf"
@@ -91,7 +91,7 @@ def upgrade_with_a_timer(site):
 
 
 def upgrade_without_a_timer(site):
-    site.follow_readme(site.packages.released_deb)
+    site.follow_readme(site.packages.released_deb("0.4.0"))
     site.host.install(site.packages.deb)
     site.until_ready()
     site.daybook("upgrade finish")
@@ -264,13 +264,13 @@ WAITING = {f"{fault.__name__}_disk": partial(failing_disk, fault=fault) for faul
 WORKING = {
     "new_installation": new_installation,
     "restore_without_tokens_and_growth": restore_without_tokens_and_growth,
-    "upgrade_with_a_timer": upgrade_with_a_timer,
-    "upgrade_without_a_timer": upgrade_without_a_timer,
     "lost_host_from_a_disk": partial(lost_host, directory=ON_DISK, starts_first=False),
     "lost_host_from_a_copy_after_a_start": partial(lost_host, directory=DEFAULT_DIRECTORY, starts_first=True),
     "lost_host_from_s3_after_a_start": partial(lost_host_with_uploads, starts_first=True),
 }
 LONG = {
+    "upgrade_with_a_timer": upgrade_with_a_timer,
+    "upgrade_without_a_timer": upgrade_without_a_timer,
     "lost_host_from_a_disk_after_a_start": partial(lost_host, directory=ON_DISK, starts_first=True),
     "lost_host_from_a_copy": partial(lost_host, directory=DEFAULT_DIRECTORY, starts_first=False),
     "lost_host_from_s3": partial(lost_host_with_uploads, starts_first=False),
@@ -298,7 +298,7 @@ def outcomes(request, tmp_path_factory, base_system, packages):
 
 
 @pytest.mark.parametrize(
-    "name", [*WAITING, *WORKING, *(pytest.param(name, marks=(pytest.mark.long, pytest.mark.long_only)) for name in LONG)]
+    "name", [*WAITING, *WORKING, *(pytest.param(name, marks=pytest.mark.long_only) for name in LONG)]
 )
 def test_the_backup_guide_holds(outcomes, name):
     outcomes[name].result()

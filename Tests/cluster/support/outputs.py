@@ -44,6 +44,14 @@ def count(store: Cluster, query: str) -> int:
     return len(store.run("search", "--limit", "0", "--query", query, "--json").rows)
 
 
+def history(store: Cluster) -> Json:
+    """The removal rows of a replay, and how many events a search finds as of an earlier sequence."""
+    return {
+        "removals": [row for row in store.run("replay", "--removals").rows if "removal" in row],
+        "as_of": len(store.run("search", "--limit", "0", "--as-of", "4000", "--json").rows),
+    }
+
+
 def tile(store: Cluster, width: int) -> str:
     """The first hashes of the tree's level 1, each of which covers 256 events."""
     return str(download(store, f"/tlog/tile/1/000.p/{width}").body.hex())

@@ -17,14 +17,20 @@ from support.program import daybook
 
 TOOL = Path(ROOT, "tools", "package")
 NEEDED = ("chrpath", "dpkg-shlibdeps", "lintian", "logrotate", "skopeo", "strip", "umoci")
-# The version of the package of release 0.4.0, and the sources of the files that dpkg and systemd read there.
-RELEASED_VERSION = "0.4.0~dev+1636.commit.4561cab89c38"
+# The versions of the releases' packages.
+RELEASED_VERSIONS = {
+    "0.2.0": "0.1.0+750",
+    "0.3.0": "0.3.0~dev+1232.commit.41a9b0a6b5f3",
+    "0.4.0": "0.4.0~dev+1636.commit.4561cab89c38",
+    "0.5.0": "0.5.0~dev+1980.commit.56ab9ac61bad",
+}
+# The sources of the files that dpkg and systemd read in those packages.
 RELEASED_FILES = {
     "tools/packages/debian/p*": "DEBIAN/{}",
     "tools/packages/debian/templates": "DEBIAN/{}",
     "tools/packages/settings/*": "usr/share/daybook/settings/{}",
     "cluster/systemd/daybook-*": "usr/lib/systemd/system/{}",
-    "cluster/systemd/renew.sh": "usr/share/daybook/{}",
+    "cluster/systemd/*.sh": "usr/share/daybook/{}",
     "cluster/systemd/sysusers.conf": "usr/lib/sysusers.d/daybook.conf",
     "cluster/systemd/tmpfiles.conf": "usr/lib/tmpfiles.d/daybook.conf",
 }
@@ -95,19 +101,17 @@ class Packages:
             settings.write_text(settings.read_text() + "# An older comment.\n")
         pack_uncompressed(files, output("dpkg-deb", "--field", self.deb, "Version") + "~older", deb)
 
-    @property
-    def released_deb(self) -> Path:
-        """Release 0.4.0: its own program, units, settings and maintainer scripts, without the manual."""
-        return made_once(self.directory.with_name("released.deb"), self.pack_released)
+    def released_deb(self, version: str) -> Path:
+        """A release's own program, units, settings and maintainer scripts, without the manual."""
+        return made_once(self.directory.with_name(f"{version}.deb"), lambda deb: self.pack_released(version, deb))
 
-    def pack_released(self, deb: Path) -> None:
-        release, work, files = releases.BY_VERSION["0.4.0"], deb.parent, deb.with_name("files")
+    def pack_released(self, version: str, deb: Path) -> None:
+        release, work, files = releases.BY_VERSION[version], deb.parent, deb.with_name("files")
         output("install", "-D", releases.program(release), files / "usr/bin/daybook")
-        output("git", "-C", ROOT, "archive", "-o", work / "tar", release.commit, "cluster", "tools/packages")
-        output("tar", "-xf", work / "tar", "-C", work)
+        releases.unpack(release, work, "cluster", "tools/packages")
         for pattern, target in RELEASED_FILES.items():
             for source in work.glob(pattern):
                 mode = "755" if source.read_text().startswith("#!") else "644"
                 output("install", "-D", "-m", mode, source, files / target.format(source.name))
         (files / "DEBIAN" / "control").write_text(output("dpkg-deb", "--field", self.deb) + "\n")
-        pack_uncompressed(files, RELEASED_VERSION, deb)
+        pack_uncompressed(files, RELEASED_VERSIONS[version], deb)

@@ -25,7 +25,7 @@ from support.wire import Connection, event, post, sensitive
 
 # Missing are 28, 55 and 56, which need a differing log, a directory longer than a frame and a crash, and 38,
 # which lease requests replace from rules 4 on.
-KINDS = {1, 2, 3, *range(16, 22), *range(24, 28), 29, 30, *range(32, 38), 39, 40, *range(48, 55), 57}
+KINDS = {1, 2, 3, *range(16, 22), *range(24, 28), *range(29, 38), 39, 40, *range(48, 55), 57}
 SESSION_USES = 36
 OF_EACH_KIND = 8
 PAYLOAD_BYTES = 4096
@@ -187,6 +187,7 @@ def record(cluster, target, tape):
     cluster.run("search", "--count", "--filter", "running")
     read_by_subscription(cluster)
     cluster.make_leader(cluster.follower())
+    cluster.offline("token", "reset", "--data", cluster.data(cluster.follower()))
     send_mail(cluster, tape)
     cluster.call("POST", "/v1/cluster/seal")
     cluster.post_revisions("first")

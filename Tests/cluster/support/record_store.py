@@ -11,7 +11,9 @@ from support import outputs, sink_payloads
 from support.cluster import TIMEOUT, Cluster
 from support.harness import FILES, until
 from support.mock_provider import MockProvider
+from support.ports import allocate
 from support.stores import APPLICATION, EMAIL, Json, RecordedStore
+from support.wire import event
 
 ALERT_RULES = 'from = audit@example.com\nalert = script_name is "Payroll" -> ops@example.com\n'
 # Small segments, so that the store has sealed and compacted ones; signatures without a wait.
@@ -53,6 +55,8 @@ def add_secrets(store: Cluster) -> None:
         store.restart(1, *provider.flags)
         store.call("PUT", "/v1/sso", provider.settings())
         store.run("target", "create", "phone", "--kind", "json", input=f"{provider.origin}/sample-secret")
+    relay = ("--smtp-server", f"smtp://127.0.0.1:{allocate(1)}", "--insecure-plain-mail")
+    store.run("mail", "set", *relay, "--from", "audit@example.com")
 
 
 def add_events(store: Cluster) -> None:
@@ -90,6 +94,8 @@ def add_sources(store: Cluster) -> None:
     store.run("token", "create", "--ping", "--application", APPLICATION, "--name", "web1", "--out", key)
     table.write_text("job;started;seconds;state\nCopy;2026-10-13 04:00:00;5;FAIL\n", encoding="utf-8")
     store.run("append", table, *IMPORT_FLAGS, token=store.token)
+    start = event("late-start", script_name="Late")
+    store.append([start | {"stop_time": start["start_time"]}, start], token=store.token)
 
 
 def add_incident(store: Cluster) -> None:
@@ -118,6 +124,7 @@ def state(store: Cluster) -> Json:
         for kind, rows in outputs.positions(store).items()
     }
     return {
+        "history": outputs.history(store),
         "import": IMPORT_FLAGS,
         "listed": {command: outputs.listing(store, command) for command in LISTINGS},
         "counts": {query: outputs.count(store, query) for query in QUERIES},

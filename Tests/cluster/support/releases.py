@@ -8,9 +8,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from unittest import SkipTest
 
+from support.amounts import Run
 from support.harness import ROOT
 
 RECORDED = Path(ROOT, "Tests", "Recorded")
+NO_HISTORY = "the history does not reach back to release"
 
 
 @dataclass(frozen=True)
@@ -31,7 +33,9 @@ RELEASES = (
     Release("0.2.0", "eb5b249db3067a51a20add8421d1de8e507a3ad1", protocol=5, rules=3),
     Release("0.3.0", "41a9b0a6b5f33801b5048c021402782ac1d3f124", protocol=6, rules=4),
     Release("0.4.0", "4561cab89c38b5d416f16e3f891cc1e385afc8d5", protocol=7, rules=5),
+    Release("0.5.0", "56ab9ac61badcc6d61f9717179c500332562c53f", protocol=8, rules=6),
 )
+PREVIOUS = RELEASES[-1]
 BY_VERSION = {release.version: release for release in RELEASES}
 # A release never changes, so all clones share its build.
 BUILDS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "daybook", "releases")
@@ -46,6 +50,7 @@ BUILD = (
 
 def program(release: Release) -> str:
     """The path of the release's program. Callers that need it at the same time share one build."""
+    assert release == PREVIOUS or not Run.is_sample, "mark tests that build older releases long_only"
     folder = BUILDS / release.commit[:12]
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / "lock").open("w") as lock:
@@ -55,14 +60,20 @@ def program(release: Release) -> str:
     return str(folder / "daybook")
 
 
-def build(release: Release, folder: Path) -> None:
-    archive = subprocess.run(["git", "-C", ROOT, "archive", release.commit], capture_output=True, check=False)
+def unpack(release: Release, directory: Path, *paths: str) -> None:
+    """Writes the release's source tree, or the part that git's pathspecs select, into `directory`."""
+    command = ["git", "-C", ROOT, "archive", release.commit, "--", *paths]
+    archive = subprocess.run(command, capture_output=True, check=False)
     if archive.returncode != 0:
-        raise SkipTest(f"the history does not reach back to release {release.version}")
+        raise SkipTest(f"{NO_HISTORY} {release.version}")
+    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
+
+
+def build(release: Release, folder: Path) -> None:
     source = folder / "source"
     shutil.rmtree(source, ignore_errors=True)
     source.mkdir()
-    subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+    unpack(release, source)
     built = subprocess.run(BUILD, cwd=source, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     if built.returncode != 0:
         raise RuntimeError(

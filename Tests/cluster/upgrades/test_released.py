@@ -288,6 +288,22 @@ def test_a_ping_key_works_after_the_upgrade(unpacked):
     assert ask(unpacked.port, "GET", f"/ping/{unpacked.read('ping.key')}/mirror").body == b"OK"
 
 
+@each_store(since="0.5.0")
+def test_removal_rows_and_a_past_moment_are_as_they_were(store):
+    assert_unchanged(store.recorded_json("state.json")["history"], outputs.history(store))
+
+
+@each_store(since="0.5.0")
+def test_a_late_start_leaves_its_stop_current(store):
+    [row] = store.run("search", "--query", "script:Late", "--json").rows
+    assert row["stop_time"]
+
+
+@each_store(since="0.5.0")
+def test_the_mail_server_is_kept(store):
+    assert "127.0.0.1" in store.run("mail", "show", "--json").stdout
+
+
 # Outputs
 
 
@@ -333,7 +349,7 @@ def test_no_column_file_is_written_before_finish(store):
     assert list(store.data().rglob("*.columns")) == []
 
 
-@each_store(WRITTEN)
+@each_store(WRITTEN, before="0.5.0")
 def test_no_short_index_table_is_written_before_finish(store):
     assert store.index_formats() == {1}
 

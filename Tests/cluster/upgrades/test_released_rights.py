@@ -6,7 +6,7 @@ test_released.py checks the credentials in the recorded stores of all releases.
 import pytest
 from support.harness import BINARY
 from support.mock_provider import MockProvider, sign_in
-from support.releases import RELEASES, program
+from support.releases import PREVIOUS, RELEASES, program
 from support.wire import event, sensitive
 
 PASSWORD = "a-long-password"
@@ -94,7 +94,14 @@ def allowed(server, paths, tokens):
     }
 
 
-@pytest.mark.parametrize("release", [one for one in RELEASES if one.rules >= 5], ids=lambda one: one.version)
+@pytest.mark.parametrize(
+    "release",
+    [
+        pytest.param(one, id=one.version, marks=() if one == PREVIOUS else pytest.mark.long_only)
+        for one in RELEASES
+        if one.rules >= 5
+    ],
+)
 def test_credentials_can_do_what_they_could(start_cluster, scratch, release):
     with MockProvider(scratch) as provider:
         server = start_cluster(serve=True, binary=program(release), gateway_flags=provider.flags)
@@ -106,10 +113,10 @@ def test_credentials_can_do_what_they_could(start_cluster, scratch, release):
         server.binary = BINARY
         server.restart()
         now = allowed(server, paths, tokens)
-        assert (before - now, now - before) == (WITHDRAWN, set())
+        assert (before - now, now - before) == (WITHDRAWN if release.version == "0.4.0" else set(), set())
 
         server.run("upgrade", "finish")
-        # The release did not store people's groups. Rows that stay must still keep their roles.
+        # Release 0.4.0 did not store people's groups. Rows that stay must still keep their roles.
         server.call("PUT", "/v1/sso", {"mapping": mapping([*GROUPS, "application"])})
         server.seal()
         server.restart()

@@ -1,7 +1,7 @@
 """Three nodes and a gateway of a release are upgraded one by one under load, with kills and a way back,
 until the upgrade is finished and that release is refused.
 
-`pytest -k from_0_4_0` selects the upgrade from one release.
+`pytest -k from_0_5_0` selects the upgrade from one release.
 """
 
 import contextlib
@@ -26,7 +26,7 @@ TRANSIENT = "under-way|member-unreachable|member-lags|transfer-abandoned|not-rea
 CONDITIONS_PROTOCOL, PROOF_RULES = 5, 3
 # What came with release 0.3.0: queries, complete exports, counts of removals and whole dry runs.
 QUERY_PROTOCOL = 6
-WRITTEN_BY_PROTOCOL = 8
+WRITTEN_BY_PROTOCOL = TOKEN_RESET_PROTOCOL = 8
 QUERYING_COMMANDS = (
     ("search", "--query", "a"),
     ("report", "--query", "a"),
@@ -308,7 +308,6 @@ class RollingUpgrade:
         cluster.change(GATEWAY, NEW)
         cluster.binaries["cli"] = BINARY
         load.until_more(200)
-        assert "older release" in cluster.finish(code=1)
         check_nodes_refuse_written_by(cluster)
         if cluster.origin.protocol >= QUERY_PROTOCOL:
             check_serves_newer_reads(cluster)
@@ -320,6 +319,9 @@ class RollingUpgrade:
             check_stores_long_filters(cluster)
         check_searches(cluster)
         check_features(cluster, load)
+
+    def test_finish_is_refused_with_old_nodes(self, cluster):
+        assert "older release" in cluster.finish(code=1)
 
     def test_the_first_node_is_upgraded_and_leads_the_others(self, cluster, load):
         first = cluster.follower()
@@ -363,7 +365,7 @@ class RollingUpgrade:
         check_features(cluster, load)
         cluster.until_same_files()
 
-    def test_a_token_reset_needs_a_new_leader_and_old_nodes_apply_it(self, cluster):
+    def test_a_token_reset_needs_a_leader_that_knows_it_and_old_nodes_apply_it(self, cluster):
         reset = ("token", "reset", "--data", cluster.data(cluster.nodes_of(NEW)[0]), "--wait", "2")
 
         def attempt(release):
@@ -371,7 +373,10 @@ class RollingUpgrade:
             return cluster.offline(*reset, code=None)
 
         token = until(lambda: attempt(NEW).stdout.strip(), TIMEOUT, "a new leader makes the token")
-        until(lambda: "older release" in attempt(OLD).stderr, TIMEOUT, "the old leader is named")
+        if cluster.origin.protocol < TOKEN_RESET_PROTOCOL:
+            until(lambda: "older release" in attempt(OLD).stderr, TIMEOUT, "the old leader is named")
+        else:
+            token = until(lambda: attempt(OLD).stdout.strip(), TIMEOUT, "the old leader makes a token")
         cluster.run("token", "create", "--kind", "admin", token=token)
 
     def test_a_node_goes_back_to_the_old_release_on_its_files(self, cluster, load):
@@ -443,23 +448,39 @@ class RollingUpgrade:
         print(f"{len(load.acknowledged)} events, {load.retries} posted again")
 
 
+class TestFrom_0_5_0(RollingUpgrade):
+    version = "0.5.0"
+
+    # These steps need newer formats than the release's.
+    test_finish_is_refused_with_old_nodes = None
+    test_the_status_and_finish_name_the_old_nodes = None
+    test_the_log_keeps_its_rules_and_an_old_gateway_delays_finish = None
+    test_finish_is_refused_while_a_node_is_not_heard = None
+    test_the_upgrade_is_finished_once_though_the_leader_is_killed = None
+    test_an_old_node_is_refused_after_finish = None
+    test_an_old_gateway_is_refused_after_finish = None
+
+    def test_there_is_nothing_to_finish(self, cluster):
+        formats = (cluster.origin.protocol, cluster.origin.rules)
+        assert (newest("protocol"), newest("rules")) == formats, "restore the steps above, and delete this one"
+        assert "already" in cluster.finish()
+
+
+@pytest.mark.long_only
 class TestFrom_0_4_0(RollingUpgrade):
     version = "0.4.0"
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 class TestFrom_0_3_0(RollingUpgrade):
     version = "0.3.0"
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 class TestFrom_0_2_0(RollingUpgrade):
     version = "0.2.0"
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 class TestFrom_0_1_0(RollingUpgrade):
     version = "0.1.0"
@@ -485,5 +506,9 @@ def test_serve_is_upgraded_in_place_and_can_go_back_until_finish(start_cluster, 
     server.run("upgrade", "finish")
     server.stop()
     server.binary = old
-    assert server.start().wait(TIMEOUT) > 0
-    print(server.running[1].said())
+    if releases.BY_VERSION[version].rules < newest("rules"):
+        assert server.start().wait(TIMEOUT) > 0
+        print(server.running[1].said())
+    else:
+        server.start_all()
+        server.assert_healthy()
