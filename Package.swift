@@ -8,22 +8,6 @@ import PackageDescription
 /// Names of test targets, between `|`. `tools/test` builds these alone with sanitizers.
 let selectedTests: String? = Context.environment["DAYBOOK_TESTS"]
 
-/// Where simulations spend their time. Even a debug build optimizes these, or its tests would be too
-/// slow. To step through one in a debugger, take it out of this list.
-let hotModules: Set = [
-    "BugZoo", "Bytes", "Columns", "Compaction", "Consensus", "Crypto", "JSON", "Ledger",
-    "Maintenance", "ModelCheck", "Monitoring", "PeerWire", "Queries", "Reading", "Records",
-    "Replica", "RevisionTables", "SegmentLog", "Simulation", "Times", "Transparency", "TreeFiles",
-]
-
-let hotFlags: [String] = [
-    "-O", "-whole-module-optimization", "-num-threads", "2", "-cross-module-optimization",
-    // Optimized code has few variables to show, and describing them takes long.
-    "-Xfrontend", "-gline-tables-only",
-    // SwiftPM asks for batch mode, which the compiler would ignore with a warning.
-    "-disable-batch-mode",
-]
-
 func settings(of name: String) -> [SwiftSetting] {
     var settings: [SwiftSetting] = [
         .enableUpcomingFeature("ExistentialAny"),
@@ -36,13 +20,8 @@ func settings(of name: String) -> [SwiftSetting] {
     if name == "ClientCommands" {
         settings.append(.unsafeFlags(["-Osize"], .when(configuration: .release)))
     }
-    guard selectedTests == nil else { return settings }
-    // The debug build serves the tests and the simulator. It alone has the planted bugs, as switches
-    // that only they can turn on.
+    // Debug builds have the planted bugs, as switches that only tests and the simulator can turn on.
     settings.append(.define("PLANTED_BUGS", .when(configuration: .debug)))
-    if hotModules.contains(name) {
-        settings.append(.unsafeFlags(hotFlags, .when(configuration: .debug)))
-    }
     return settings
 }
 
@@ -65,7 +44,7 @@ let groups: [String: [String]] = [
         "CConsole", "ClusterClient", "Delivery", "Diagnosis", "ExportFormat", "ExportVerification",
         "Gateway", "Monitoring",
     ],
-    "Testing": ["BugZoo", "ModelCheck", "Simulation"],
+    "Testing": ["BugZoo", "ModelCheck", "Sampling", "Simulation"],
 ]
 
 func folder(of name: String) -> String {
@@ -81,7 +60,8 @@ func module(_ name: String, imports: [String] = []) -> Target {
 
 func tests(of name: String, imports: [String] = [], resources: [Resource] = []) -> Target {
     .testTarget(
-        name: name + "Tests", dependencies: ([name] + imports).map { .byName(name: $0) },
+        name: name + "Tests",
+        dependencies: ([name, "Sampling"] + imports).map { .byName(name: $0) },
         resources: resources, swiftSettings: settings(of: name + "Tests"))
 }
 
@@ -250,6 +230,7 @@ let package = Package(
                 "Restoration", "RevisionTables",
                 "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
             ]),
+        module("Sampling"),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
         module(
             "Simulation",

@@ -1,5 +1,6 @@
 import Bytes
 import Compression
+import Sampling
 import Testing
 
 @testable import EventFiles

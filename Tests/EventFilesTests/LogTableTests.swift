@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Sampling
 import Testing
 
 @testable import EventFiles

@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 @testable import EventFiles

@@ -1,6 +1,7 @@
 import Bytes
 import ImportSuggestions
 import JSON
+import Sampling
 import Testing
 
 @testable import EventFiles

@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 /// The fuzzer's invariants, on damaged tables from seeds.

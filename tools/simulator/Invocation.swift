@@ -105,7 +105,7 @@ enum Invocation {
 
         simulate --hours 2 --from 100000 --json > a.json; simulate --merge a.json b.json
 
-        Bugs that can be planted: \(PlantedBugNames.all.joined(separator: ", ")).
+        Sources/Testing/BugZoo/PlantedBug.swift lists the bugs that can be planted.
         A wrong command line ends with 2.
         """
 
@@ -290,6 +290,9 @@ enum Invocation {
     }
 
     private static func bug(_ name: String) throws(UsageFault) -> String {
+        guard !PlantedBugNames.all.isEmpty else {
+            throw UsageFault(text: "this build has no planted bugs; use tools/simulate --bug NAME")
+        }
         guard PlantedBugNames.all.contains(name) else {
             throw UsageFault(
                 text: "no bug is called \(name); there are "
