@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import math
 import os
 import signal
 import subprocess
@@ -12,45 +13,19 @@ import pytest
 
 pytest.register_assert_rewrite("support")
 
-from support.amounts import LONG, ROUND, SAMPLE
+from checks import BUDGET_MINUTES
+from checks.costs import recorded_costs
+from support.amounts import ROUND, SAMPLE, Run, long_amounts
 from support.harness import ROOT
 from support.rotation import resting_files
 
-# The files that take longest start first, so that none of them runs alone at the end.
-SLOWEST = (
-    "simulation",
-    "upgrade",
-    "accidents",
-    "model",
-    "cluster_guide",
-    "packaged_backups",
-    "fresh_debian",
-    "invitations",
-    "package",
-    "own_problems",
-    "erasing",
-    "drill",
-    "backup",
-    "console",
-    "console_scripts",
-    "console_counts",
-    "exports",
-    "released",
-    "segments",
-    "contract",
-    "members",
-    "sinks",
-    "tlog",
-    "index",
-    "request_sweep",
-    "clickhouse",
-    "repair",
-)
+CPU_AT_SETUP = pytest.StashKey[float]()
 worker_pids: list[int] = []
 
 
 def pytest_addoption(parser):
-    parser.addoption("--long", action="store_true", help="run the long checks, in full")
+    parser.addoption("--long", action="store_true", help="run every check, at full size")
+    parser.addoption("--minutes", type=int, default=BUDGET_MINUTES, help="the budget for the timers of --long")
     parser.addoption("--rotate", action="store_true", help="run only this round's third of the slow files")
     parser.addoption("--no-build", action="store_true", help="take what is built")
     parser.addoption("--pictures", type=Path, metavar="DIR", help="save pictures of the console's screens")
@@ -63,6 +38,30 @@ def pytest_configure():
     # nohup ignores this signal.
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         signal.signal(signal.SIGHUP, signal.default_int_handler)
+
+
+def pytest_sessionstart(session):
+    Run.is_sample = not session.config.getoption("long")
+
+
+def cpu_seconds():
+    """The CPU time of this worker, and of the processes that it has waited for."""
+    return sum(os.times()[:4])
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup(item):
+    item.stash[CPU_AT_SETUP] = cpu_seconds()
+    return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item):
+    """A server's CPU time counts for the test at whose end it stops."""
+    try:
+        return (yield)
+    finally:
+        item.user_properties.append(("cpu", round(cpu_seconds() - item.stash[CPU_AT_SETUP], 2)))
 
 
 def pytest_xdist_newgateway(gateway):
@@ -88,9 +87,9 @@ def build(config, *arguments):
 
 @pytest.fixture(scope="session")
 def test_build(pytestconfig):
-    """The folder of the Swift tests and the simulator, built from the tree as it is."""
+    """The folder of the quick build with its tests, built from the tree as it is."""
     build(pytestconfig, "--tests")
-    return Path(ROOT, ".build", "debug")
+    return Path(ROOT, ".build", "quick", "debug")
 
 
 @pytest.fixture(scope="session")
@@ -101,8 +100,22 @@ def release_build(pytestconfig):
 
 
 @pytest.fixture(scope="session")
+def simulator(pytestconfig):
+    """The optimized simulator, which has no planted bugs."""
+    build(pytestconfig, "simulate")
+    return f"{ROOT}/.build/release/simulate"
+
+
+@pytest.fixture(scope="session")
+def planted_simulator(pytestconfig):
+    """The optimized simulator with the planted bugs."""
+    build(pytestconfig, "--planted")
+    return f"{ROOT}/.build/planted/release/simulate"
+
+
+@pytest.fixture(scope="session")
 def amounts(pytestconfig):
-    return LONG if pytestconfig.getoption("long") else SAMPLE
+    return long_amounts(pytestconfig.getoption("minutes")) if pytestconfig.getoption("long") else SAMPLE
 
 
 def with_earlier_steps(session, items):
@@ -124,10 +137,7 @@ def mark_samples(items):
     """Leaves the cases of `one_in` tests to the long checks, except those whose turn it is in this round."""
     counts = collections.Counter()
     for item in items:
-        if item.get_closest_marker("long_only"):
-            item.add_marker("long")
         if marker := item.get_closest_marker("one_in"):
-            item.add_marker("long")
             counts[item.function] += 1
             # The offset spreads tests with a single case over the rounds.
             offset = zlib.crc32(item.originalname.encode())
@@ -149,8 +159,7 @@ def pytest_collection_modifyitems(session, config, items):
         resting = resting_files(ROUND)
         deselect(config, items, lambda item: item.path in resting)
     result = yield
-    ranks = {f"test_{name}": rank for rank, name in enumerate(SLOWEST)}
-    items[:] = sorted(
-        with_earlier_steps(session, items), key=lambda item: ranks.get(item.path.stem, len(ranks))
-    )
+    # The slowest files, and those without a record, start first, so that none of them runs alone at the end.
+    seconds = {Path(ROOT, file): cost.elapsed_seconds for file, cost in recorded_costs().items()}
+    items[:] = sorted(with_earlier_steps(session, items), key=lambda item: -seconds.get(item.path, math.inf))
     return result

@@ -10,7 +10,7 @@ examples:
   tools/simulate --zoo                              every bug by its stored seed
   tools/simulate --zoo --only count-old-term        one bug
   tools/simulate --zoo --search                     looks for seeds anew, and writes
-                                                    Tests/simulation/bug-seeds.txt
+                                                    Tests/zoo/bug-seeds.txt
   tools/simulate --zoo --json                       one object for each bug
 
 Times are processor seconds of one core.
@@ -31,7 +31,7 @@ import tempfile
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 LIST = os.path.join(ROOT, "Sources", "Testing", "BugZoo", "PlantedBug.swift")
 PAGE = os.path.join(ROOT, "docs", "internals", "bug-zoo.md")
-TABLE = os.path.join(ROOT, "Tests", "simulation", "bug-seeds.txt")
+TABLE = os.path.join(ROOT, "Tests", "zoo", "bug-seeds.txt")
 HEAD = """\
 # The run that shows each planted bug. Written by `tools/simulate --zoo --search`. The columns:
 #   bug

@@ -18,7 +18,7 @@ COUNTS = (
 )
 OBSTACLE = re.compile(r"^tools/drill: (missing .*|no network namespaces .*)$", re.MULTILINE)
 
-pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.usefixtures("release_build")]
+pytestmark = [pytest.mark.alone, pytest.mark.usefixtures("release_build")]
 
 
 def drill(name, seconds, is_timed):

@@ -44,7 +44,6 @@ def test_the_cluster_agrees_with_the_model(run_seed, seed, record_property):
 
 
 @pytest.mark.parametrize("kind", ["expiries", "queries"])
-@pytest.mark.long
 @pytest.mark.long_only
 def test_the_seeds_reach_every_kind(run_seed, kind):
     assert run_seed(SEEDS[0])["fixed seeds"] == list(SEEDS)
@@ -54,27 +53,9 @@ def test_the_seeds_reach_every_kind(run_seed, kind):
     assert [name for name, count in counts.items() if not count] == []
 
 
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount file systems")
-
-
-@needs_root
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount file systems")
 @pytest.mark.parametrize("seed", [11, 12])
 @pytest.mark.one_in(5)
 def test_the_cluster_agrees_with_the_model_on_small_disks(release_build, seed):
     faketime_library()
     run_tool(*RUN, "--seed", str(seed), "--disks", "--steps", "20")
-
-
-@needs_root
-@pytest.mark.long
-@pytest.mark.long_only
-def test_half_an_hour_of_fresh_seeds_on_small_disks(release_build):
-    faketime_library()
-    run_tool(*RUN, "--fresh", "--disks", "--seconds", "1800")
-
-
-@pytest.mark.long
-@pytest.mark.long_only
-def test_half_an_hour_of_fresh_seeds(release_build):
-    faketime_library()
-    run_tool(*RUN, "--fresh", "--seconds", "1800")

@@ -7,9 +7,11 @@ import sys
 from pathlib import Path
 
 import pytest
+from checks.costs import Cost, record_costs, recorded_costs
 from checks.sessions import started
 from checks.totals import Totals
 from support import rotation
+from support.amounts import long_amounts
 from support.harness import HERE, ROOT, is_running, until
 from support.swift_testing import passed_tests
 from support.tools import attempt
@@ -69,6 +71,17 @@ def test_waiting(request):
     os.kill(os.getppid(), signal.SIGINT)
     time.sleep(600)
 """
+BUSY_SERVER = """
+import pytest, subprocess, sys
+
+@pytest.fixture(scope="module")
+def server():
+    with subprocess.Popen([sys.executable, "-c", "import time\\nwhile time.process_time() < 0.3: pass"]):
+        yield
+
+def test_first(server): pass
+def test_second(server): pass
+"""
 SWIFT = """
 ✔ Test "adds" passed after 0.001 seconds.
 ✘ Test "splits" recorded an issue at A.swift:3:5: Expectation failed
@@ -86,7 +99,7 @@ def run_pytest(tmp_path):
 
     def run(source, *arguments):
         (tmp_path / "Tests" / "test_sample.py").write_text(source)
-        command = [sys.executable, "-m", "pytest", "-v", f"--override-ini=pythonpath={HERE}", *arguments]
+        command = [sys.executable, "-m", "pytest", "-v", f"--override-ini=pythonpath={HERE} {ROOT}/tools", *arguments]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
 
     return run
@@ -139,7 +152,7 @@ def test_a_run_that_stops_or_has_no_test_fails(summary, source):
         (("Tests/test_sample.py::TestStory::test_third",), "first second[1] second[2] third"),
         (("-k", "test_first or test_hours"), "first"),
         (("--long", "-k", "test_hours"), "hours"),
-        (("--long", "-m", "long"), "hours"),
+        (("--long",), "alone first second[1] second[2] third hours"),
     ],
 )
 def test_a_step_runs_after_the_earlier_steps_of_its_class(run_pytest, selection, expected):
@@ -174,10 +187,44 @@ def test_each_rotating_file_exists_and_runs_once_in_a_period():
         assert runs == {1}, pattern
 
 
-def test_a_build_sees_a_terminal_and_its_progress_becomes_lines():
-    script = r"test -t 1 && printf '\033[2Kone\rtwo\n'; exit 3"
-    done = attempt(sys.executable, "tools/checks/on_terminal.py", "sh", "-c", script)
-    assert (done.returncode, done.stdout) == (3, "one\ntwo\n")
+def test_a_files_cost_includes_its_servers(run_pytest, tmp_path):
+    totals = Totals(allows_skips=False)
+    totals.add_pytest_run(tmp_path / "report.xml", run_pytest(BUSY_SERVER, "-n1", "--junit-xml=report.xml").returncode)
+    assert list(totals.costs) == ["Tests/test_sample.py"]
+    assert totals.costs["Tests/test_sample.py"].cpu_seconds >= 0.25
+
+
+def test_the_record_keeps_files_that_did_not_run_and_drops_deleted_ones(tmp_path):
+    record = tmp_path / "costs.txt"
+    record.write_text("heading\n1 2 README.md\n3 4 deleted.py\n5 6 pytest.ini\n")
+    record_costs({"pytest.ini": Cost(7, 8)}, record)
+    assert recorded_costs(record) == {"README.md": Cost(1, 2), "pytest.ini": Cost(7, 8)}
+
+
+def test_long_timers_follow_the_budget_and_counts_do_not():
+    usual, doubled = vars(long_amounts(24)), vars(long_amounts(48))
+    assert doubled == {name: value * 2 if name.endswith("_seconds") else value for name, value in usual.items()}
+
+
+def test_only_long_checks_build_older_releases(run_pytest):
+    source = "from support import releases\ndef test_old(): releases.program(releases.RELEASES[-2])"
+    assert "mark tests that build older releases long_only" in run_pytest(source).stdout
+
+
+@pytest.mark.parametrize(
+    ("arguments", "complaint"),
+    [
+        ("--long sink", "no area sink; there are access,"),
+        ("fuzzing", "needs --long"),
+        ("sinks --minutes 5", "needs --long"),
+        ("--long --minutes 0", "a number from 1"),
+        ("--long --rotate", "not allowed"),
+        ("--long --record-costs", "cannot be combined"),
+    ],
+)
+def test_a_wrong_command_line_runs_nothing(arguments, complaint):
+    done = attempt(sys.executable, "tools/test", *arguments.split())
+    assert done.returncode == 2 and complaint in done.stdout
 
 
 def test_swift_tests_are_counted():

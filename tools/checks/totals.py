@@ -4,6 +4,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from xml.etree import ElementTree
 
+from checks.costs import Cost
+
 # pytest's exit code after a whole run with failures.
 TESTS_FAILED: int = 1
 
@@ -14,12 +16,14 @@ class Totals:
     passed: int = 0
     failures: list[str] = field(default_factory=list)
     skips: list[str] = field(default_factory=list)
+    costs: dict[str, Cost] = field(default_factory=dict)
 
     def add_pytest_run(self, report: Path, exit_code: int) -> None:
         """Reads a JUnit report. A test with the property `checks` stands for that many."""
         failures_before = len(self.failures)
         # A test that Ctrl-C interrupted has an entry without a name.
         for case in ElementTree.parse(report).iterfind(".//testcase[@name]") if report.exists() else ():
+            self.add_cost(case)
             problems = [child for child in case if child.tag in ("failure", "error")]
             skip = case.find("skipped")
             if problems:
@@ -33,6 +37,13 @@ class Totals:
                 self.failures.append(f"{describe(case, skip)} (CI allows no skip)")
         if exit_code and (exit_code != TESTS_FAILED or len(self.failures) == failures_before):
             self.failures.append(f"pytest exited with {exit_code}")
+
+    def add_cost(self, case: ElementTree.Element) -> None:
+        cpu = case.find("properties/property[@name='cpu']")
+        if cpu is not None:
+            cost = self.costs.setdefault(case.attrib["file"], Cost())
+            cost.cpu_seconds += float(cpu.attrib["value"])
+            cost.elapsed_seconds += float(case.attrib["time"])
 
     def __str__(self) -> str:
         lines = [f"skipped: {skip}" for skip in self.skips] + [f"failed: {one}" for one in self.failures]

@@ -246,7 +246,6 @@ def test_requests_succeed_exactly_where_the_reports_say(start_cluster, scratch, 
     assert all(counts[kind] for kind in ("allowed", "refused", "streams kept", "streams ended"))
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_the_steps_find_access_that_outlived_its_end_in_0_4_0(start_cluster, scratch):
     with pytest.raises(AssertionError, match="wrong access") as failure:

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.cluster(
 
 CLIENTS = 8
 ROLES_AT_FIRST = 2
-SLOW = ("tokens", "monitors", "subscriptions")
+SLOW = ("tokens", "monitors", "holds", "subscriptions")
 # The route, the limit, and the members of one thing with a name.
 THINGS = {
     "roles": (

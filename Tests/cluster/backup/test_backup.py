@@ -7,8 +7,9 @@ import signal
 from pathlib import Path
 
 import pytest
+from support.amounts import scaled
 from support.cluster import Cluster
-from support.files import fill, flip, small_disk
+from support.files import DISK_BYTES, SCALED_SEGMENTS, fill, flip, small_disk
 from support.harness import until
 from support.load import Load, account_for
 from support.offline import as_stored, listed, read_log
@@ -110,6 +111,7 @@ def first_inodes(nightly):
     return {(nightly / name / FIRST_SEGMENT).stat().st_ino for name in dated(nightly)}
 
 
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 class TestBackupAndRestore:
     def test_a_backup_under_load_has_all_that_was_acknowledged_before(self, cluster, directory):
         fill(cluster, 20)
@@ -336,7 +338,7 @@ class TestBackupAndRestore:
                 pytest.skip("this user may not mount file systems")
             disk = Path(mounted)
             with open(disk / "filler", "wb") as file:
-                file.write(bytes(30 * 1024 * 1024))
+                file.write(bytes(DISK_BYTES - scaled(10 * 1024 * 1024)))
             target = disk / "backup"
             said = refusal(cluster, target)
             assert "No space left" in said, said

@@ -216,7 +216,6 @@ class TestHonestStoresAndKnownForgeries:
         assert "\x1b" not in stores.verify(forged).expect(1, "DAMAGED  backup").output
 
 
-@pytest.mark.long
 def test_each_mutant_fails_or_has_its_change_listed(amounts, stores):
     count = amounts.store_mutants
     first = ROUND * count

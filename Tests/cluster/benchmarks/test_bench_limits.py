@@ -18,7 +18,6 @@ def rows(*options, code):
     return found
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_every_default_row_finishes_at_a_small_scale_and_reaches_the_lowest_limits():
     found = rows("--scale", "0.001", "--row-seconds", "600", code=0)

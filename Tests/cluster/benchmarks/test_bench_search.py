@@ -28,7 +28,6 @@ class TestKeptStore:
         assert "the counts differ" in search(code=1).stderr
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_two_programs_are_measured_live_on_copies_of_one_store(search, scratch):
     def kept_files():

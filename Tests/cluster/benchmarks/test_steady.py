@@ -7,7 +7,6 @@ from support.fake_clock import faketime_library
 from support.tools import run_tool
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_a_steady_load_keeps_disk_and_memory_level():
     faketime_library()

@@ -8,8 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.amounts import scaled
 from support.cluster import Cluster
-from support.files import fill, flip, segments, small_disk
+from support.files import SCALED_SEGMENTS, fill, flip, segments, small_disk
 from support.harness import ROOT, until
 from support.offline import snapshot
 from support.program import daybook
@@ -63,6 +64,7 @@ def filled(cluster):
     cluster.until_equal()
 
 
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 class TestHealthyCluster:
     def test_a_new_cluster_lacks_a_second_admin_token_and_the_advice_makes_it(self, cluster, scratch):
         cluster.until_equal()
@@ -113,6 +115,7 @@ def copy(cluster, filled, scratch):
 
 
 @pytest.mark.usefixtures("filled")
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 class TestDirectories:
     def test_a_directory_is_looked_at_beside_its_node_and_does_not_change(self, cluster):
         assert "a node runs on it" in daybook("doctor", cluster.data(3)).output
@@ -224,6 +227,7 @@ def test_a_disk_without_room_is_found_from_the_gateway_and_the_directory():
 
 
 @pytest.mark.usefixtures("filled")
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 def test_clocks_that_are_apart_are_found_and_the_compaction_that_failed_for_them(cluster, scratch):
     library = compile_shim(str(scratch))
     for node in (2, 3):
@@ -240,19 +244,20 @@ def test_clocks_that_are_apart_are_found_and_the_compaction_that_failed_for_them
 
 
 @pytest.mark.usefixtures("filled")
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 def test_damage_that_all_nodes_have_is_found_and_then_its_repair(cluster):
     cluster.seal()
     for node in cluster.founders:
         cluster.stop(node)
     paths = [segments(cluster.data(node))[0] for node in cluster.founders]
     for path in paths:
-        flip(path, 4 * MIB)
+        flip(path, scaled(4 * MIB))
     cluster.start_all()
     with contextlib.suppress(Closed):
         cluster.ask("GET", "/v1/events", token=cluster.token)
     assert "No other node has an intact copy" in until_found(cluster, "damage-unmended")["meaning"]
     cluster.stop(1)
-    flip(paths[0], 4 * MIB)
+    flip(paths[0], scaled(4 * MIB))
     cluster.restart(1)
     until_gone(cluster, "damage-unmended")
     until_found(cluster, "disk-damages")

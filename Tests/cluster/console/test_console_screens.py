@@ -62,7 +62,6 @@ def walk(browsing, url, token, store, screens):
     return faults
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_the_screens_of_an_empty_store(browsing, server):
     assert walk(browsing, server.url, server.admin_token, "empty", SCREENS) == []

@@ -226,7 +226,6 @@ def log_in(port, email, password, address=None):
     return ask(port, "POST", "/api/v1/sessions/create", body, headers)
 
 
-@pytest.mark.long
 @pytest.mark.alone
 class TestAttacks:
     def test_a_good_client_goes_on_beside_a_stranger(self, siege, attack):

@@ -93,6 +93,7 @@ def test_a_gateway_that_may_not_send_is_named_and_leaves_the_target_to_another(s
     assert titles(hook) == ["A failed on a"]
 
 
+@pytest.mark.long_only
 def test_an_upgrade_from_0_4_0_loses_no_message_and_repeats_none(start_cluster, chat, tls):
     old = program(BY_VERSION["0.4.0"])
     flags = ("--sink-ca", str(tls.authority), *ALLOW)

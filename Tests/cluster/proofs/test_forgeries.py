@@ -278,7 +278,6 @@ def mutant(trial, truth, source):
     return f"{sample.name}: {edits}", trial.export(archive, sample)
 
 
-@pytest.mark.long
 def test_no_mutant_gets_a_wrong_verdict(trial, truth, amounts, scratch):
     seed = ROUND + SEED - 1
     failures, trial.accepted = [], 0

@@ -241,7 +241,6 @@ def count_at(cluster, gateway, **more):
     return cluster.ask("POST", COUNTS, query | more, to=gateway)
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 class TestBesideAnOlderRelease:
     """Release 0.2.0 has none of NEW_MEMBERS. One store under a node of each release, read through both."""

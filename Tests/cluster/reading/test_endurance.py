@@ -91,7 +91,6 @@ def kill_leaders(cluster, poster, seconds):
     return count
 
 
-@pytest.mark.long
 def test_a_stream_has_each_event_once_while_leaders_are_killed(cluster, scratch, amounts):
     rows = scratch / "rows"
     with proxied(cluster, scratch) as port:

@@ -8,6 +8,7 @@ import re
 import subprocess
 
 import pytest
+from support.amounts import scaled
 from support.cluster import GATEWAY
 from support.harness import require, until
 from support.wire import event, post
@@ -169,7 +170,7 @@ class TestForms:
 class TestLongTable:
     def test_through_the_death_of_a_gateway_the_file_has_each_event_once(self, cluster, scratch):
         """It gets its name only at the end."""
-        append(cluster, many(100_000, "c", "fms-03"))
+        append(cluster, many(scaled(100_000), "c", "fms-03"))
         path, where = scratch / "long.csv", ("--filter", "host_name:fms-03")
 
         def has_begun():
@@ -186,7 +187,6 @@ class TestLongTable:
             assert command.wait() == 0, command.said()
         compare(table(path)[0], cluster.run("replay", *where, token=cluster.token).rows)
 
-    @pytest.mark.long
     @pytest.mark.long_only
     def test_libreoffice_gives_back_the_same_100000_events(self, scratch):
         source, out = scratch / "long.csv", scratch / "office"

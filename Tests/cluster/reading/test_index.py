@@ -13,6 +13,7 @@ import urllib.parse
 from pathlib import Path
 
 import pytest
+from support.amounts import scaled
 from support.cluster import SMALL_SEGMENTS, USUAL_TOKEN
 from support.harness import FILES, SEED
 from support.wire import event, post
@@ -380,9 +381,11 @@ class TestThreeNodes(Searches):
                 assert [row["unique_id"] for row in found] == [unique_id], text
 
     def test_events_that_fill_the_slice_of_a_node_are_counted(self, index):
-        for number in range(800):
+        # 160 of them exceed the longest response, and 800 the slices of one search.
+        count = max(scaled(800), 160)
+        for number in range(count):
             index.append([event(f"long-{number}", notes=["y" * 65_500])])
-        assert index.ask({**LONG_EVENTS, "page.size": 1, "count": True})["count"] == 800
+        assert index.ask({**LONG_EVENTS, "page.size": 1, "count": True})["count"] == count
 
     def test_long_rows_end_an_answer_and_the_cursor_goes_on(self, index):
         answers = index.pages({**LONG_EVENTS, "page.size": 1000})

@@ -129,6 +129,7 @@ class TestPastMoments:
         assert [row["action"] for row in reads] == ["audit_events_fmp/index"]
 
 
+@pytest.mark.long_only
 def test_an_older_leader_answers_and_an_older_gateway_is_noticed(start_cluster):
     older = releases.program(releases.BY_VERSION["0.4.0"])
     cluster = start_cluster(nodes=1, binary=older)

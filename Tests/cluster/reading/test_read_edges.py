@@ -76,6 +76,7 @@ class TestManyValues:
         first = found["values"]["script_name"][0]
         assert (first["value"], first["count"], found["complete"]) == ("Nightly", 30, True)
 
+    @pytest.mark.long_only
     def test_counts_say_that_they_are_incomplete_one_value_beyond_the_limit(self, server):
         append(server, distinct(range(10_100, VALUE_LIMIT - 1)))
         assert call(server, "counts", by=["script_name"])["complete"] is True

@@ -98,6 +98,7 @@ class TestReduced:
         assert server.run("report", "days", "--no-percentiles").stdout.split()[-2:] == ["-", "-"]
 
 
+@pytest.mark.long_only
 def test_older_servers_count_without_percentiles_and_refuse_fields(start_cluster):
     old = releases.program(releases.BY_VERSION["0.4.0"])
     cluster = start_cluster(nodes=1, binary=old, binaries={"b": BINARY}, election_ms=None, token_flags=())

@@ -297,6 +297,7 @@ class TestCopies:
         assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
 
 
+@pytest.mark.long_only
 def test_an_older_gateway_and_an_unfinished_upgrade_refuse_removals(start_cluster):
     older = releases.program(next(release for release in releases.RELEASES if release.rules == 5))
     server = start_cluster(serve=True, binaries={1: older})

@@ -1,22 +1,23 @@
 """Erasures in a row while the index is merged, segments are compacted and backed up, and a client
 posts: every node goes on, and every event answers.
 
-The events are so many that a merge of their index tables takes several steps, and the first erasure
-seals the segment that makes one due.
+The first erasure seals the segment that makes a merge of index tables due. With --long the events are so
+many that the merge takes several steps; ForgettingTests covers those steps in every run.
 """
 
 import json
 from types import SimpleNamespace
 
 import pytest
+from support.amounts import scaled
 from support.harness import until
 from support.load import Load
 from support.operations import history
 from support.wire import ask, bearer, event
 
-SEGMENT_BYTES = 7 * 1024 * 1024
+SEGMENT_BYTES = scaled(7 * 1024 * 1024)
 SEGMENTS = 7
-REQUEST_EVENTS = 2000
+REQUEST_EVENTS = scaled(2000)
 NODES = (1, 2, 3)
 SECRETS = [f"secret-{number}" for number in range(10)]
 # Compaction has a low priority, so on a busy machine its few seconds of work take minutes.
@@ -57,7 +58,6 @@ def busy(cluster, scratch):
         yield SimpleNamespace(count=count, pids=pids, load=load, backup=backup)
 
 
-@pytest.mark.long
 @pytest.mark.cluster(flags=("--segment-bytes", str(SEGMENT_BYTES)))
 class TestErasuresInARow:
     def test_ids_are_erased_beside_compactions(self, cluster, busy, amounts):

@@ -114,7 +114,6 @@ class TestRemovalRecords:
         assert causes(data) == ["restored"] * segments
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_stubs_of_an_old_release_are_recorded_once_also_if_the_leader_dies(start_cluster):
     program = releases.program(releases.BY_VERSION["0.2.0"])

@@ -12,6 +12,7 @@ import time
 
 import pytest
 from support import receivers
+from support.amounts import scaled
 from support.cluster import GATEWAY
 from support.harness import require, resident_bytes, until
 from support.ports import allocate
@@ -195,7 +196,7 @@ class TestReceivers:
         place.restart(FIRST)
 
     def test_a_backlog_is_delivered_while_clients_post_in_bounded_memory(self, place, cluster):
-        place.append("i", 20_000)
+        place.append("i", scaled(20_000))
         place.sink("pause", "splunk")
         place.splunk.taken.clear()
         place.sink("create", "fast", place.addresses["splunk"][1], "--kind", "splunk", "--from", "0")
@@ -203,7 +204,7 @@ class TestReceivers:
         (place.secrets / "fast").write_text(f"127.0.0.1\n{receivers.TOKEN}\n")
         until(lambda: len(place.splunk.taken) > 0, 60, "the first events")
         begun = time.monotonic()
-        place.append("j", 2_000)
+        place.append("j", scaled(2_000))
         wait_for(place.splunk, place.names, 120, "the new sink")
         rate = len(place.names) / (time.monotonic() - begun)
         print(f"{rate:.0f} events a second, begun after {begun - start:.1f} s")

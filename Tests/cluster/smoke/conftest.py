@@ -1,4 +1,4 @@
-"""The smoke set runs on the test build, so that a contributor needs only one build."""
+"""The smoke set runs on the quick build, so that a contributor needs only one build."""
 
 import functools
 import os

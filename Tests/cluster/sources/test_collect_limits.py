@@ -104,7 +104,6 @@ def test_every_line_that_is_not_understood_is_counted_and_only_the_first_are_sho
     assert counts == [5004, 5000, 2], "lines, those not understood, and runs"
 
 
-@pytest.mark.long
 @pytest.mark.long_only
 def test_a_million_schedules_that_never_end_meet_a_stated_limit(site):
     pieces = (line(148, f'Schedule "job {number}" running.') for number in range(1_000_000))

@@ -13,7 +13,7 @@ from support.amounts import ROUND
 from support.harness import until
 from support.wire import event
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(os.geteuid() != 0, reason="only root can change owners")]
+pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="only root can change owners")]
 
 # The remedies that need a running server.
 ONLINE = ("daybook compact", "daybook token reset", "daybook target update")

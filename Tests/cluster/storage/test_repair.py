@@ -4,7 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
-from support.files import fill, flip, segments
+from support.amounts import scaled
+from support.files import SCALED_SEGMENTS, fill, flip, segments
 from support.harness import until
 from support.outages import follower, until_said
 from support.stored_files import NO_COMPRESSION
@@ -84,7 +85,7 @@ def events(cluster):
 
 
 # test_compression.py damages compressed files.
-@pytest.mark.cluster(environment=NO_COMPRESSION)
+@pytest.mark.cluster(flags=SCALED_SEGMENTS, environment=NO_COMPRESSION)
 class TestThreeNodes:
     def test_all_nodes_archive_two_segments(self, cluster):
         fill(cluster, MEGABYTES)
@@ -155,7 +156,7 @@ class TestThreeNodes:
         assert tables
         for path in (*tables, first):
             path.unlink()
-        flip(second, 1 << 20)
+        flip(second, scaled(1 << 20))
         restart_and_read(cluster, node, events)
         assert_bytes(first.read_bytes(), good)
         until_said(cluster, node, "a segment that the start has to read is damaged")
@@ -176,7 +177,7 @@ class TestThreeNodes:
 
     def test_the_same_damage_on_all_nodes_is_named_and_the_rest_is_readable(self, cluster, events):
         def flip_archive(node):
-            for offset in (1024, 8 << 20):
+            for offset in (1024, scaled(8 << 20)):
                 flip(paths_of(cluster, node)[0], offset)
 
         for node in (1, 2, 3):

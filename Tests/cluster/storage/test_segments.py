@@ -6,7 +6,8 @@ import re
 import checksums
 import pytest
 import read_segments
-from support.files import fill, flip
+from support.amounts import scaled
+from support.files import SCALED_SEGMENTS, fill, flip
 from support.harness import until
 from support.load import Load
 from support.offline import archive, as_stored, listed, read_log, snapshot
@@ -76,6 +77,7 @@ def test_directories_without_a_log_and_with_garbage_are_called_so(scratch, rng):
     assert "has no segment 2" in segment("inspect", scratch, "2", code=4).stderr
 
 
+@pytest.mark.cluster(flags=SCALED_SEGMENTS)
 class TestFilesOfThreeNodes:
     def test_every_node_archives_a_segment_of_events_and_revisions(self, cluster):
         assert cluster.post("small").status == 200
@@ -96,7 +98,7 @@ class TestFilesOfThreeNodes:
                 if row["last_sequence"] is not None:
                     expected = row["last_sequence"] + 1
                 assert 0 <= row["live_bytes"] + row["superseded_bytes"] + row["erased_bytes"] <= row["bytes"]
-        assert until_equal_archives(cluster)[0]["superseded_bytes"] > REVISED * 60_000
+        assert until_equal_archives(cluster)[0]["superseded_bytes"] > REVISED * scaled(60_000)
         assert sum(row["superseded_bytes"] for row in listed(cluster.data(1))[1:]) == 0
 
     def test_the_list_for_people_has_a_bar_for_each_segment(self, cluster):

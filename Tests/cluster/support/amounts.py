@@ -4,11 +4,23 @@ from dataclasses import dataclass
 
 # Raise it with each change. The seeds, the crash scripts, the drills and the attacks follow it, so
 # every change is tried on others than the one before, and whoever made it has run what everybody else will.
-ROUND = 32
+ROUND = 33
+
+
+class Run:
+    # pytest sets this before it imports the test files, unless it runs with --long.
+    is_sample = False
+
+
+def scaled(full: int) -> int:
+    """The size of a test's data: an eighth of `full`, and all of it with --long."""
+    return (full + 7) // 8 if Run.is_sample else full
 
 
 @dataclass(frozen=True)
 class Amounts:
+    # The time for all timers of an area. Tests that run only with --long take their share of it.
+    budget_seconds: int
     # Seeds of the simulator in this round. --long also runs as many from 1 on.
     seeds: int
     # The same for runs with sinks.
@@ -34,6 +46,7 @@ class Amounts:
 
 
 SAMPLE = Amounts(
+    budget_seconds=0,
     seeds=20,
     delivery_seeds=10,
     covers=False,
@@ -47,20 +60,26 @@ SAMPLE = Amounts(
     store_mutants=150,
     erasures=3,
 )
-LONG = Amounts(
-    seeds=1_000,
-    delivery_seeds=1_000,
-    covers=True,
-    crash_scripts=150,
-    model_states=2_600_000,
-    drill_seconds=30,
-    is_timed=True,
-    stream_seconds=1_800,
-    openapi_seconds=60,
-    forgeries=10_000,
-    store_mutants=2_000,
-    erasures=10,
-)
+
+
+def long_amounts(minutes: int) -> Amounts:
+    """The full sizes. Each timer is a share of the area's budget, but no shorter than in the sample."""
+    budget = 60 * minutes
+    return Amounts(
+        budget_seconds=budget,
+        seeds=1_000,
+        delivery_seeds=1_000,
+        covers=True,
+        crash_scripts=150,
+        model_states=2_600_000,
+        drill_seconds=max(budget // 48, SAMPLE.drill_seconds),
+        is_timed=True,
+        stream_seconds=max(budget, SAMPLE.stream_seconds),
+        openapi_seconds=max(budget // 24, SAMPLE.openapi_seconds),
+        forgeries=10_000,
+        store_mutants=2_000,
+        erasures=10,
+    )
 
 
 def sample_begin(count: int, total: int | None = None) -> int:

@@ -6,11 +6,14 @@ import re
 import subprocess
 import tempfile
 
+from support.amounts import scaled
 from support.harness import until
 from support.stored_files import flip_stored, holding, is_compressed, plain_bytes, write_plain
 from support.wire import ask, bearer, event, json_lines
 
 DISK_BYTES = 40 * 1024 * 1024
+# The default size of segments, scaled like the data of `fill`.
+SCALED_SEGMENTS = ("--segment-bytes", str(scaled(16 * 1024 * 1024)))
 
 
 def segments(directory):
@@ -43,8 +46,8 @@ def until_same_segments(directories):
 
 
 def fill(cluster, megabytes, name="fill"):
-    """Appends events until the log has that much more; returns how many were recorded."""
-    notes = ["x" * 60000]
+    """Appends events until the log has that much more, scaled; returns how many were recorded."""
+    notes = ["x" * scaled(60000)]
     recorded = 0
     for part in range(megabytes // 8 + 1):
         lines = json_lines(event(f"{name}-{part}-{number}", notes=notes) for number in range(140))
