@@ -107,8 +107,10 @@ def simulator(pytestconfig):
 
 
 @pytest.fixture(scope="session")
-def planted_simulator(pytestconfig):
-    """The optimized simulator with the planted bugs."""
+def planted_simulator(pytestconfig, request):
+    """The simulator with the planted bugs. It is optimized only for the long checks."""
+    if not pytestconfig.getoption("long"):
+        return str(request.getfixturevalue("test_build") / "simulate")
     build(pytestconfig, "--planted")
     return f"{ROOT}/.build/planted/release/simulate"
 

@@ -1,6 +1,7 @@
 import Bytes
 import Crypto
 import Records
+import Sampling
 import SegmentLog
 import Testing
 
@@ -113,7 +114,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...150)
+    @Test(arguments: 1...UInt64(sampleSize(150)))
     func `three compactions of a random log are what the model says`(seed: UInt64) throws {
         var run = Run(seed: seed)
         let originals = run.segments

@@ -1,5 +1,6 @@
 import Consensus
 import Records
+import Sampling
 import Testing
 
 /// Raft paper sections 5.2 and 5.4.1; pre-vote and stickiness: dissertation 9.6 and 4.2.3.
@@ -265,7 +266,7 @@ struct ElectionTests {
 
     @Test(arguments: [3, 5, 7])
     func `after a leader's crash another leads within three election timeouts`(size: Int) {
-        for seed in 1...100 {
+        for seed in 1...sampleSize(100) {
             var cluster = Cluster(size: size, seed: UInt64(seed))
             cluster.elect(1)
             cluster.run(milliseconds: 200)

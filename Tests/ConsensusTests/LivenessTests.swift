@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Sampling
 import Testing
 
 @testable import Consensus
@@ -11,7 +12,7 @@ struct LivenessTests {
     func `a majority that hears each other keeps committing, whatever other links are cut`(
         size: Int
     ) {
-        for seed in 1...20 {
+        for seed in 1...sampleSize(20) {
             var random = RandomSource(seed: UInt64(seed))
             var cluster = Cluster(size: size, seed: UInt64(seed))
             cluster.elect(1 + Int(random.below(UInt64(size))))

@@ -1,6 +1,7 @@
 import Bytes
 import Consensus
 import Records
+import Sampling
 import Testing
 
 /// Clusters under random loss, delay, repetition, reordering, crashes and slow disks.
@@ -10,7 +11,7 @@ struct RandomRunTests {
         size: Int
     ) {
         var (committedCount, transferCount, installCount) = (0, 0, 0)
-        for seed in 1...30 {
+        for seed in 1...sampleSize(30) {
             var run = RandomRun(size: size, seed: UInt64(seed))
             run.misbehave(steps: 1_500)
             #expect(run.cluster.violations == [], "size \(size), seed \(seed)")
@@ -21,9 +22,10 @@ struct RandomRunTests {
             transferCount += run.transferCount
             installCount += run.installCount
         }
-        #expect(installCount >= (size > 2 ? 20 : 0), "hardly anything was installed")
-        #expect(transferCount >= (size > 1 ? 30 : 0), "leadership was hardly handed over")
-        #expect(committedCount >= 30 * 10, "nothing much happened")
+        #expect(installCount >= (size > 2 ? sampleSize(20) : 0), "hardly anything was installed")
+        #expect(
+            transferCount >= (size > 1 ? sampleSize(30) : 0), "leadership was hardly handed over")
+        #expect(committedCount >= sampleSize(30) * 10, "nothing much happened")
     }
 
     @Test(arguments: [1, 2, 3, 5])
@@ -31,7 +33,7 @@ struct RandomRunTests {
         founders: Int
     ) {
         var (committedCount, changeCount, voterCounts) = (0, 0, Set<Int>())
-        for seed in 1...40 {
+        for seed in 1...sampleSize(40) {
             var run = RandomRun(size: 6, founders: founders, seed: UInt64(seed))
             run.misbehave(steps: 1_500)
             #expect(run.cluster.violations == [], "founders \(founders), seed \(seed)")
@@ -44,9 +46,9 @@ struct RandomRunTests {
                 voterCounts.insert(run.cluster[leader].core.configuration.voters.count)
             }
         }
-        #expect(changeCount >= 80, "hardly anybody came or went")
+        #expect(changeCount >= sampleSize(80), "hardly anybody came or went")
         #expect(voterCounts.count >= 2, "the clusters ended with \(voterCounts) voters")
-        #expect(committedCount >= 40 * 10, "nothing much happened")
+        #expect(committedCount >= sampleSize(40) * 10, "nothing much happened")
     }
 
     @Test func `a run is a function of its seed`() {

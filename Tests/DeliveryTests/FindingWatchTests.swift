@@ -1,6 +1,7 @@
 import Bytes
 import Diagnosis
 import Records
+import Sampling
 import Testing
 
 @testable import Delivery
@@ -189,7 +190,7 @@ import Testing
         }
     }
 
-    @Test(arguments: UInt64(1)...40)
+    @Test(arguments: 1...UInt64(sampleSize(40)))
     mutating func `each recipient's last word on each problem is true`(seed: UInt64) throws {
         var random = Generator(state: seed)
         bench = FindingBench(notify: Self.recipients)

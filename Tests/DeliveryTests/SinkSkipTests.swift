@@ -2,6 +2,7 @@ import Bytes
 import Ledger
 import PeerWire
 import Records
+import Sampling
 import Testing
 
 @testable import Delivery
@@ -219,7 +220,7 @@ import Testing
         #expect(bench.told.last?.reason == "3 more had not read through sequence 19")
     }
 
-    @Test(arguments: 0..<40 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(sampleSize(40)))
     func `whatever receiver and administrator do, no event goes unaccounted`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var bench = SinkBench(SinkBench.row(seed % 2 == 0 ? .otlp : .webhook))
@@ -258,7 +259,7 @@ import Testing
         #expect(Set(bench.taken) == Set(bench.events) && bench.skipped.isEmpty)
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(sampleSize(20)))
     func `changes and reports survive encoding, and damaged ones never trap`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let sequences: Range<Sequence> = Sequence(random.below(9))..<Sequence(10 + random.below(9))

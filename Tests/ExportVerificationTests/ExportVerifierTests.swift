@@ -2,6 +2,7 @@ import Bytes
 import Crypto
 import ExportVerification
 import Records
+import Sampling
 import Testing
 import Transparency
 
@@ -199,7 +200,7 @@ struct ExportVerifierTests {
         let trial = ProofTrial()
         let seeds = try #require(trial.seeds[target])
         var random = RandomSource(seed: 39)
-        for round in 0..<500 {
+        for round in 0..<sampleSize(500) {
             var input = seeds[round % seeds.count]
             for _ in 0..<random.below(3) + 1 {
                 let (offset, other) = (1 + random.below(input.count - 1), random.below(input.count))

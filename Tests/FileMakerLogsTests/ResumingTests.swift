@@ -1,5 +1,6 @@
 import Bytes
 import FileMakerLogs
+import Sampling
 import Testing
 
 extension Logs {
@@ -73,7 +74,7 @@ extension Logs {
 }
 
 @Suite struct ResumingTests {
-    private static let seeds: Range<UInt64> = 0..<24
+    private static let seeds: Range<UInt64> = 0..<UInt64(sampleSize(24))
 
     private func wholeRead(_ logs: Logs) throws -> [Row] {
         var recording = Recording()

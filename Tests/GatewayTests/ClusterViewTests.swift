@@ -1,6 +1,7 @@
 import Bytes
 import JSON
 import Records
+import Sampling
 import Testing
 
 @testable import Diagnosis
@@ -65,7 +66,7 @@ struct ClusterViewTests {
     }
 
     @Test func `any status is read as it was written, and can be examined`() throws {
-        for seed: UInt64 in 1...300 {
+        for seed: UInt64 in 1...UInt64(sampleSize(300)) {
             var coder = RandomCoder(random: RandomSource(seed: seed))
             let view = coder.draw(ClusterView.self)
             try #require(ClusterView(JSONAnswer(parsing: view.json)) == view, "seed \(seed)")

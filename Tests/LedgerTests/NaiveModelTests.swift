@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 @testable import Ledger
@@ -172,7 +173,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<12 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(3 * sampleSize(4)))
     func `the ledger and a naive list agree`(seed: UInt64) throws {
         // Few ids make many revisions; many make the table grow.
         var run = try Run(seed: seed, idCount: [3, 12, 400][Int(seed % 3)])

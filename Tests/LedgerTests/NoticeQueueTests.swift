@@ -1,6 +1,7 @@
 import Bytes
 import Crypto
 import Records
+import Sampling
 import Testing
 
 @testable import Ledger
@@ -130,7 +131,7 @@ private struct Site {
 }
 
 @Suite struct NoticeQueueTests {
-    @Test(arguments: UInt64(1)...100)
+    @Test(arguments: 1...UInt64(sampleSize(100)))
     func `each target's last message about each job matches its state`(seed: UInt64) throws {
         var state = seed
         func next(_ bound: Int) -> Int {

@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Sampling
 import Testing
 
 @testable import Ledger
@@ -161,7 +162,7 @@ private struct SignInModel {
 }
 
 @Suite struct SignInModelTests {
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(sampleSize(20)))
     func `sessions have exactly the model's permissions, and end when it says`(seed: UInt64) throws
     {
         var model = SignInModel(seed: seed)

@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Sampling
 import Testing
 
 @testable import Ledger
@@ -18,7 +19,7 @@ import Testing
             event: try AlertedEvent(&cursor, bytes.span), recipients: ["a@b.c"], rule: rule)
     }
 
-    @Test(arguments: [LogRules.v3, .v4], 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: [LogRules.v3, .v4], 1...UInt64(sampleSize(3)))
     func `a table behaves as a sorted list`(version: LogRules, seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var table = WatchTable()

@@ -3,6 +3,7 @@ import Consensus
 import Ledger
 import PeerWire
 import Records
+import Sampling
 import SegmentLog
 import Testing
 
@@ -80,7 +81,7 @@ struct InvitationTests {
     private let used: CommandReply.Outcome = .objected(.invitationUsed)
     private let unknown: CommandReply.Outcome = .objected(.unknownInvitation)
 
-    @Test(arguments: UInt64(1)...40)
+    @Test(arguments: 1...UInt64(sampleSize(40)))
     func `voters grow to the largest odd number that invited hosts allow`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let founders: Int = 1 + random.below(3)

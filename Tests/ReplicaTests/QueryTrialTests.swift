@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 struct QueryTrialTests {
@@ -7,9 +8,9 @@ struct QueryTrialTests {
         let trial = try QueryTrial(seed: seed)
         var random = RandomSource(seed: seed)
         var compared = 0
-        for _ in 0..<1_500 {
+        for _ in 0..<sampleSize(1_500) {
             compared += try trial.run((0..<64).map { _ in UInt8(random.below(256)) })
         }
-        #expect(compared > 1_000)
+        #expect(compared > sampleSize(1_000))
     }
 }

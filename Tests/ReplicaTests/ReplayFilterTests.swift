@@ -6,6 +6,7 @@ import PeerWire
 import Reading
 import Records
 import RevisionTables
+import Sampling
 import SegmentLog
 import Testing
 
@@ -218,7 +219,7 @@ struct ReplayFilterTests {
         #expect(ids == ["id 0", "id 2"])
     }
 
-    @Test(arguments: UInt64(0)..<3)
+    @Test(arguments: 0..<UInt64(sampleSize(3)))
     func `a filter misses nothing, whatever was posted, erased and compacted`(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         var node = try ScriptedNode(members: 1, segmentBytes: 3_072)

@@ -5,6 +5,7 @@ import PeerWire
 import Queries
 import Reading
 import Records
+import Sampling
 import SegmentLog
 import Testing
 import Times
@@ -202,7 +203,7 @@ struct SliceTests {
         return (places, matches)
     }
 
-    @Test(arguments: UInt64(0)..<4)
+    @Test(arguments: 0..<UInt64(sampleSize(4)))
     func `slices have what a naive filter finds, both ways, while events come and go`(
         seed: UInt64
     ) throws {

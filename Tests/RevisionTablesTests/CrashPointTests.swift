@@ -1,5 +1,6 @@
 import Bytes
 import Records
+import Sampling
 import SegmentLog
 import Simulation
 import Testing
@@ -43,15 +44,16 @@ struct CrashPointTests {
     @Test func `an index cut inside any operation is the old one or the new one`() throws {
         var states: Set<UInt64> = []
         var crashesInOpen = 0
-        for seed in UInt64(0)..<4 {
+        let seeds = sampleSize(4)
+        for seed in 0..<UInt64(seeds) {
             let work = try Work(seed: seed)
             var operation = 0
             while try isCut(work, at: operation, &states, &crashesInOpen) { operation += 1 }
             #expect(operation > 20)
         }
         print("index crash points: \(states.count) distinct states, \(crashesInOpen) in open")
-        #expect(states.count >= 300)
-        #expect(crashesInOpen >= 200)
+        #expect(states.count >= 75 * seeds)
+        #expect(crashesInOpen >= 50 * seeds)
     }
 
     /// False when the work ends before that operation.

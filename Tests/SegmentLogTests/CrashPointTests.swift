@@ -1,15 +1,16 @@
+import Sampling
 import Simulation
 import Testing
 
 struct CrashPointTests {
     @Test func `a log cut inside any operation is found whole, twice, and goes on`() throws {
         var counts = CrashCounts()
-        for seed in UInt64(0)..<10 { counts += try CrashSuite.log.explore(seed) }
+        for seed in 0..<UInt64(sampleSize(10)) { counts += try CrashSuite.log.explore(seed) }
         print(
             "crash points: \(counts.stateCount) distinct states,",
             "\(counts.recoveryCrashCount) crashes during recovery")
-        #expect(counts.stateCount >= 2_000)
-        #expect(counts.recoveryCrashCount >= 2_000)
+        #expect(counts.stateCount >= sampleSize(2_000))
+        #expect(counts.recoveryCrashCount >= sampleSize(2_000))
     }
 
     @Test func `every bit and every length of a small segment and its records are told apart`()

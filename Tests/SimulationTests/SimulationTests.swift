@@ -1,12 +1,13 @@
 import Bytes
 import Records
+import Sampling
 import Testing
 
 @testable import Simulation
 
 struct SimulationTests {
     /// A few, unoptimized; `tools/simulate` runs hundreds.
-    @Test(arguments: UInt64(1)...3)
+    @Test(arguments: 1...UInt64(sampleSize(3)))
     func `every promise holds, whatever goes wrong`(seed: UInt64) throws {
         var changes = RunChanges()
         changes.milliseconds = 16_000
@@ -15,7 +16,7 @@ struct SimulationTests {
         #expect(run.statistics.leaderCount > 0)
     }
 
-    @Test(arguments: [2, 3, 4, 5] as [UInt64])
+    @Test(arguments: (UInt64(2)...5).prefix(sampleSize(4)))
     func `nodes of two releases run side by side until an upgrade is finished`(
         seed: UInt64
     ) throws {
@@ -27,18 +28,13 @@ struct SimulationTests {
         #expect(run.statistics.count(of: .rulesRaised) > 0)
     }
 
-    /// Seeds that found faults. What they do changes with the simulator.
-    @Test(arguments: [9_011_659, 9_014_618, 11_000_298] as [UInt64])
-    func `what was mended holds`(seed: UInt64) throws {
-        let run = try SeedRun(seed: seed)
-        #expect(run.violation == nil, "\(run.options.lines)")
-    }
-
     @Test func `a run is a function of its seed`() throws {
-        let seed: UInt64 = 3
-        let (first, second) = (try SeedRun(seed: seed), try SeedRun(seed: seed, traces: true))
+        var changes = RunChanges()
+        changes.milliseconds = UInt64(sampleSize(60_000))
+        let first = try SeedRun(seed: 3, changes: changes)
+        let second = try SeedRun(seed: 3, changes: changes, traces: true)
         #expect(first.endState == second.endState && first.statistics == second.statistics)
-        #expect(try SeedRun(seed: seed + 1).endState != first.endState)
+        #expect(try SeedRun(seed: 4, changes: changes).endState != first.endState)
     }
 
     @Test func `a bug that this build does not have is refused`() {

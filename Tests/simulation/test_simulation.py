@@ -2,15 +2,25 @@
 
 import pytest
 from support.amounts import sample_begin
-from support.tools import numbers, run_tool
+from support.simulating import passed_seeds
+from support.tools import run_tool
 
 
-@pytest.mark.parametrize("sample", [pytest.param("first", marks=pytest.mark.long_only), "round"])
-@pytest.mark.parametrize("mode", ["cluster", "delivery"])
-def test_seeds(simulator, amounts, mode, sample):
-    count = amounts.delivery_seeds if mode == "delivery" else amounts.seeds
-    first = 1 if sample == "first" else 10_000_000 + sample_begin(count)
-    flags = ["--coverage"] * amounts.covers + ["--delivery"] * (mode == "delivery")
-    output = run_tool(simulator, "--seeds", str(count), "--from", str(first), *flags)
-    assert numbers(r"(\d+) seeds, .* disk faults, (\d+) violations", output) == [count, 0]
-    assert "never reached" not in output
+@pytest.mark.parametrize(("mode", "count"), [("cluster", 20), ("delivery", 10)])
+def test_seeds(simulator, mode, count):
+    first = 10_000_000 + sample_begin(count)
+    assert passed_seeds(simulator, mode, "--seeds", str(count), "--from", str(first)) == count
+
+
+@pytest.mark.long_only
+@pytest.mark.parametrize(("mode", "share"), [("cluster", 0.8), ("delivery", 0.2)])
+def test_fresh_seeds(simulator, amounts, mode, share):
+    hours = share * amounts.budget_seconds / 3600
+    first = 20_000_000 + sample_begin(1_000_000)
+    assert passed_seeds(simulator, mode, "--hours", str(hours), "--from", str(first)) > 0
+
+
+@pytest.mark.parametrize("seed", [9_011_659, 9_014_618, 11_000_298])
+def test_a_seed_that_found_a_fault_holds(simulator, seed):
+    """What these seeds do changes with the simulator."""
+    assert f"seed {seed} holds" in run_tool(simulator, str(seed))

@@ -1,6 +1,7 @@
 import Bytes
 import PeerWire
 import Records
+import Sampling
 import Testing
 
 @testable import Ledger
@@ -86,7 +87,7 @@ struct MonitorSimulationTests {
         return lists
     }
 
-    @Test(arguments: UInt64(1)...12)
+    @Test(arguments: 1...UInt64(sampleSize(12)))
     func `disturbed gateways find exactly the incidents of an undisturbed one`(seed: UInt64) {
         var random = RandomSource(seed: seed)
         let actions: [Int: [Action]] = Self.script(&random)

@@ -1,6 +1,7 @@
 import Glibc
 import PeerWire
 import Records
+import Sampling
 import Testing
 import Times
 
@@ -15,7 +16,7 @@ struct JobPropertyTests {
     func `no job dies in silence, and all that is said about one is true`(part: Int) {
         let count =
             unsafe getenv("DAYBOOK_TEST_HISTORIES").flatMap { unsafe Int(String(cString: $0)) }
-            ?? 300
+            ?? sampleSize(300)
         var (faults, recoveries): ([String], Int) = ([], 0)
         for seed in stride(from: part, to: count, by: Self.parts) {
             let story = JobStory(seed: UInt64(seed))

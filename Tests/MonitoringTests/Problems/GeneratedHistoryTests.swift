@@ -1,5 +1,6 @@
 import Monitoring
 import Records
+import Sampling
 import Testing
 
 struct GeneratedHistoryTests {
@@ -10,7 +11,7 @@ struct GeneratedHistoryTests {
         var planted: [ScriptProblem: Int] = [:]
         var healthy: Int = 0
         var (missed, flagged): ([UInt64], [UInt64]) = ([], [])
-        for seed: UInt64 in 1_000_000..<1_002_000 {
+        for seed: UInt64 in 1_000_000..<1_000_000 + UInt64(sampleSize(2_000)) {
             let script = GeneratedScript(seed: seed)
             let findings: [Finding] = ScriptAssessment(
                 script.history, zone: script.zone, now: script.now
@@ -23,7 +24,9 @@ struct GeneratedHistoryTests {
                 if !findings.isEmpty { flagged.append(seed) }
             }
         }
-        #expect(ScriptProblem.allCases.allSatisfy { planted[$0, default: 0] >= 15 }, "\(planted)")
+        #expect(
+            ScriptProblem.allCases.allSatisfy { planted[$0, default: 0] >= sampleSize(15) },
+            "\(planted)")
         #expect(missed.count * 50 <= planted.values.reduce(0, +), "seeds \(missed)")
         #expect(flagged.count * 200 <= healthy, "seeds \(flagged)")
     }

@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 @testable import Queries
@@ -85,7 +86,7 @@ import Testing
     @Test func `pieces of habits in any order keep the invariants`() {
         let pieces = HabitTable.lines.flatMap { $0.split(separator: " ").map(String.init) }
         var random = RandomSource(seed: 65)
-        for _ in 0..<5_000 {
+        for _ in 0..<sampleSize(5_000) {
             let text = (0...random.below(5)).map { _ in
                 let piece = pieces[random.below(pieces.count)]
                 let cut = random.below(4) == 0 ? random.below(piece.count) + 1 : piece.count

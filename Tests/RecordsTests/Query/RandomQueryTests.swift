@@ -1,4 +1,5 @@
 import Bytes
+import Sampling
 import Testing
 
 @testable import Records
@@ -42,7 +43,7 @@ import Testing
         var random = RandomSource(seed: 4)
         let marks: [UInt8] = Array(#"():"*-. <=1\"#.utf8) + [0, 1, 3, 0xFF]
         var readCount: Int = 0
-        for round in 0..<3_000 {
+        for round in 0..<sampleSize(3_000) {
             let query: DrawnQuery = DrawnQuery.draw(&random, depth: 2)
             var input: [UInt8] = round % 2 == 0 ? Array(query.text.utf8) : query.expression.encoded
             for _ in 0...random.below(3) {
@@ -50,7 +51,7 @@ import Testing
             }
             readCount += LanguageTrial.run(input)
         }
-        #expect((300..<3_000).contains(readCount))
+        #expect((sampleSize(300)..<sampleSize(3_000)).contains(readCount))
     }
 
     @Test func `the wire form has fixed bytes`() throws {

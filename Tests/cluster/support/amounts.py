@@ -21,12 +21,6 @@ def scaled(full: int) -> int:
 class Amounts:
     # The time for all timers of an area. Tests that run only with --long take their share of it.
     budget_seconds: int
-    # Seeds of the simulator in this round. --long also runs as many from 1 on.
-    seeds: int
-    # The same for runs with sinks.
-    delivery_seeds: int
-    # Whether each rare situation has to be reached.
-    covers: bool
     # Crash scripts of each part that writes files.
     crash_scripts: int
     model_states: int
@@ -47,9 +41,6 @@ class Amounts:
 
 SAMPLE = Amounts(
     budget_seconds=0,
-    seeds=20,
-    delivery_seeds=10,
-    covers=False,
     crash_scripts=6,
     model_states=400_000,
     drill_seconds=20,
@@ -67,9 +58,6 @@ def long_amounts(minutes: int) -> Amounts:
     budget = 60 * minutes
     return Amounts(
         budget_seconds=budget,
-        seeds=1_000,
-        delivery_seeds=1_000,
-        covers=True,
         crash_scripts=150,
         model_states=2_600_000,
         drill_seconds=max(budget // 48, SAMPLE.drill_seconds),
