@@ -212,6 +212,8 @@ def examine(binary, bug, stored, options):
             stored.show_seconds = seconds
             return stored, ""
         remark = f"{stored.hunt} seed {stored.seed} does not show it any more"
+    if options.stored_only:
+        return None, f"{remark}; run tools/simulate --zoo --search --only {bug.name}"
     return search(binary, bug, options.seeds), remark
 
 
@@ -249,6 +251,7 @@ def main():
         formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", help=argparse.SUPPRESS)
     parser.add_argument("--search", action="store_true", help="look for seeds, write the table")
+    parser.add_argument("--stored-only", action="store_true", help="fail instead of searching")
     parser.add_argument("--only", action="append", default=[], metavar="NAME")
     parser.add_argument("--seeds", type=int, default=60, metavar="N",
                         help="seeds of clusters tried for one bug, 60 when not given")

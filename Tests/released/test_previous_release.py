@@ -25,6 +25,8 @@ LEFT_OUT = (
     *("hosts/test_cluster_guide.py", "hosts/test_fresh_debian.py", "hosts/test_invitations.py"),
     *("hosts/test_package.py", "hosts/test_package_tool.py", "hosts/test_packaged_backups.py"),
 )
+# This test looks up a line of the new program in the release's sources.
+READS_SOURCES = "test_a_trap_leaves_one_log_line_with_its_source_line"
 
 
 def apply_difference(tree, *, file, old, new, kind, reason):
@@ -63,7 +65,7 @@ def run_tests(tree, program, *arguments):
 
 
 def test_the_releases_tests_pass(tree, pytestconfig, record_property):
-    everything = (f"-n{WORKERS}", *(f"--ignore={path}" for path in LEFT_OUT))
+    everything = (f"-n{WORKERS}", "-k", f"not {READS_SOURCES}", *(f"--ignore={path}" for path in LEFT_OUT))
     totals = run_tests(tree, BINARY, *(everything if pytestconfig.getoption("long") else SAMPLE))
     if totals.failures:
         heading = f"tests of {releases.PREVIOUS.version} fail: fix the program, or see Tests/released/differences.toml"

@@ -8,7 +8,6 @@ import re
 import subprocess
 
 import pytest
-from support.amounts import scaled
 from support.cluster import GATEWAY
 from support.harness import require, until
 from support.wire import event, post
@@ -170,7 +169,7 @@ class TestForms:
 class TestLongTable:
     def test_through_the_death_of_a_gateway_the_file_has_each_event_once(self, cluster, scratch):
         """It gets its name only at the end."""
-        append(cluster, many(scaled(100_000), "c", "fms-03"))
+        append(cluster, many(100_000, "c", "fms-03"))
         path, where = scratch / "long.csv", ("--filter", "host_name:fms-03")
 
         def has_begun():
