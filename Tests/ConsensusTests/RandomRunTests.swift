@@ -33,7 +33,7 @@ struct RandomRunTests {
         founders: Int
     ) {
         var (committedCount, changeCount, voterCounts) = (0, 0, Set<Int>())
-        for seed in 1...sampleSize(40) {
+        for seed in 1...40 {
             var run = RandomRun(size: 6, founders: founders, seed: UInt64(seed))
             run.misbehave(steps: 1_500)
             #expect(run.cluster.violations == [], "founders \(founders), seed \(seed)")
@@ -46,9 +46,9 @@ struct RandomRunTests {
                 voterCounts.insert(run.cluster[leader].core.configuration.voters.count)
             }
         }
-        #expect(changeCount >= sampleSize(80), "hardly anybody came or went")
+        #expect(changeCount >= 80, "hardly anybody came or went")
         #expect(voterCounts.count >= 2, "the clusters ended with \(voterCounts) voters")
-        #expect(committedCount >= sampleSize(40) * 10, "nothing much happened")
+        #expect(committedCount >= 40 * 10, "nothing much happened")
     }
 
     @Test func `a run is a function of its seed`() {

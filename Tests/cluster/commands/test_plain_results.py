@@ -53,7 +53,8 @@ def filled(box):
     with box.serving(box.fresh("data")):
         notes = (["Acme GmbH"], ["paid"])
         runs = [event("order", start_time="2026-03-05T10:00:00Z", notes=n) for n in notes]
-        append(box, *runs).expect(0)
+        # An export of March has a gap, however far the newest checkpoint reaches.
+        append(box, runs[0], event("november"), runs[1]).expect(0)
         yield
 
 
