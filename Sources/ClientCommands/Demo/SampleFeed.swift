@@ -5,6 +5,8 @@ package struct SampleFeed {
     package static let application: String = "planox2"
     /// The node needs a moment to elect itself.
     private static let attemptLimit: Int = 100
+    /// A post of all runs can time out in an unoptimized build on a busy machine.
+    private static let runsPerPost: Int = 250
 
     private let client: HTTPClient
     private let samples: SampleRuns
@@ -49,9 +51,11 @@ package struct SampleFeed {
         // A machine that was suspended for long catches up with no more than one history.
         let start: Int = max(postedUntil, end - (SampleRuns.days + 1) * 86_400)
         let runs: [SampleRuns.Run] = samples.events(in: start..<end)
-        var body: [UInt8] = []
-        for run in runs { run.append(application: Self.application, to: &body) }
-        if !body.isEmpty {
+        for first in stride(from: 0, to: runs.count, by: Self.runsPerPost) {
+            var body: [UInt8] = []
+            for run in runs[first...].prefix(Self.runsPerPost) {
+                run.append(application: Self.application, to: &body)
+            }
             _ = try client.answer(
                 to: HTTPRequest(
                     method: "POST", target: "/v1/events?strict=true",
