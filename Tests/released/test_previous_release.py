@@ -66,7 +66,8 @@ def run_tests(tree, program, *arguments):
 
 def test_the_releases_tests_pass(tree, pytestconfig, record_property):
     everything = (f"-n{WORKERS}", "-k", f"not {READS_SOURCES}", *(f"--ignore={path}" for path in LEFT_OUT))
-    totals = run_tests(tree, BINARY, *(everything if pytestconfig.getoption("long") else SAMPLE))
+    named = os.environ.get("DAYBOOK_TEST_RELEASED_FILES", "").split()
+    totals = run_tests(tree, BINARY, *(named or (everything if pytestconfig.getoption("long") else SAMPLE)))
     if totals.failures:
         heading = f"tests of {releases.PREVIOUS.version} fail: fix the program, or see Tests/released/differences.toml"
         pytest.fail("\n".join([heading, *totals.failures]), pytrace=False)

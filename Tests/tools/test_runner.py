@@ -227,6 +227,12 @@ def test_a_wrong_command_line_runs_nothing(arguments, complaint):
     assert done.returncode == 2 and complaint in done.stdout
 
 
+@pytest.mark.parametrize("word", ["--optimised", "--prot", "start"])
+def test_the_demo_refuses_an_unknown_argument_before_it_builds(word):
+    done = attempt("tools/demo", "--port", "1", word, environment={"DAYBOOK_TEST_BINARY": "/bin/true"})
+    assert done.returncode == 2 and f"unknown argument {word}" in done.stdout
+
+
 def test_swift_tests_are_counted():
     assert passed_tests("✔ Test run with 12 tests in 2 suites passed after 0.1 seconds.") == 12
 

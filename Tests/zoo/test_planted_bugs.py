@@ -4,7 +4,7 @@ import bug_zoo
 from support.tools import numbers, run_tool
 
 # These stored runs are short enough for the quick build, and each shows several bugs.
-SHORT_RUNS = {("cluster", 1), ("cluster", 2), ("delivery", 1), ("log", 1)}
+SHORT_RUNS = {("cluster", 1), ("delivery", 1), ("log", 1)}
 
 
 def test_planted_bugs_are_found(planted_simulator, pytestconfig, record_property):

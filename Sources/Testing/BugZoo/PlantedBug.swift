@@ -1,4 +1,4 @@
-/// Mistakes that real systems made, planted on purpose in debug builds to test the tests.
+/// Mistakes that real systems made, planted on purpose to test the tests.
 ///
 /// This is the whole list, and `tools/simulate --zoo` demands that each is found.
 /// One mistake is one line where it would be made.

@@ -123,6 +123,7 @@ def test_a_preview_holds_for_every_policy_shape_and_store(start_cluster, shape, 
     compare(server, store, policy, old if ":" in policy else 0)
 
 
+@pytest.mark.long_only
 def test_a_released_store_is_told_that_it_would_grow_and_what_helps(start_cluster):
     server, _ = filled(start_cluster, "start-and-stop", "released")
     settled_bytes(server, "0")
