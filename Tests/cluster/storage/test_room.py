@@ -118,7 +118,8 @@ def test_a_follower_that_waits_for_room_compresses_what_it_has(cluster, rng):
     post_history(cluster, rng, 10_000)
     cluster.until_equal()
     cluster.leave_free(3, SEGMENT_BYTES // 2)
-    post_history(cluster, rng, 3_000)
+    # Node 3 gains room for several segments by deleting its column files. It has to fall far behind even so.
+    post_history(cluster, rng, 6_000)
     until(lambda: "needs_room" in cluster.view()[3], 120, "node 3 waits for room")
     cluster.stop(3)
     ballast = cluster.data(3) / "ballast"

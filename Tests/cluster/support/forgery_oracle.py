@@ -131,7 +131,9 @@ class Oracle:
             reading.unproven.add("origin")
         # A request that names no period claims none.
         with contextlib.suppress(*MALFORMED):
-            claimed = self.live_events(json.loads(manifest["request"]), signed_size(note))
+            # The verifiers read the first value of a repeated parameter.
+            request = json.loads(manifest["request"], object_pairs_hook=lambda pairs: dict(reversed(pairs)))
+            claimed = self.live_events(request, signed_size(note))
             reading.lacks_events = not claimed <= reading.shown
             reading.unproven |= {
                 "beginning" if sequence < reading.run.start else "end"
