@@ -25,6 +25,9 @@ func settings(of name: String) -> [SwiftSetting] {
     return settings
 }
 
+/// For vector code, which is slower than the plain kind unless it is optimized.
+let alwaysOptimized: [CSetting] = [.unsafeFlags(["-O2"])]
+
 /// The folders of `Sources`. `Server`, `ClientCommands` and `daybook` stand beside them.
 let groups: [String: [String]] = [
     "System": [
@@ -99,10 +102,10 @@ let package = Package(
         .target(
             name: "CLinux", path: folder(of: "CLinux"),
             linkerSettings: [.linkedLibrary("backtrace")]),
-        .target(name: "CChecksum", path: folder(of: "CChecksum")),
+        .target(name: "CChecksum", path: folder(of: "CChecksum"), cSettings: alwaysOptimized),
         .target(name: "CCommit", path: folder(of: "CCommit")),
         .target(name: "CCurl", path: folder(of: "CCurl")),
-        .target(name: "CSearch", path: folder(of: "CSearch")),
+        .target(name: "CSearch", path: folder(of: "CSearch"), cSettings: alwaysOptimized),
         .target(name: "CConsole", path: folder(of: "CConsole"), exclude: ["files"]),
         .systemLibrary(
             name: "COpenSSL", path: folder(of: "COpenSSL"), pkgConfig: "openssl",
@@ -117,9 +120,9 @@ let package = Package(
 
         // Words and bytes.
         module("BugZoo"),
-        module("Bytes", imports: ["CChecksum"]),
+        module("Bytes", imports: ["CChecksum", "CSearch"]),
         module("Compression", imports: ["CZlib", "CZstd"]),
-        module("Crypto", imports: ["Bytes", "COpenSSL"]),
+        module("Crypto", imports: ["Bytes", "CChecksum", "COpenSSL"]),
         module("JSON", imports: ["Bytes"]),
         module(
             "EventFiles",
@@ -260,7 +263,7 @@ let package = Package(
         program(
             "parse-requests", path: "tools/conformance/parser",
             imports: ["Bytes", "HTTPWire", "JSON", "Linux"]),
-        program("bench", path: "tools/bench/load", imports: ["Linux"]),
+        program("bench", path: "tools/bench/load", imports: ["Bytes", "Linux"]),
 
         // Tests mirror Sources.
         tests(of: "Bytes"),

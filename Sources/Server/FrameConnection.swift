@@ -1,3 +1,4 @@
+import Bytes
 import Gateway
 import HTTPWire
 import Linux
@@ -14,8 +15,7 @@ final class FrameConnection {
     let socket: StreamSocket
     let token: UInt64
     var frames = FrameBuffer()
-    private var output: [UInt8] = []
-    private var outputStart = 0
+    private var output: OutputQueue = .init()
     private var interest: Interest
     private var isClosed = false
     /// In a list of connections with output to flush at the end of the turn.
@@ -37,20 +37,13 @@ final class FrameConnection {
         (try? socket.peerName()).flatMap { ClientAddress(endpoint: $0) }
     }
 
-    var pendingBytes: Int { output.count - outputStart }
+    var pendingBytes: Int { output.count }
 
     /// Takes `bytes` to be written; `flush` writes them.
-    func queue(_ bytes: [UInt8]) {
-        if pendingBytes == 0 {
-            output = bytes
-            outputStart = 0
-        } else {
-            output.append(contentsOf: bytes)
-        }
-    }
+    func queue(_ bytes: [UInt8]) { output.append(bytes) }
 
     /// Lets `write` append to what is to be written.
-    func queue(_ write: (inout [UInt8]) -> Void) { write(&output) }
+    func queue(_ write: (inout [UInt8]) -> Void) { write(&output.tail) }
 
     /// Reads what there is, up to a bound. False when the connection is over, for whatever reason:
     /// an error of one connection is nobody else's.
@@ -73,15 +66,13 @@ final class FrameConnection {
     func flush(_ poller: Poller) -> Bool {
         guard !isClosed else { return true }
         while pendingBytes > 0 {
-            switch try? socket.write(output, from: outputStart) {
-            case .count(let count): outputStart += count
+            switch try? socket.write(output.first, from: output.start) {
+            case .count(let count): output.removeFirst(count, keptCapacity: 1_024 * 1_024)
             case .wouldBlock:
                 return watch(poller, socket.writeAwaitsPeer ? .read : [.read, .write])
             case .closed, nil: return false
             }
         }
-        output.removeAll(keepingCapacity: output.capacity <= 1_024 * 1_024)
-        outputStart = 0
         return watch(poller, .read)
     }
 

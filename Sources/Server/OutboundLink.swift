@@ -67,7 +67,7 @@ final class OutboundLink {
     /// When something is due that no readiness tells.
     var nextAttempt: Instant {
         if case .waiting(let until) = state { return until }
-        return openingDeadline ?? Instant(nanoseconds: .max)
+        return openingDeadline ?? .never
     }
 
     /// The connection of an attempt that is to be given up; nil when there is none.

@@ -188,9 +188,7 @@ import Testing
             }
             _ = try cluster.submits()
         }
-        #expect(
-            cluster.client.nextDeadline().map { _ in true }
-                == (Self.fates[place].0.isEmpty ? nil : true))
+        #expect(cluster.client.nextDeadline() != nil)
         _ = try cluster.submits(after: ScriptedCluster.deadline - 1)
         #expect(cluster.delivered() == [])
         _ = try cluster.submits(after: 1)

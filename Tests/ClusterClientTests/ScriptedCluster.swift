@@ -37,10 +37,13 @@ struct ScriptedCluster {
         return record
     }
 
-    mutating func append(_ id: String, exchange: UInt64 = 1, item: Int = 0) {
+    mutating func append(
+        _ id: String, exchange: UInt64 = 1, item: Int = 0, expectsMore: Bool = false
+    ) {
         let record = Self.record(id)
         client.append(
             record, 0..<record.count, expected: nil, exchange: ExchangeID(exchange), item: item,
+            expectsMore: expectsMore,
             now: now)
     }
 

@@ -55,6 +55,24 @@ import Testing
         #expect(output == sample)
     }
 
+    @Test(arguments: [0, 1, 300_000])
+    func `a zstd stream in pieces is one frame, and its memory is known from the start`(count: Int)
+    {
+        let sample = Self.sample(count)
+        let stream = ZstandardStream()
+        let heldBytes = stream.heldBytes
+        var random = RandomSource(seed: 3)
+        var (rest, frame) = (sample[...], [UInt8]())
+        while !rest.isEmpty {
+            let piece = Array(rest.prefix(random.below([3, 70_000][random.below(2)])))
+            stream.pack(piece.span, flush: random.below(2) == 0 ? .none : .all, to: &frame)
+            rest = rest.dropFirst(piece.count)
+        }
+        stream.pack(rest.span, flush: .end, to: &frame)
+        #expect(Zstandard().decompress(frame, byteCount: count) == sample)
+        #expect(stream.heldBytes == heldBytes && heldBytes < 400_000)
+    }
+
     @Test func `what is flushed can be read before the end`() throws {
         let deflation = Deflation()
         let inflation = Inflation()

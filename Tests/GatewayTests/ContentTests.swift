@@ -156,10 +156,25 @@ import Testing
     func `answers are packed where the client would rather have them so`(
         accepted: String, expected: Bool
     ) {
+        #expect(coding(for: accepted) == (expected ? .gzip : nil))
+    }
+
+    @Test(
+        arguments: [
+            ("zstd", .zstd), ("deflate, gzip, br, ZSTD", .zstd), ("zstd, *", .zstd),
+            ("zstd;q=0.5, gzip", .gzip),
+            ("zstd;q=0, *", .gzip), ("zstd;q=0", nil), ("zstd;q=nan", nil),
+            ("zstd;q=0.4, identity", nil),
+        ] as [(String, ContentCoding?)])
+    func `zstd goes only to clients that name it`(accepted: String, expected: ContentCoding?) {
+        #expect(coding(for: accepted) == expected)
+    }
+
+    private func coding(for accepted: String) -> ContentCoding? {
         var request = TestRequest.get("/v1/cluster")
         request.headers.append(("Accept-Encoding", accepted))
         let connection = Self.connection(request)
-        #expect(ContentCoding.wantsGzip(connection.head, connection.bytes.span) == expected)
+        return ContentCoding.preferred(connection.head, connection.bytes.span)
     }
 
     @Test func `an answer with a token in it is never packed`() throws {

@@ -24,48 +24,47 @@ import Testing
     func `slices of a fast client grow to a limit`(target: String) throws {
         var driver: ReplayDriver = try ReplayDriver.streaming(target)
         let found: [UInt32] = sizes(20, &driver)
-        #expect(Array(found[..<8]) == [128, 128, 128, 256, 256, 256, 256, 512])
+        #expect(Array(found[..<4]) == [192, 288, 432, 512])
         #expect(found.max() == 512 && found.last == 512)
     }
 
-    @Test func `only a fast client of a quiet log reads ahead`() {
+    @Test func `only a fast client reads ahead, until the next post`() {
         var size = SliceSize()
         var now = Instant.zero
         func readsAhead(slices: Int, milliseconds: UInt64, end: UInt64 = 9) -> Bool {
             for _ in 0..<slices {
                 now = now.advanced(byNanoseconds: milliseconds * 1_000_000)
-                size.note(logEnd: Sequence(end), isDrained: true, readerCount: 2, now: now)
+                size.note(logEnd: Sequence(end), isDrained: true, now: now)
             }
             return size.readsAhead
         }
         let found = [
-            readsAhead(slices: 4, milliseconds: 1), readsAhead(slices: 9, milliseconds: 1),
-            readsAhead(slices: 9, milliseconds: 20), readsAhead(slices: 3, milliseconds: 40),
-            readsAhead(slices: 4, milliseconds: 1), readsAhead(slices: 1, milliseconds: 1, end: 10),
+            readsAhead(slices: 2, milliseconds: 1), readsAhead(slices: 9, milliseconds: 20),
+            readsAhead(slices: 2, milliseconds: 200), readsAhead(slices: 4, milliseconds: 1),
+            readsAhead(slices: 1, milliseconds: 1, end: 10),
         ]
-        #expect(found == [false, true, true, false, true, false])
+        #expect(found == [false, true, false, true, false])
     }
 
-    @Test func `a post makes slices small for a second`() throws {
-        var driver: ReplayDriver = try ReplayDriver.streaming("/v1/events")
+    @Test func `a post makes slices start small again`() throws {
+        var driver = try ReplayDriver.streaming("/v1/events")
         _ = sizes(8, &driver)
-        let whilePosting: [UInt32] = sizes(20, &driver, end: 1_001)
-        #expect(whilePosting.max() == 128)
-        driver.wait(SliceSize.quietNanoseconds)
-        let afterwards: [UInt32] = sizes(9, &driver, end: 1_001)
-        #expect(afterwards.last == 512)
+        let afterPost = sizes(3, &driver, end: 1_001)
+        #expect(afterPost == [128, 192, 288])
     }
 
-    @Test func `a slow slice and a slow client each halve the size`() throws {
-        var driver: ReplayDriver = try ReplayDriver.streaming("/v1/events")
+    @Test func `a slow slice halves the size, and a client with waiting output gets no more`()
+        throws
+    {
+        var driver = try ReplayDriver.streaming("/v1/events")
         _ = sizes(8, &driver)
-        driver.wait(SliceSize.quickNanoseconds + 1)
-        let slow: [UInt32] = sizes(1, &driver)
+        driver.wait(SliceSize.slowNanoseconds + 1)
+        let slow = sizes(1, &driver)
         #expect(slow == [256])
-        let actions: [String] = driver.reply([10], next: 11, end: 1_000)
+        let actions = driver.reply([10], next: 11, end: 1_000)
         #expect(actions == ["write"])
         driver.step(.outputDrained)
-        #expect(driver.query?.slice.byteLimit == GatewayLimits.pageBytes)
+        #expect(driver.query?.slice.byteLimit == SliceSize.byteLimit / 2)
     }
 
     @Test(arguments: [

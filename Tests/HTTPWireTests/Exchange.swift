@@ -39,7 +39,7 @@ struct Exchange: ~Copyable {
     }
 
     mutating func takeOutput() {
-        output += connection.output[connection.outputStart...]
+        output += connection.output.first[connection.output.start...]
         connection.didWrite(connection.pendingOutput, now: now)
     }
 

@@ -19,12 +19,12 @@ import Testing
     }
 
     private func output(_ connection: borrowing HTTPConnection) -> String {
-        String(decoding: connection.output[connection.outputStart...], as: UTF8.self)
+        String(decoding: connection.output.first[connection.output.start...], as: UTF8.self)
     }
 
     private func chunk(_ text: String, _ connection: inout HTTPConnection) {
         let content = Array(text.utf8)
-        connection.writeChunk(content.span, now: 0)
+        connection.writeChunk(content, now: 0)
     }
 
     private func respond(
@@ -362,13 +362,13 @@ import Testing
             chunk(text, &connection)
             expected += String(text.utf8.count, radix: 16) + "\r\n" + text + "\r\n"
             let count = min(connection.pendingOutput, round % 29)
-            let first = connection.outputStart
-            written += connection.output[first..<(first + count)]
+            let first = connection.output.start
+            written += connection.output.first[first..<(first + count)]
             connection.didWrite(count, now: 0)
         }
-        written += connection.output[connection.outputStart...]
+        written += connection.output.first[connection.output.start...]
         #expect(String(decoding: written, as: UTF8.self) == expected)
-        #expect(connection.outputStart <= connection.pendingOutput)
+        #expect(connection.output.start <= connection.pendingOutput)
     }
 
     @Test func `buffers shrink behind a big body`() {
@@ -379,7 +379,7 @@ import Testing
         for _ in 0..<100 { exchange.receive(piece) }
         #expect(exchange.trace.count == 1)
         #expect(exchange.connection.bytes.capacity <= HTTPLimits.keptCapacity)
-        #expect(exchange.connection.output.capacity <= HTTPLimits.keptCapacity)
+        #expect(exchange.connection.output.heldBytes <= HTTPLimits.keptCapacity)
     }
 
     @Test func `requests that never end with a read do not add up in the buffer`() {

@@ -118,7 +118,7 @@ import Testing
         connection.didWrite(1, now: 159 * second)
         #expect(connection.deadline() == 219 * second)
         let content: [UInt8] = [1, 2, 3]
-        connection.writeChunk(content.span, now: 200 * second)
+        connection.writeChunk(content, now: 200 * second)
         #expect(connection.deadline() == 219 * second)
         connection.didWrite(0, now: 210 * second)
         #expect(connection.expire(now: 218 * second) == .none)
@@ -153,7 +153,7 @@ import Testing
         connection.didWrite(connection.pendingOutput, now: 0)
         #expect(connection.deadline() == nil)
         let content: [UInt8] = [1]
-        connection.writeChunk(content.span, now: 500 * second)
+        connection.writeChunk(content, now: 500 * second)
         #expect(connection.deadline() == 560 * second)
     }
 

@@ -50,6 +50,28 @@ import Testing
         }
     }
 
+    @Test(arguments: [0, 1, 9, 300])
+    func `a batch has the hashes of its events, in their order`(count: Int) throws {
+        var random = RandomSource(seed: 4)
+        var batch = LeafBatch()
+        var expected: [Subtree] = []
+        for number in 0..<UInt64(count) {
+            var event = TestEvent()
+            event.notes = "[\"\(String(repeating: "n", count: random.below(600)))\"]"
+            let salt = (0..<16).map { _ in UInt8(random.below(256)) }
+            let record = try event.record(revision: Revision(1), salt: salt)
+            let view = try RecordView(decoding: record.span, at: 0, end: record.count)
+            let time = Int64(bitPattern: random.next())
+            batch.add(
+                view, in: record.span, sequence: Sequence(number),
+                recordedAt: Timestamp(microseconds: time))
+            let hash = naiveLeaf(event, revision: 1, salt: salt, sequence: number, recordedAt: time)
+            expected.append(Subtree(first: Sequence(number), height: 0, hash: Digest(hash)))
+        }
+        let found = [batch.takeSubtrees(), batch.takeSubtrees()]
+        #expect(found == [expected, []])
+    }
+
     @Test func `salt, sequence, time and every byte of the record change the leaf`() throws {
         let record = try TestEvent().record()
         func leaf(_ record: [UInt8], _ sequence: UInt64 = 5, _ time: Int64 = 6) throws -> Digest {

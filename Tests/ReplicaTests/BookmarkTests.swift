@@ -92,10 +92,12 @@ private struct BookmarkedNode {
         node.turn()
         let planned: ReadJob? = node.reads.popLast()
         let job: ReadJob = try #require(planned)
-        var (bytes, expected): ([UInt8], [UInt8]) = ([], [])
+        func frame(_ ending: ReadJob.Ending) -> [UInt8] {
+            if case .answered(let pieces) = ending { pieces.reduce([], +) } else { [] }
+        }
         let plain: ArchiveSource<SimulatedDisk> = node.source
-        _ = job.run(source, bookmarks: bookmarks, leaf: &node.leaf, into: &bytes)
-        _ = job.run(plain, leaf: &node.leaf, into: &expected)
+        let bytes = frame(job.run(source, bookmarks: bookmarks, leaf: &node.leaf))
+        let expected = frame(job.run(plain, leaf: &node.leaf))
         try #require(!bytes.isEmpty && bytes == expected)
         var rows: Range<Int> = 0..<0
         let head = try RowsHead(

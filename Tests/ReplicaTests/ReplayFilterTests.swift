@@ -115,8 +115,8 @@ struct ReplayFilterTests {
             let job = try #require(node.reads.first)
             node.reads = []
             var bytes: [UInt8] = []
-            switch job.run(source, leaf: &node.leaf, into: &bytes) {
-            case .answered: break
+            switch job.run(source, leaf: &node.leaf) {
+            case .answered(let pieces): bytes = pieces.reduce([], +)
             case .unsettled(let rows):
                 node.replica.settle(rows, &node.current)
                 node.turn()

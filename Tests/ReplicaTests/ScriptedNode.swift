@@ -379,9 +379,8 @@ struct ScriptedNode {
     private mutating func runReads() {
         while !reads.isEmpty {
             let job = reads.removeFirst()
-            var bytes: [UInt8] = []
-            switch job.run(source, leaf: &leaf, into: &bytes) {
-            case .answered: sent.append((.client(job.client), bytes))
+            switch job.run(source, leaf: &leaf) {
+            case .answered(let frame): sent.append((.client(job.client), frame.reduce([], +)))
             case .unsettled(let rows):
                 replica.settle(rows, &current)
                 turn()

@@ -40,7 +40,7 @@ struct EventTreeTests {
     /// The root over the leaves of these entries, made anew.
     private func root(_ entries: [Entry]) throws -> TreeRoot {
         let disk = SimulatedDisk()
-        var tree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk)
         try append(entries[...], to: &tree)
         return try tree.root(size: tree.size, on: disk)
     }
@@ -53,13 +53,13 @@ struct EventTreeTests {
         for stored in [0, 1, 20, 60, 90] {
             for written in [stored, min(stored + 15, 90)] {
                 let disk = SimulatedDisk()
-                var tree = try EventTree(on: disk, SHA256())
+                var tree = try EventTree(on: disk)
                 try append(entries[..<stored], to: &tree)
                 if stored > 0 { try tree.store(on: disk) }
                 try append(entries[stored..<written], to: &tree)
                 try tree.write(to: disk)
                 disk.restartAfterPowerLoss(&random)
-                var next = try EventTree(on: disk, SHA256())
+                var next = try EventTree(on: disk)
                 #expect(next.lastIndex == LogIndex(UInt64(stored)))
                 try append(entries[Int(next.lastIndex.value)...], to: &next)
                 try next.write(to: disk)
@@ -73,7 +73,7 @@ struct EventTreeTests {
 
     @Test func `a tree that is not what its head says is made again`() throws {
         let disk = SimulatedDisk()
-        var tree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk)
         try append(Self.entries(40, seed: 5)[...], to: &tree)
         try tree.store(on: disk)
         for file in [FileName.treeHead, FileName.tree(level: 0)] {
@@ -81,14 +81,14 @@ struct EventTreeTests {
             let last = try #require(try copy.byteCount(of: file)) - 1
             let byte = try copy.read(file, at: last, count: 1)[0]
             try copy.write([[byte ^ 1]], to: file, at: last)
-            #expect(try EventTree(on: copy, SHA256()).size == 0)
+            #expect(try EventTree(on: copy).size == 0)
         }
-        #expect(try EventTree(on: disk, SHA256()).size == tree.size)
+        #expect(try EventTree(on: disk).size == tree.size)
     }
 
     @Test func `a damaged tile is not served`() throws {
         let disk = SimulatedDisk()
-        var tree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk)
         try append(Self.entries(60, seed: 7)[...], to: &tree)
         try tree.store(on: disk)
         let root = try tree.root(size: tree.size, on: disk)

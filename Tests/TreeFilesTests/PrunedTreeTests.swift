@@ -11,7 +11,7 @@ import Transparency
 struct PrunedTreeTests {
     /// Opens the tree of `disk`, with pieces of two tiles.
     private func open(_ disk: SimulatedDisk) throws -> EventTree {
-        var tree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk)
         tree.pieceHeight = 9
         return tree
     }

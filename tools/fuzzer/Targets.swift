@@ -167,7 +167,7 @@ enum HTTPTarget {
                     status: event == .request ? 200 : 413, contentType: nil,
                     body: [UInt8]().span, now: 0)
             }
-            trace += connection.output[connection.outputStart...]
+            trace += connection.output.first[connection.output.start...]
             connection.didWrite(connection.pendingOutput, now: 0)
             if event == .needsBytes || event == .closed { return }
         }

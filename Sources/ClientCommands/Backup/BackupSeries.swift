@@ -78,7 +78,7 @@ extension SegmentDescriptor {
     func matches(_ file: String, on disk: DirectoryDisk) -> Bool {
         guard let bytes = try? disk.contents(of: file, limit: byteCount) else { return false }
         let hash = SHA256()
-        var hasher = ChunkHasher(hash)
+        var hasher = ChunkHasher()
         hasher.update(bytes.span, in: 0..<bytes.count)
         return hasher.finish().root(hash) == digest
     }

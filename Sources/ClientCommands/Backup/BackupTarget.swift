@@ -231,7 +231,7 @@ final class BackupTarget {
     private func makeTree(of manifest: Manifest) throws {
         do throws(ReadFailure) {
             var tree: EventTree
-            do { tree = try EventTree(on: disk, hash) } catch { throw .disk(error) }
+            do { tree = try EventTree(on: disk) } catch { throw .disk(error) }
             try prune(&tree, to: manifest)
             while try tree.appendNext(of: manifest, on: disk) {}
             guard tree.lastIndex == manifest.lastIndex, tree.size == manifest.nextSequence.value

@@ -40,7 +40,7 @@ struct EventHashes {
 
     /// The root of the tree files on `disk`; nil if they are missing or damaged.
     static func storedRoot(on disk: DirectoryDisk) throws(DiskError) -> TreeRoot? {
-        var tree = try EventTree(on: disk, SHA256())
+        var tree = try EventTree(on: disk)
         return tree.size == 0 ? nil : try? tree.root(size: tree.size, on: disk)
     }
 

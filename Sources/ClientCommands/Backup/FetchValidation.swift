@@ -116,7 +116,7 @@ struct FetchValidation {
         }
         let own: TreeRoot? = tree ?? signed.first
         guard let end = result.unchecked.first(where: { $0.root == own }) else { return nil }
-        var stored = try EventTree(on: disk, SHA256())
+        var stored = try EventTree(on: disk)
         guard tree != nil, end.subtreeStart <= stored.size,
             let shorter = try? stored.root(size: end.subtreeStart, on: disk)
         else { return 0..<end.root.size }

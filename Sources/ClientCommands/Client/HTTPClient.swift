@@ -272,6 +272,8 @@ final class HTTPClient {
     private func receive(
         _ connection: GatewayConnection, _ idleNanoseconds: UInt64
     ) throws(HTTPFailure) -> Bool {
+        // A buffer that is emptied after each read would never grow.
+        connection.reader.bytes.reserveCapacity(Self.readBytes)
         while true {
             var transfer = Transfer.wouldBlock
             do throws(SystemError) {

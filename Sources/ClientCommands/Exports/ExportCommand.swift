@@ -236,6 +236,7 @@ struct ExportFiles: ~Copyable, RowOutput {
         var start = range.lowerBound
         while start < range.upperBound {
             var text: [UInt8] = []
+            text.reserveCapacity(range.upperBound - start + 4_096)
             start += export.append(rows.span.extracting(start..<range.upperBound), to: &text)
             try file.write(text, 0..<text.count)
             if export.next != nil { try goOn() }

@@ -110,7 +110,7 @@ struct SegmentView {
         hash.begin()
         hash.update(bytes, in: 0..<byteCount)
         sha256 = hash.finishDigest()
-        var hasher = ChunkHasher(hash)
+        var hasher = ChunkHasher()
         hasher.update(bytes, in: 0..<byteCount)
         root = hasher.finish().root(hash)
         if let descriptor = file.descriptor, descriptor.digest != root, damage.isEmpty {

@@ -46,7 +46,7 @@ extension Consensus {
     func quorumDeadline() -> Instant {
         configuration.agreed { voter in
             progress(of: voter)?.lastHeard.advanced(byNanoseconds: electionTimeout(with: voter))
-                ?? Instant(nanoseconds: .max)
+                ?? .never
         }
     }
 

@@ -148,8 +148,12 @@ package struct Retention: Equatable, Sendable {
 
     /// The newest entry that takes something out of segments where it still is; nil: there is none.
     package var newestErasure: LogIndex? {
-        [erasures.newestPending, deletions.last].compactMap { $0 }.max()
+        guard let erasure = erasures.newestPending else { return deletions.last }
+        return max(erasure, deletions.last ?? erasure)
     }
+
+    /// Whether no compaction is under way or owed to an erasure.
+    package var isIdle: Bool { open == nil && run == nil && newestErasure == nil }
 
     /// The oldest such entry.
     package var oldestErasure: LogIndex? {

@@ -92,19 +92,22 @@ package enum Frame {
     /// Payload bytes of the longest frame before the handshake is done.
     package static let handshakePayloadBytes = 4_096
 
-    /// Appends a frame to `output`; `write` appends its payload.
+    /// Appends a frame to `output`; `write` appends its payload. The payload ends with `rest`, which
+    /// the caller sends next.
     package static func append(
-        _ kind: FrameKind, to output: inout [UInt8], _ write: (inout [UInt8]) -> Void
+        _ kind: FrameKind, to output: inout [UInt8], followedBy rest: [UInt8] = [],
+        _ write: (inout [UInt8]) -> Void
     ) {
         let start = output.count
         output.append(littleEndian: UInt32(0))
         output.append(littleEndian: UInt32(kind.rawValue))
         output.append(littleEndian: UInt32(0))
         write(&output)
-        let length = output.count - start - headerByteCount
+        let length = output.count - start - headerByteCount + rest.count
         precondition(length <= payloadBytes, "a frame of \(length) bytes")
         output.put(littleEndian: UInt32(length), at: start)
-        let checksum = checksum(output.span, at: start, payloadByteCount: length)
+        var checksum = checksum(output.span, at: start, payloadByteCount: length - rest.count)
+        if !rest.isEmpty { checksum = CRC32C.checksum(rest.span, continuing: checksum) }
         output.put(littleEndian: checksum, at: start + 8)
     }
 

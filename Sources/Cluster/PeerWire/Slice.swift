@@ -264,10 +264,10 @@ package struct Slice: Equatable, Sendable {
         if head.outcome == .found {
             payload.append(littleEndian: matchCount)
             payload.append(littleEndian: UInt32(places.count))
-            for place in places {
-                payload.append(littleEndian: place.sequence.value)
-                payload.append(littleEndian: place.startedAt.microseconds)
+            let words = places.map {
+                ($0.sequence.value.littleEndian, $0.startedAt.microseconds.littleEndian)
             }
+            unsafe words.withUnsafeBytes { unsafe payload.append(contentsOf: $0) }
         }
         payload.append(contentsOf: rows)
     }

@@ -125,23 +125,22 @@ package struct ReadJob: Sendable {
 
     /// The outcome of running a job.
     package enum Ending: Sendable {
-        /// The answer's frame is there.
-        case answered
+        /// The answer's frame, in pieces.
+        case answered([[UInt8]])
         case failed(FailedRead)
         /// The matches are there; the node looks which of them are the newest of their unique_ids.
         case unsettled(UnsettledSlice)
     }
 
-    /// Reads, filters and writes the rows, and appends the answer's frame to `output`; nothing when
-    /// an entry cannot be read, or the matches are to be settled.
+    /// Reads, filters and writes the rows.
     package func run(
-        _ source: any EntrySource, bookmarks: Bookmarks? = nil, leaf: inout Leaf,
-        into output: inout [UInt8]
+        _ source: any EntrySource, bookmarks: Bookmarks? = nil, leaf: inout Leaf
     ) -> Ending {
         if var count = ColumnCount(self, source), var slice = count.run(head) {
             noteRemovals(in: &slice.head, source)
-            Frame.append(.rows, to: &output) { slice.append(to: &$0) }
-            return .answered
+            var frame: [UInt8] = []
+            Frame.append(.rows, to: &frame) { slice.append(to: &$0) }
+            return .answered([frame])
         }
         var reading = SliceReading(self, source)
         reading.bookmark = bookmarks?.take(for: request)
@@ -158,7 +157,7 @@ package struct ReadJob: Sendable {
                 // The node's loop looks into the tables itself, and sees to what is wrong there.
                 var job = self
                 (job.indexed, job.isUnindexed) = (.zero, true)
-                return job.run(source, leaf: &leaf, into: &output)
+                return job.run(source, leaf: &leaf)
             }
         }
         bookmarks?.save(reading)
@@ -170,8 +169,7 @@ package struct ReadJob: Sendable {
             found: reading.found, fingerprint: fingerprint)
         if let before = request.filter.newestBefore, before > indexed { return .unsettled(slice) }
         if request.export.listsRevisions { return .unsettled(slice) }
-        slice.append(to: &output)
-        return .answered
+        return .answered(slice.frame)
     }
 
     private func noteRemovals(in head: inout RowsHead, _ source: any EntrySource) {

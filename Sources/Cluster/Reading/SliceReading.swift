@@ -8,47 +8,6 @@ import SegmentLog
 // - records are looked at in the order of the reading, each once; `next` stands behind the last one
 // - a match that the archived revisions know to be replaced is not found
 
-/// Matches as a thread finds them.
-struct FoundMatches: Sendable {
-    enum Kind: Sendable {
-        case event
-        /// The row of an erased event.
-        case erased
-        /// An export counts these, and has no row for them.
-        case leftOutCompacted, leftOutErased, leftOutExpired
-        /// The row of consecutive expired events.
-        case expired
-    }
-
-    struct Match: Sendable {
-        let place: EventPlace
-        /// The index key of an audit event's unique_id, where it matters which revision is the
-        /// newest.
-        let key: RevisionKey?
-        /// The match's byte range in `rows`.
-        let row: Range<Int>
-        var kind: Kind
-        /// Sequences from `place` on that it stands for. More than 1 only for expired events.
-        var count: Int = 1
-
-        var isLeftOut: Bool {
-            kind == .leftOutCompacted || kind == .leftOutErased || kind == .leftOutExpired
-        }
-
-        var isExpired: Bool { kind == .expired || kind == .leftOutExpired }
-        var sequences: Range<Sequence> { place.sequence..<place.sequence.advanced(by: count) }
-    }
-
-    var matches: [Match] = []
-    var rows: [UInt8] = []
-
-    /// Rows that have reached 8 KiB will probably fill the slice. Growing in steps would copy them all.
-    mutating func expectRows(upTo byteLimit: Int) {
-        guard rows.count >= 8_192, rows.capacity < byteLimit, byteLimit <= 1 << 20 else { return }
-        rows.reserveCapacity(byteLimit + 8_192)
-    }
-}
-
 /// One job on its way through the files.
 struct SliceReading {
     /// An error that ends the read early.
@@ -112,6 +71,7 @@ struct SliceReading {
     }
 
     mutating func run(_ leaf: inout Leaf) throws(Obstacle) {
+        defer { found.fillHashes() }
         for piece in job.pieces {
             guard hasRoom, room > 0 else {
                 next = piece.records.start(isFalling: isFalling)
@@ -344,7 +304,7 @@ struct SliceReading {
             return keep(sequence, startedAt: recordedAt, rowFrom: found.rows.count)
         }
         let bytes = entry.bytes.span
-        let isHidden = job.hidden.holds(sequence)
+        let isHidden = !job.hidden.isEmpty && job.hidden.holds(sequence)
         switch stored.resource {
         case .auditEvent, .administration:
             let record = try RecordView(
@@ -354,7 +314,7 @@ struct SliceReading {
                     of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
                 takeErased(sequence, recordedAt, hash, isNamed: isNamed)
             } else if sequence >= matchesFrom, accepts(record, bytes, recordedAt) {
-                take(record, bytes, sequence, recordedAt, &leaf)
+                take(record, bytes, sequence, recordedAt)
             }
         case .stub, .erased:
             let stub = try RecordStub(decoding: bytes, in: stored.range)
@@ -416,9 +376,9 @@ struct SliceReading {
         keep(sequence, rowFrom: start)
     }
 
+    @inline(__always)
     private mutating func take(
-        _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp,
-        _ leaf: inout Leaf
+        _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
     ) {
         var key: RevisionKey?
         // An administrative record has its action there, which an audit event may have as its id.
@@ -434,17 +394,17 @@ struct SliceReading {
             break
         case .export where options.listsRevisions: break
         case .rows, .export:
-            EventRow.append(
-                record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                includesOutcome: job.includesOutcome, fields: job.request.fields, to: &found.rows)
+            found.appendRow(
+                record, in: bytes, sequence, recordedAt, includesOutcome: job.includesOutcome,
+                fields: job.request.fields)
         case .summaries:
             EventRow.appendSummary(
                 record, in: bytes, sequence: sequence, includesOutcome: job.includesOutcome,
                 to: &found.rows)
         case .listings:
-            EventRow.append(
-                record, in: bytes, sequence: sequence, recordedAt: recordedAt, leaf: &leaf,
-                noteBytes: 200, includesOutcome: job.includesOutcome, to: &found.rows)
+            found.appendRow(
+                record, in: bytes, sequence, recordedAt, noteBytes: 200,
+                includesOutcome: job.includesOutcome, fields: .all)
         case .sums: EventSums.appendFacts(record, in: bytes, to: &found.rows)
         case .aggregate:
             RunFacts.append(record, in: bytes, job.request.grouping.attributes, to: &found.rows)

@@ -107,49 +107,44 @@ package struct UnsettledSlice: Sendable {
         return bytes
     }
 
-    private func export(_ rows: [UInt8]) -> [UInt8] {
+    /// The part of an `ExportSlice` that precedes its rows.
+    private var exportHead: [UInt8] {
         var export = ExportSlice()
         export.compactedCount = UInt32(found.matches.count { $0.kind == .leftOutCompacted })
         export.erasedCount = UInt32(found.matches.count { $0.kind == .leftOutErased })
         export.revisionsFrom = revisionsFrom
-        export.rows = rows
         return export.encoded
     }
 
-    /// Appends the response frame.
-    package func append(to output: inout [UInt8]) {
+    /// The response frame, in pieces: the rows stay in the buffer in which they were rendered.
+    package var frame: [[UInt8]] {
         let matches: [FoundMatches.Match] =
             request.form == .export ? found.matches.filter { !$0.isLeftOut } : found.matches
         var rows = found.rows
         if matches.reduce(0, { $0 + $1.row.count }) < rows.count {
             rows = matches.flatMap { found.rows[$0.row] }
         }
-        Frame.append(.rows, to: &output) { payload in
-            switch layout {
-            case .rows:
-                head.append(to: &payload)
-                payload.append(contentsOf: rows)
-            case .slice:
-                var slice = Slice(head: head)
-                slice.matchCount = UInt32(matches.count)
-                switch request.form {
-                case .count: break
-                case .sums: rows = sums
-                case .aggregate: rows = RunFacts.aggregate(found, request.grouping)
-                case .runs: rows = RunFacts.table(found, request.runs)
-                case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
-                    .removed, .removalRecords, .records:
-                    slice.places = matches.map(\.place)
-                case .export:
-                    slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)
-                    rows = export(rows)
-                    for match in found.matches where match.kind == .leftOutExpired {
-                        slice.head.expiredCount += UInt64(match.count)
-                    }
-                }
-                slice.rows = rows
-                slice.append(to: &payload)
+        var slice = Slice(head: head)
+        slice.matchCount = UInt32(matches.count)
+        switch request.form {
+        case .count: break
+        case .sums: rows = sums
+        case .aggregate: rows = RunFacts.aggregate(found, request.grouping)
+        case .runs: rows = RunFacts.table(found, request.runs)
+        case .places, .rows, .summaries, .moments, .listings, .evidence, .signedEvidence,
+            .removed, .removalRecords, .records:
+            slice.places = matches.map(\.place)
+        case .export:
+            slice.places = request.export.listsRevisions ? revisions : matches.map(\.place)
+            slice.rows = exportHead
+            for match in found.matches where match.kind == .leftOutExpired {
+                slice.head.expiredCount += UInt64(match.count)
             }
         }
+        var start: [UInt8] = []
+        Frame.append(.rows, to: &start, followedBy: rows) { payload in
+            if layout == .slice { slice.append(to: &payload) } else { head.append(to: &payload) }
+        }
+        return [start, rows]
     }
 }

@@ -92,7 +92,7 @@ extension Replica {
             turn.failure = .index(error.reason)
             return
         }
-        turn.send(to: .client(slice.client)) { slice.append(to: &$0) }
+        turn.send(to: .client(slice.client)) { for piece in slice.frame { $0 += piece } }
     }
 
     private func elsewhere(_ id: UInt64, _ client: ClientID, _ turn: inout Turn) {

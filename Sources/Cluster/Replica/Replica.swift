@@ -1,6 +1,5 @@
 import BugZoo
 import Bytes
-import Compaction
 package import Consensus
 package import Ledger
 package import Maintenance
@@ -24,6 +23,7 @@ package struct Replica {
     var integrity: IntegrityWatch
     var signing: SigningWatch
     var divergence: Divergence?
+    var chores: ChoreSchedule = .init()
 
     // Events and bookkeeping that came to a leader.
     /// In the order in which they came.
@@ -105,6 +105,7 @@ package struct Replica {
 
     /// The maintainer has done a task, durably.
     package mutating func maintained(_ report: MaintenanceReport, _ turn: inout Turn) {
+        chores.wakeAll()
         switch report {
         case .compaction(let report) where report.isOfQuestion:
             switch report {
@@ -151,6 +152,7 @@ package struct Replica {
         peerWatch.note(peer, now: turn.now)
         if kind.isAnswer, !log.isTrusted(peer, disk: disk) { return }
         if kind == .voteRequest, log.isUnnamed { return }
+        if kind != .appendRequest, kind != .appendResponse { chores.wakeAll() }
         do {
             switch kind {
             case .compactionReport:
@@ -209,6 +211,7 @@ package struct Replica {
         _ request: CommandRequest, from client: ClientID, _ turn: inout Turn
     ) {
         let version: PeerVersion = clients.first { $0.id == client }?.version ?? .newest
+        chores.wake(.administration)
         administration.take(.command(request), from: client, speaking: version, &log, &turn)
         heed(&turn)
     }
@@ -218,6 +221,7 @@ package struct Replica {
         _ command: ClusterCommand, from client: ClientID, _ turn: inout Turn
     ) {
         let version = clients.first { $0.id == client }?.version ?? .newest
+        chores.wake(.administration)
         administration.take(.cluster(command), from: client, speaking: version, &log, &turn)
         heed(&turn)
     }
@@ -254,6 +258,7 @@ package struct Replica {
 
     /// A read has met an entry that cannot be read.
     package mutating func readFailed(_ failed: FailedRead, _ turn: inout Turn) {
+        chores.wake(.archive)
         archive.readFailed(failed, &log, &turn)
     }
 
@@ -272,13 +277,11 @@ package struct Replica {
         reportDirectory(&turn)
         log.startServing(&turn)
         proposeSessionUses(&turn)
-        proposeMail(&turn)
-        proposeSubscriptionUses(&turn)
-        advanceLeases(&turn)
+        runIfDue(.bookkeeping, &turn)
         heed(&turn)
         answerSubmits(&turn)
         proposeTokenReset(&turn)
-        administrate(&turn)
+        runIfDue(.administration, &turn)
         integrity.recorder.propose(&log, &turn)
         signing.proposeKey(&log, &turn)
         reviewPlacement(&turn)
@@ -287,22 +290,8 @@ package struct Replica {
         signing.advance(log, &turn)
         tree.hasSigner = signing.hasSigner(log)
         oldestEvent.advance(log, &turn)
-        let isWhole = archive.isSettled && log.replaced.isEmpty
-        // A transfer that waits for room may get it from this.
-        if isWhole || archive.mayCompressWhileShort(log) {
-            archive.compression.advance(&log, &turn)
-        }
-        archive.compact(log, &turn)
-        if isWhole { archive.shortenIndex(log, &turn) }
-        if !archive.isSwapping {
-            let isShort = archive.shortage(log) != nil
-            archive.columns.advance(log, isShort: isShort, mayBuild: isWhole, &turn)
-            administration.measurement?.advance(&archive, log, &turn)
-        }
-        administration.compactions.note(archive.report(log), of: log.identity.nodeID)
-        administration.compactions.dropped = archive.compacting.parts.last?.tally.dropped
-        archive.repair(&log, &turn)
-        administration.compactions.advance(&log, &turn)
+        runIfDue(.archive, &turn)
+        runIfDue(.compactionLead, &turn)
         archive.sendFetches(log, &turn)
         if !archive.isSwapping {
             tree.grow(log, &turn)
@@ -318,7 +307,9 @@ package struct Replica {
     private mutating func applyCommitted(_ turn: inout Turn) {
         log.beginLookups()
         var count = 0
-        while count < log.settings.entriesPerTurn, log.applyNext(&turn) {
+        while count < log.settings.entriesPerTurn, let kind = log.applyNext(&turn) {
+            if kind != .events, !PlantedBug.entryWakesNobody.isPlanted { chores.wakeAll() }
+            if log.ledger.hasAlerts { chores.wake(.bookkeeping) }
             // Check after every entry: several compactions may be applied in one turn.
             archive.compacting.follow(log.ledger.retention, archive: log.catalogue.archive)
             count += 1
@@ -329,14 +320,6 @@ package struct Replica {
         noteOwnCommit(now: turn.now)
         freshness.applied(log.ledger.applied)
         log.settleMembers()
-    }
-
-    private mutating func administrate(_ turn: inout Turn) {
-        // In front: whoever asks for the status behind the answer sees what was done.
-        for client in administration.clientsDone(log) where isConnected(client) {
-            send(status(now: turn.now), to: client, &turn)
-        }
-        administration.advance(olderClients: olderClients, &log, &turn)
     }
 
     /// Tells those who wait what the log went through.
@@ -357,6 +340,7 @@ package struct Replica {
                 signing.fail(ticket, &turn)
                 leases.confirming[ticket] = nil
             case .needsInstall(let hint):
+                chores.wake(.archive)
                 guard turn.now >= archive.refusedUntil, archive.takeOver(hint, log) else { break }
                 turn.notices.append(.needsInstall(hint))
             case .notHandedOver(let node): administration.notHandedOver(to: node, log, &turn)
@@ -379,6 +363,7 @@ package struct Replica {
         mailing = PendingMail()
         subscribing = PendingSubscriptionUses()
         leases = LeaseKeeper()
+        chores.wakeAll()
     }
 }
 

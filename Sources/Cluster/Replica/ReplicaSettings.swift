@@ -84,6 +84,8 @@ package struct ReplicaSettings: Sendable {
     package var compactionSchedule: CompactionSchedule?
     /// Whether a leader reads the log in the background to name the oldest event in its status.
     package var findsOldestEvent = false
+    /// Whether each turn verifies that the chores which it skips have nothing to do. On in debug builds.
+    package var checksSkippedChores: Bool = false
 
     /// Bytes at which a segment ends.
     package var segmentBytes: Int {
@@ -93,5 +95,9 @@ package struct ReplicaSettings: Sendable {
 
     package var budget: RoomBudget { RoomBudget(log) }
 
-    package init() {}
+    package init() {
+        #if DEBUG
+            checksSkippedChores = true
+        #endif
+    }
 }

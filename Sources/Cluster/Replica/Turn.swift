@@ -123,6 +123,12 @@ package struct Turn {
 
     package init() {}
 
+    /// Whether the driver has nothing to do.
+    var isEmpty: Bool {
+        tasks.isEmpty && frames.isEmpty && reads.isEmpty && maintenance.isEmpty && fetches.isEmpty
+            && notices.isEmpty && !wantsReopening && !wantsTurn && !hasNews && failure == nil
+    }
+
     /// Empties it for the next turn, and keeps time and memory.
     package mutating func clear() {
         tasks.removeAll(keepingCapacity: true)
@@ -139,10 +145,11 @@ package struct Turn {
 
     /// Lets `write` append frames for `destination`.
     mutating func send(to destination: Destination, _ write: (inout [UInt8]) -> Void) {
-        if let last = frames.last, last.destination == destination {
+        if frames.last?.destination == destination {
             write(&frames[frames.count - 1].bytes)
         } else {
             var bytes: [UInt8] = []
+            bytes.reserveCapacity(256)
             write(&bytes)
             frames.append(Frames(destination: destination, bytes: bytes))
         }

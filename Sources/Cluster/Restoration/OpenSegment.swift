@@ -65,7 +65,7 @@ struct OpenSegment {
     func descriptor(state: StateTableFile, _ hash: SHA256) -> SegmentDescriptor {
         guard let last else { preconditionFailure("a segment without entries") }
         let bytes = encoded
-        var hasher = ChunkHasher(hash)
+        var hasher = ChunkHasher()
         hasher.update(bytes.span, in: 0..<bytes.count)
         return SegmentDescriptor(
             header: sealedHeader, seal: last, byteCount: bytes.count,

@@ -140,7 +140,7 @@ package struct Restoration<Source: Disk, Target: Disk> {
                 last = (entry, offset)
             }
         }
-        var hasher = ChunkHasher(hash)
+        var hasher = ChunkHasher()
         hasher.update(bytes.span, in: 0..<bytes.count)
         guard hasher.finish().root(hash) == descriptor.digest else {
             throw .damaged(file, 0, .digest)

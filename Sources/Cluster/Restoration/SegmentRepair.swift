@@ -22,7 +22,7 @@ struct SegmentRepair<D: Disk> {
     init(on disk: D) {
         let hash = SHA256()
         self.disk = disk
-        root = ((try? EventTree(on: disk, hash)) ?? EventTree(hash)).newestRoot
+        root = ((try? EventTree(on: disk)) ?? EventTree()).newestRoot
         stored = StoredHashes(disk)
         hash.begin()
         hash.update([2] + Array("lost".utf8))

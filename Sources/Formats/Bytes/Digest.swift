@@ -33,15 +33,21 @@ package struct Digest: Hashable, Sendable, CustomStringConvertible {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(littleEndian: first)
-        bytes.append(littleEndian: second)
-        bytes.append(littleEndian: third)
-        bytes.append(littleEndian: fourth)
+        let words: InlineArray<4, UInt64> = [
+            first.littleEndian, second.littleEndian, third.littleEndian, fourth.littleEndian,
+        ]
+        unsafe words.span.withUnsafeBytes { unsafe bytes.append(contentsOf: $0) }
     }
 
     /// Appends 64 hexadecimal digits.
     package func appendHex(to text: inout [UInt8]) {
-        Hex.append(littleEndian: [first, second, third, fourth], to: &text)
+        text.append(contentsOf: repeatElement(0, count: 64))
+        putHex(at: text.count - 64, in: &text)
+    }
+
+    /// Writes 64 hexadecimal digits over `text` at `offset`.
+    package func putHex(at offset: Int, in text: inout [UInt8]) {
+        Hex.put(littleEndian: [first, second, third, fourth], at: offset, in: &text)
     }
 
     /// Its first 16 bytes, which nobody finds twice.

@@ -17,14 +17,21 @@ package enum Hex {
         text.append(littleEndian: digits(of: word >> 32))
     }
 
-    /// Appends the 64 digits of four words.
-    static func append(littleEndian words: InlineArray<4, UInt64>, to text: inout [UInt8]) {
-        var digits: InlineArray<8, UInt64> = .init(repeating: 0)
-        for place in words.indices {
-            digits[2 * place] = Self.digits(of: words[place] & 0xFFFF_FFFF).littleEndian
-            digits[2 * place + 1] = Self.digits(of: words[place] >> 32).littleEndian
+    /// Writes the 64 digits of four words over `text` at `offset`.
+    static func put(
+        littleEndian words: InlineArray<4, UInt64>, at offset: Int, in text: inout [UInt8]
+    ) {
+        precondition(offset >= 0 && offset <= text.count - 64, "write past the end")
+        unsafe text.withUnsafeMutableBytes { buffer in
+            for index in words.indices {
+                let (low, high) = (
+                    digits(of: words[index] & 0xFFFF_FFFF), digits(of: words[index] >> 32)
+                )
+                unsafe buffer.storeBytes(
+                    of: (low.littleEndian, high.littleEndian), toByteOffset: offset &+ 16 &* index,
+                    as: (UInt64, UInt64).self)
+            }
         }
-        unsafe digits.span.withUnsafeBytes { unsafe text.append(contentsOf: $0) }
     }
 
     /// The eight digits of four little-endian bytes, the first one lowest.
@@ -33,8 +40,8 @@ package enum Hex {
         var spread = (bytes | bytes << 16) & 0x0000_FFFF_0000_FFFF
         spread = (spread | spread << 8) & 0x00FF_00FF_00FF_00FF
         let halves = (spread >> 4 & 0x000F_000F_000F_000F) | (spread & 0x000F_000F_000F_000F) << 8
-        let areLetters = (halves + 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
-        return halves + 0x3030_3030_3030_3030 + areLetters * 39
+        let areLetters = (halves &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
+        return halves &+ 0x3030_3030_3030_3030 &+ areLetters &* 39
     }
 
     /// `bytes` as text.

@@ -1,3 +1,5 @@
+private import CSearch
+
 // Fixed-width integers, little-endian, in byte buffers. Every `unsafe` load of the package is here.
 
 extension Span<UInt8> {
@@ -9,7 +11,7 @@ extension Span<UInt8> {
         precondition(
             offset >= 0 && offset <= count - MemoryLayout<Integer>.size, "read past the end")
         return unsafe Integer(
-            littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: type))
+            littleEndian: bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: type))
     }
 
     /// A copy of the bytes in `range`.
@@ -24,19 +26,11 @@ extension Span<UInt8> {
     /// Whether the bytes in `range` equal all of `other`.
     package func equals(_ other: Span<UInt8>, in range: Range<Int>) -> Bool {
         guard range.count == other.count else { return false }
-        var offset = 0
-        while offset + 8 <= other.count {
-            guard
-                littleEndian(UInt64.self, at: range.lowerBound + offset)
-                    == other.littleEndian(UInt64.self, at: offset)
-            else { return false }
-            offset += 8
+        return unsafe extracting(range).withUnsafeBytes { own in
+            unsafe other.withUnsafeBytes {
+                unsafe daybook_equal(own.baseAddress, $0.baseAddress, own.count)
+            }
         }
-        while offset < other.count {
-            guard self[range.lowerBound + offset] == other[offset] else { return false }
-            offset += 1
-        }
-        return true
     }
 }
 

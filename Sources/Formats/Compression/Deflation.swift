@@ -1,17 +1,7 @@
 private import CZlib
 
 /// Packs bytes as gzip (RFC 1952) piece by piece.
-@safe package final class Deflation {
-    /// The flush mode for the bytes that the compressor still buffers.
-    package enum Flush: Sendable {
-        /// They wait for more.
-        case none
-        /// All are written, so that a reader has everything so far.
-        case all
-        /// All are written, and the end.
-        case end
-    }
-
+@safe package final class Deflation: StreamCompressor {
     /// Bytes of room that a step has at least.
     private static let leastRoom = 4 * 1_024
 
@@ -37,8 +27,9 @@ private import CZlib
         unsafe stream.deallocate()
     }
 
-    /// Appends what there is of the packed `bytes` to `output`. Nothing may follow the end.
-    package func pack(_ bytes: Span<UInt8>, flush: Flush, to output: inout [UInt8]) {
+    package var coding: String { "gzip" }
+
+    package func pack(_ bytes: Span<UInt8>, flush: FlushMode, to output: inout [UInt8]) {
         var offset = 0
         while true {
             let room = max(Self.leastRoom, (bytes.count - offset) / 4)
@@ -50,7 +41,7 @@ private import CZlib
     }
 
     private func advance(
-        _ bytes: Span<UInt8>, _ offset: Int, _ flush: Flush, _ room: Int,
+        _ bytes: Span<UInt8>, _ offset: Int, _ flush: FlushMode, _ room: Int,
         _ output: inout [UInt8]
     ) -> (used: Int, made: Int, isOver: Bool) {
         // zlib counts in 32 bits.
@@ -77,7 +68,7 @@ private import CZlib
     }
 }
 
-extension Deflation.Flush {
+extension FlushMode {
     fileprivate var code: Int32 {
         switch self {
         case .none: Z_NO_FLUSH

@@ -1,4 +1,4 @@
-import Bytes
+package import Bytes
 
 // Invariants: start <= position <= bytes.count; in front of `position` all is read, behind it
 // nothing is, and `scanned` says how far a line break was looked for. Between a `.head` event and
@@ -8,7 +8,7 @@ import Bytes
 ///
 /// The driver feeds `receive` and `receiveEnd`, calls `advance` until it says `.needsBytes`, and
 /// again after each of `receive`, `receiveEnd`, `didWrite`, `admitBody` and the end of a response;
-/// it writes out `output` from `outputStart` on. What comes out does not depend on how the input
+/// it writes out `output`. What comes out does not depend on how the input
 /// was split. One request is handled at a time; later ones wait.
 package struct HTTPConnection: ~Copyable, Sendable {
     package enum Event: Equatable, Sendable {
@@ -47,9 +47,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     package internal(set) var bytes: [UInt8] = []
     /// The current request, from `.head` to the end of its response.
     package internal(set) var head = HTTPHead()
-    /// What is to be written from `outputStart` on.
-    package internal(set) var output: [UInt8] = []
-    package internal(set) var outputStart = 0
+    package internal(set) var output: OutputQueue = .init()
 
     /// Told as `X-Request-Id` with the next answer, whoever makes it; empty for none. The driver sets it
     /// before the request comes, and may replace it until the answer. Gone with the answer.
@@ -106,7 +104,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     /// The body of the request, de-chunked.
     package var body: Range<Int> { bodyStart..<bodyEnd }
     /// Bytes of output that wait.
-    package var pendingOutput: Int { output.count - outputStart }
+    package var pendingOutput: Int { output.count }
     /// Whether the driver should read: false when enough waits already.
     package var wantsBytes: Bool {
         if hasInputEnded { return false }
@@ -147,7 +145,7 @@ package struct HTTPConnection: ~Copyable, Sendable {
     }
 
     /// Bytes that the connection keeps in memory, those of empty buffers among them.
-    package var heldBytes: Int { bytes.capacity + output.capacity }
+    package var heldBytes: Int { bytes.capacity + output.heldBytes }
 
     // MARK: Input
 
@@ -186,14 +184,10 @@ package struct HTTPConnection: ~Copyable, Sendable {
         return true
     }
 
-    /// `count` bytes of the output were written.
+    /// `count` bytes of `output.first` were written.
     package mutating func didWrite(_ count: Int, now: Nanoseconds) {
-        precondition(count <= pendingOutput, "\(count) written of \(pendingOutput)")
         if count > 0 { outputSince = now }
-        outputStart += count
-        guard outputStart == output.count else { return }
-        outputStart = 0
-        Self.empty(&output)
+        output.removeFirst(count, keptCapacity: HTTPLimits.keptCapacity)
     }
 
     /// Hands over the buffer with the body of the request that is there, and where in it that is: a long

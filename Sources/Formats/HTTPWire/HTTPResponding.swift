@@ -16,7 +16,9 @@ extension HTTPConnection {
         let isLast = beginResponse(status, contentType, extraHeaders, now: now)
         if !HTTPStatus.isBodiless(status) { appendLength(body.count, now: now) }
         append("\r\n", now: now)
-        if !headOnly, head.method != .head, !HTTPStatus.isBodiless(status) { output.append(body) }
+        if !headOnly, head.method != .head, !HTTPStatus.isBodiless(status) {
+            output.tail.append(body)
+        }
         finishResponse(isLast: isLast, unread: unreadBody, now: now)
     }
 
@@ -76,7 +78,7 @@ extension HTTPConnection {
         appendNames(now: now)
         appendLength(problem.count, now: now)
         append("\r\n", now: now)
-        if !hasRequestLine || head.method != .head { output.append(problem.span) }
+        if !hasRequestLine || head.method != .head { output.tail.append(problem.span) }
         forgetNames()
         drain(HTTPLimits.drainBytes, now: now)
     }
@@ -103,18 +105,20 @@ extension HTTPConnection {
     }
 
     /// Queues the next bytes of the stream; none is allowed and sends nothing.
-    package mutating func writeChunk(_ content: Span<UInt8>, now: Nanoseconds) {
+    package mutating func writeChunk(_ content: [UInt8], now: Nanoseconds) {
         precondition(phase == .stream, "a chunk in \(phase)")
         guard content.count > 0, !isStreamBodiless else { return }
         willAppend(now: now)
         // With the size and both line breaks, or the last two bytes would move all the others.
-        if output.isEmpty { output.reserveCapacity(content.count + 32) }
+        if output.tail.isEmpty, content.count < OutputQueue.largeBytes {
+            output.tail.reserveCapacity(content.count + 32)
+        }
         if isStreamChunked {
-            output.appendHexadecimal(content.count)
-            output.append("\r\n")
+            output.tail.appendHexadecimal(content.count)
+            output.tail.append("\r\n")
         }
         output.append(content)
-        if isStreamChunked { output.append("\r\n") }
+        if isStreamChunked { output.tail.append("\r\n") }
     }
 
     /// Ends the stream and goes on to the next request.
@@ -136,15 +140,15 @@ extension HTTPConnection {
     private mutating func appendStatusLine(_ status: Int, now: Nanoseconds) {
         precondition((200...599).contains(status), "status \(status)")
         append("HTTP/1.1 ", now: now)
-        output.appendDecimal(status)
-        output.append(UInt8(ascii: " "))
-        output.append(HTTPStatus.reason(status))
-        output.append("\r\n")
+        output.tail.appendDecimal(status)
+        output.tail.append(UInt8(ascii: " "))
+        output.tail.append(HTTPStatus.reason(status))
+        output.tail.append("\r\n")
     }
 
     private mutating func appendLength(_ length: Int, now: Nanoseconds) {
         append("Content-Length: ", now: now)
-        output.appendDecimal(length)
+        output.tail.appendDecimal(length)
         append("\r\n", now: now)
     }
 
@@ -177,34 +181,30 @@ extension HTTPConnection {
     private mutating func appendHeader(
         _ name: StaticString, _ value: StaticString, now: Nanoseconds
     ) {
-        output.append(name)
-        output.append(": ")
-        output.append(value)
-        output.append("\r\n")
+        output.tail.append(name)
+        output.tail.append(": ")
+        output.tail.append(value)
+        output.tail.append("\r\n")
     }
 
     private mutating func appendHeader(_ name: StaticString, _ value: String, now: Nanoseconds) {
-        output.append(name)
-        output.append(": ")
+        output.tail.append(name)
+        output.tail.append(": ")
         let bytes = value.utf8Span.span
         for offset in 0..<bytes.count {
             precondition(HTTPCharacters.isValue(bytes[offset]), "\(name): byte \(bytes[offset])")
         }
-        output.append(bytes)
-        output.append("\r\n")
+        output.tail.append(bytes)
+        output.tail.append("\r\n")
     }
 
     mutating func append(_ text: StaticString, now: Nanoseconds) {
         willAppend(now: now)
-        output.append(text)
+        output.tail.append(text)
     }
 
-    /// Keeps what was written from piling up in front of what waits.
     private mutating func willAppend(now: Nanoseconds) {
         if pendingOutput == 0 { outputSince = now }
-        guard outputStart > pendingOutput else { return }
-        output.removeSubrange(0..<outputStart)
-        outputStart = 0
     }
 }
 

@@ -1,3 +1,5 @@
+import Bytes
+
 extension HTTPConnection {
     /// What `expire` did.
     package enum Expiry: Equatable, Sendable {
@@ -54,8 +56,7 @@ extension HTTPConnection {
     }
 
     private mutating func abandon() -> Expiry {
-        output = []
-        outputStart = 0
+        output = OutputQueue()
         bytes = []
         (start, position, scanned, bodyStart, bodyEnd) = (0, 0, 0, 0, 0)
         phase = .closed

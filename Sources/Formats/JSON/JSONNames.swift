@@ -6,7 +6,7 @@ struct SeenNames {
     let first: Int
     var count = 0
     /// The fingerprints of all names that were seen.
-    var fingerprints: UInt64 = 0
+    var fingerprints: (UInt64, UInt64) = (0, 0)
 }
 
 // Repeated names. A narrow object is compared name by name, a wide one sorted at its end, so that
@@ -21,18 +21,21 @@ extension JSONDocument {
         _ node: Int, in seen: inout SeenNames, _ bytes: Span<UInt8>
     ) throws(JSONDefect) {
         let bits = fingerprint(node, bytes)
-        if seen.fingerprints & bits != 0, seen.count < Self.narrowCount {
+        if seen.fingerprints.0 & bits.0 != 0, seen.fingerprints.1 & bits.1 != 0,
+            seen.count < Self.narrowCount
+        {
             try compare(node, with: seen, bytes)
         }
-        seen.fingerprints |= bits
+        seen.fingerprints.0 |= bits.0
+        seen.fingerprints.1 |= bits.1
         seen.count += 1
     }
 
-    /// One of 64 bits, the same for equal names; all bits for a name with escapes, which may equal any.
+    /// One bit in each of two words, the same for equal names; all bits for a name with escapes, which may equal any.
     @inline(__always)
-    private func fingerprint(_ node: Int, _ bytes: Span<UInt8>) -> UInt64 {
+    private func fingerprint(_ node: Int, _ bytes: Span<UInt8>) -> (UInt64, UInt64) {
         let name = nodes[node]
-        if name.hasEscapes { return .max }
+        if name.hasEscapes { return (.max, .max) }
         let content = name.content
         var word: UInt64 = 0
         if content.lowerBound + 8 <= bytes.count {
@@ -43,7 +46,7 @@ extension JSONDocument {
             for offset in content.reversed() { word = word << 8 | UInt64(bytes[offset]) }
         }
         let mixed = (word ^ UInt64(content.count)) &* 0x9E37_79B9_7F4A_7C15
-        return 1 << (mixed >> 58)
+        return (1 &<< (mixed >> 58), 1 &<< (mixed >> 52))
     }
 
     private func compare(

@@ -6,7 +6,7 @@ import JSON
 /// One event as it is read: the parameters as sent, then what the log says of it, as a JSON object.
 package enum EventRow {
     /// More than the names, numbers and times of any row take.
-    private static let fixedBytes: Int = 768
+    private static let fixedBytes: Int = 832
 
     /// Appends the row of `record` (in `bytes`) and a line feed to `output`. `noteBytes`: of notes there is their
     /// beginning alone, as text. `includesOutcome` is false for rows whose bytes are frozen: those in
@@ -16,6 +16,22 @@ package enum EventRow {
         leaf: inout Leaf, noteBytes: Int? = nil, includesOutcome: Bool = false,
         fields: RowFields = .all, to output: inout [UInt8]
     ) {
+        let offset = appendUnhashed(
+            record, in: bytes, sequence: sequence, recordedAt: recordedAt, noteBytes: noteBytes,
+            includesOutcome: includesOutcome, fields: fields, to: &output)
+        guard let offset else { return }
+        leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt).putHex(
+            at: offset, in: &output)
+    }
+
+    /// Appends the row with blanks for its leaf hash. Returns their offset in `output`, or nil if the
+    /// row has no hash.
+    package static func appendUnhashed(
+        _ record: RecordView, in bytes: Span<UInt8>, sequence: Sequence, recordedAt: Timestamp,
+        noteBytes: Int? = nil, includesOutcome: Bool, fields: RowFields, to output: inout [UInt8]
+    ) -> Int? {
+        let start = output.count
+        var hashOffset: Int?
         let isAdministrative: Bool = record.resource == .administration
         let fields = isAdministrative ? .all : fields
         let limit: Int = byteLimit(of: record, noteBytes: isAdministrative ? nil : noteBytes)
@@ -40,17 +56,12 @@ package enum EventRow {
             if fields.contains(.recordedAt) { member(",\"recorded_at\":\"", recordedAt, to: &row) }
             if fields.contains(.leafHash) {
                 row.append(",\"leaf_hash\":\"")
-            } else {
-                appendWriter(record, bytes, fields, to: &row)
+                hashOffset = start + row.count
+                row.append("                                                                \"")
             }
-        }
-        guard fields.contains(.leafHash) else { return }
-        leaf.hash(of: record, in: bytes, sequence: sequence, recordedAt: recordedAt)
-            .appendHex(to: &output)
-        RowWriter.append(atMost: byteLimit(of: record, noteBytes: 0), to: &output) { row in
-            row.append("\"")
             appendWriter(record, bytes, fields, to: &row)
         }
+        return hashOffset
     }
 
     /// Appends a record that has no place in the log yet, without a line feed.
@@ -182,7 +193,7 @@ package enum EventRow {
         if fields.contains(.updatedIn), let updatedIn = record.updatedIn {
             member(",\"updated_in\":", bytes, updatedIn, to: &row)
         }
-        appendTimes(record, fields, to: &row)
+        if !fields.isDisjoint(with: .times) { appendTimes(record, fields, to: &row) }
     }
 
     /// Appends start and stop as they were read when the event was recorded.

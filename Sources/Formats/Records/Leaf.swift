@@ -11,7 +11,7 @@ package struct Leaf {
 
     private let hash: SHA256
     /// The prefix 0x00 of RFC 6962, then the leaf entry.
-    private var prefixed = [UInt8](repeating: 0, count: 1 + Leaf.entryByteCount)
+    private var prefixed: [UInt8] = []
 
     /// `hash` is used for every leaf.
     package init(hash: SHA256) { self.hash = hash }
@@ -45,11 +45,24 @@ package struct Leaf {
     private mutating func fill(
         _ record: RecordView, _ bytes: Span<UInt8>, _ sequence: Sequence, _ recordedAt: Timestamp
     ) {
-        prefixed[1] = Self.format
-        prefixed.put(littleEndian: sequence.value, at: 2)
-        prefixed.put(littleEndian: recordedAt.microseconds, at: 10)
         hash.begin()
         hash.update(bytes, in: record.salt.lowerBound..<record.canonical.upperBound)
-        hash.finish(into: &prefixed, at: 18)
+        prefixed.removeAll(keepingCapacity: true)
+        Self.appendPrefixedEntry(sequence, recordedAt, hash.finishDigest(), to: &prefixed)
+    }
+
+    /// Appends the message whose digest is the leaf hash.
+    static func appendPrefixedEntry(
+        _ sequence: Sequence, _ recordedAt: Timestamp, _ content: Digest, to output: inout [UInt8]
+    ) {
+        // The prefix and the format are the last two bytes of the first word.
+        let words: InlineArray<3, UInt64> = [
+            UInt64(format).bigEndian, sequence.value.littleEndian,
+            UInt64(bitPattern: recordedAt.microseconds).littleEndian,
+        ]
+        unsafe words.span.bytes.extracting(droppingFirst: 6).withUnsafeBytes {
+            unsafe output.append(contentsOf: $0)
+        }
+        content.append(to: &output)
     }
 }

@@ -79,6 +79,7 @@ package struct RecordView: Equatable, Sendable {
     }
 
     /// Bytes of the stored record at `offset`, without reading the rest of it.
+    @inline(__always)
     package static func byteCount(
         _ bytes: Span<UInt8>, at offset: Int, end: Int
     ) throws(EntryDefect) -> Int {
@@ -99,6 +100,7 @@ private struct FieldCursor {
     let end: Int
     let resource: Resource
 
+    @inline(__always)
     init(_ bytes: Span<UInt8>, at start: Int, end: Int) throws(EntryDefect) {
         let length = try RecordView.byteCount(bytes, at: start, end: end)
         let canonical = start + RecordLayout.canonicalOffset
@@ -112,22 +114,26 @@ private struct FieldCursor {
         offset = canonical + RecordLayout.fieldsOffset
     }
 
+    @inline(__always)
     mutating func short(_ bytes: Span<UInt8>) throws(EntryDefect) -> Range<Int> {
-        guard offset + 2 <= end else { throw .record(offset: offset) }
+        guard offset &+ 2 <= end else { throw .record(offset: offset) }
         let length = Int(bytes.littleEndian(UInt16.self, at: offset))
         return try field(length, prefix: 2)
     }
 
+    @inline(__always)
     mutating func long(_ bytes: Span<UInt8>) throws(EntryDefect) -> Range<Int> {
-        guard offset + 4 <= end else { throw .record(offset: offset) }
+        guard offset &+ 4 <= end else { throw .record(offset: offset) }
         let length = Int(bytes.littleEndian(UInt32.self, at: offset))
         return try field(length, prefix: 4)
     }
 
+    @inline(__always)
     private mutating func field(_ length: Int, prefix: Int) throws(EntryDefect) -> Range<Int> {
-        let start = offset + prefix
-        guard length <= end - start else { throw .record(offset: offset) }
-        offset = start + length
+        // Offsets lie within the record, so nothing overflows.
+        let start = offset &+ prefix
+        guard length <= end &- start else { throw .record(offset: offset) }
+        offset = start &+ length
         return start..<offset
     }
 }

@@ -34,6 +34,8 @@ package struct RowFields: OptionSet, Hashable, Sendable {
         Self(rawValue: 1 << 20).union(.application).union(.writtenBy)
     }
     package static var all: Self { Self(rawValue: 1 << 21 - 1) }
+    /// The members that follow from the start and the stop.
+    static var times: Self { startTimeUTC.union(.stopTimeUTC).union(.duration) }
     /// The members that need an `OutcomeDecision`.
     static var decision: Self { outcome.union(.outcomeNote).union(.outcomeRule) }
 

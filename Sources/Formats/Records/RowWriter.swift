@@ -6,7 +6,7 @@ import JSON
 @safe struct RowWriter {
     private let start: UnsafeMutableRawPointer
     private let capacity: Int
-    private var count: Int = 0
+    private(set) var count: Int = 0
 
     /// Appends to `output` what `write` writes. Traps if that is more than `limit` bytes.
     @inline(__always)
@@ -67,16 +67,23 @@ import JSON
     }
 
     /// Appends well-formed UTF-8 as a string: two quotes, and at most six bytes for each of `text`.
+    @inline(__always)
     mutating func append(string text: Span<UInt8>) {
-        if Self.needsEscapes(text) {
-            var escaped: [UInt8] = []
-            JSONWriter.append(text, in: 0..<text.count, to: &escaped)
-            append(escaped.span)
-        } else {
-            append("\"")
-            append(text)
-            append("\"")
-        }
+        let first = count
+        let place = unsafe take(text.count &+ 2)
+        unsafe place.storeBytes(of: UInt8(ascii: "\""), as: UInt8.self)
+        unsafe place.storeBytes(
+            of: UInt8(ascii: "\""), toByteOffset: text.count &+ 1, as: UInt8.self)
+        if unsafe text.copyPlain(to: place + 1, without: UInt8(ascii: "\\")) { return }
+        count = first
+        append(escaping: text)
+    }
+
+    @inline(never)
+    private mutating func append(escaping text: Span<UInt8>) {
+        var escaped: [UInt8] = []
+        JSONWriter.append(text, in: 0..<text.count, to: &escaped)
+        append(escaped.span)
     }
 
     /// Appends JSON as it was sent. Line breaks, which can only be white space in it, become spaces, so
@@ -105,34 +112,5 @@ import JSON
         precondition(length <= capacity &- count, "a row is longer than its room")
         defer { count &+= length }
         return unsafe start + count
-    }
-
-    @inline(__always)
-    private static func needsEscapes(_ text: Span<UInt8>) -> Bool {
-        var offset: Int = 0
-        guard text.count >= 8 else {
-            while offset < text.count, text[offset] >= 0x20, text[offset] != 0x22,
-                text[offset] != 0x5C
-            {
-                offset += 1
-            }
-            return offset < text.count
-        }
-        // The last word overlaps the one before it.
-        while offset < text.count - 8 {
-            if needsEscapes(word: text.littleEndian(at: offset)) { return true }
-            offset += 8
-        }
-        return needsEscapes(word: text.littleEndian(at: text.count - 8))
-    }
-
-    /// Whether one of eight bytes is a control character, a quote or a backslash.
-    @inline(__always)
-    private static func needsEscapes(word: UInt64) -> Bool {
-        let ones: UInt64 = 0x0101_0101_0101_0101
-        let quotes: UInt64 = (word ^ (ones &* 0x22)) &- ones
-        let backslashes: UInt64 = (word ^ (ones &* 0x5C)) &- ones
-        let controls: UInt64 = word &- (ones &* 0x20)
-        return (quotes | backslashes | controls) & ~word & (ones &* 0x80) != 0
     }
 }

@@ -186,6 +186,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     package let nanoseconds: UInt64
 
     package static let zero = Instant(nanoseconds: 0)
+    package static let never: Instant = .init(nanoseconds: .max)
 
     package init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 

@@ -1,5 +1,5 @@
 package import Bytes
-package import Crypto
+import Crypto
 
 /// Hashes of a Merkle tree (RFC 6962, section 2.1). Leaf hashes are `Records.Leaf`'s.
 package struct TreeHash {
@@ -7,26 +7,23 @@ package struct TreeHash {
     /// (C2SP tlog-tiles).
     package static let tileWidth = 256
 
-    private let hash: SHA256
-    private var bytes: [UInt8] = []
+    private var parents: SHA256Batch = .init()
 
-    /// `hash` is used for every node.
-    package init(hash: SHA256 = SHA256()) { self.hash = hash }
+    package init() {}
 
     /// The root of a tree without leaves.
-    package var empty: Digest {
-        hash.begin()
-        return hash.finishDigest()
-    }
+    package var empty: Digest { SHA256().finishDigest() }
 
     package mutating func parent(_ left: Digest, _ right: Digest) -> Digest {
-        bytes.removeAll(keepingCapacity: true)
-        bytes.append(1)
-        left.append(to: &bytes)
-        right.append(to: &bytes)
-        hash.begin()
-        hash.update(bytes)
-        return hash.finishDigest()
+        addParent(left, right)
+        return parents.takeDigests()[0]
+    }
+
+    private mutating func addParent(_ left: Digest, _ right: Digest) {
+        parents.bytes.append(1)
+        left.append(to: &parents.bytes)
+        right.append(to: &parents.bytes)
+        parents.endMessage()
     }
 
     /// The root over hashes of one level, whose number is a power of two.
@@ -36,9 +33,10 @@ package struct TreeHash {
             "a subtree over \(hashes.count) hashes")
         var row = hashes
         while row.count > 1 {
-            let half = row.count / 2
-            for place in 0..<half { row[place] = parent(row[2 * place], row[2 * place + 1]) }
-            row.removeLast(half)
+            for left in stride(from: 0, to: row.count, by: 2) {
+                addParent(row[left], row[left + 1])
+            }
+            row = parents.takeDigests()
         }
         return row[0]
     }

@@ -44,23 +44,40 @@ extension TreeHash {
     /// The hash of a subtree from sorted nodes; nil unless some of them cover exactly its leaves.
     package mutating func root(of first: UInt64, height: Int, in nodes: [TreeNode]) -> Digest? {
         let end: UInt64 = first + 1 << UInt64(height)
-        var stack: [TreeNode] = []
         var next: UInt64 = first
-        for node in nodes[nodes.index(endingAfter: first)...] {
-            guard node.first == next, node.end <= end else { break }
-            push(node, onto: &stack)
+        let covering = nodes[nodes.index(endingAfter: first)...].prefix { node in
+            guard node.first == next, node.end <= end else { return false }
             next = node.end
+            return true
         }
+        let stack = joined(covering)
         return next == end && stack.count == 1 ? stack[0].hash : nil
     }
 
     /// The root of the tree whose leaves these sorted nodes cover, from the first on.
     package mutating func root(covering nodes: [TreeNode]) -> Digest {
-        var stack: [TreeNode] = []
-        for node in nodes { push(node, onto: &stack) }
+        var stack = joined(nodes[...])
         var root: Digest = stack.popLast()?.hash ?? empty
         while let left = stack.popLast() { root = parent(left.hash, root) }
         return root
+    }
+
+    /// Joins all siblings. Nodes of one height that fill a subtree are hashed together.
+    private mutating func joined(_ nodes: ArraySlice<TreeNode>) -> [TreeNode] {
+        var stack: [TreeNode] = []
+        var rest = nodes
+        while let first = rest.first {
+            // The subtree must not grow past its left neighbour.
+            let room = min(max((stack.last?.height ?? .max) - first.height, 0), TreeNode.tileHeight)
+            let alike = rest.prefix(1 << room).prefix { $0.height == first.height }.count
+            let levels = Int.bitWidth - 1 - alike.leadingZeroBitCount
+            let hash = root(over: rest.prefix(1 << levels).map(\.hash))
+            push(
+                TreeNode(first: first.first, height: first.height + levels, hash: hash),
+                onto: &stack)
+            rest = rest.dropFirst(1 << levels)
+        }
+        return stack
     }
 
     /// Joins siblings, so that the heights on the stack fall.

@@ -10,6 +10,8 @@ extension ClusterClient {
         var payload: [UInt8]
         var waiters: [(exchange: ExchangeID, item: Int)] = []
         let deadline: Instant
+        /// Until then it stays open for further events.
+        var sendsAt: Instant
         /// Where it was sent and is not yet answered.
         var node: NodeID?
         /// It was sent to a node that did not say that it will not append it.

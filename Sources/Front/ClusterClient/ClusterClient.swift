@@ -65,6 +65,8 @@ package struct ClusterClient {
     var queries: QueryTable = .init()
     /// Only one read at a time is spread, which bounds the memory. It can keep every reader busy.
     var readAhead: ReadAhead?
+    /// Whether a node's `scans` had a slice or a pause under way at the last look.
+    var hasScans: Bool = false
     /// Since the last turn.
     var hasAnsweredScan = false
     /// Counts the turns in which a scan was answered; the last was at `scanAnsweredAt`.
@@ -89,16 +91,7 @@ package struct ClusterClient {
     }
 
     /// The node that leads and takes events, as far as is known.
-    package var leader: NodeID? {
-        var best: Node?
-        for node in nodes {
-            guard node.isOpen, !node.isRefusing, let status = node.status, status.serves else {
-                continue
-            }
-            if best?.status.map({ $0.term < status.term }) ?? true { best = node }
-        }
-        return best?.id
-    }
+    package private(set) var leader: NodeID?
 
     /// The slices that the leader can read at once.
     package var readerCount: Int {
@@ -127,16 +120,18 @@ package struct ClusterClient {
         for command in commands { note(command.deadline) }
         note(requests.first?.deadline)
         note(fetches.first?.deadline)
-        for node in nodes { note(node.scans.pausesUntil) }
+        note(open?.sendsAt)
+        for index in nodes.indices { note(nodes[index].scans.pausesUntil) }
         return earliest
     }
 
     // MARK: Requests
 
-    /// Takes an event: its stored record is at `range` of `drafts`.
+    /// Takes an event: its stored record is at `range` of `drafts`. `expectsMore`: it may wait
+    /// for further events until `flush`, within `ClusterLimits.lingerBytes` and `lingerNanoseconds`.
     package mutating func append(
         _ drafts: [UInt8], _ range: Range<Int>, expected: Revision?, exchange: ExchangeID,
-        item: Int, now: Instant
+        item: Int, expectsMore: Bool = false, now: Instant
     ) {
         if let batch = open, batch.payload.count + range.count > ClusterLimits.submitBytes {
             closeBatch()
@@ -144,7 +139,8 @@ package struct ClusterClient {
         if open == nil {
             var batch = Batch(
                 id: takeID(), payload: [],
-                deadline: now.advanced(byNanoseconds: deadlineNanoseconds))
+                deadline: now.advanced(byNanoseconds: deadlineNanoseconds),
+                sendsAt: now.advanced(byNanoseconds: ClusterLimits.lingerNanoseconds))
             batch.payload.reserveCapacity(
                 Submit.headByteCount + Submit.itemHeaderByteCount + range.count)
             Submit.begin(batch: batch.id, in: &batch.payload)
@@ -152,7 +148,11 @@ package struct ClusterClient {
         }
         open?.add(drafts, range, expected: expected, salts, exchange: exchange, item: item)
         waitingBytes += range.count
+        if !expectsMore || open?.payload.count ?? 0 >= ClusterLimits.lingerBytes { flush() }
     }
+
+    /// Has all events sent at the end of this turn.
+    package mutating func flush() { open?.sendsAt = .zero }
 
     package mutating func command(
         _ command: DirectoryCommand, record: [UInt8], exchange: ExchangeID, now: Instant
@@ -242,8 +242,15 @@ package struct ClusterClient {
         for node in nodes where node.id != leader { recall(from: node.id) }
     }
 
+    /// Keeps `leader` current, so a node's link and status must change through it.
     mutating func update(_ id: NodeID, _ change: (inout Node) -> Void) {
         for place in nodes.indices where nodes[place].id == id { change(&nodes[place]) }
+        var best: (id: NodeID, term: Term)?
+        for node in nodes where node.isOpen && !node.isRefusing {
+            guard let status = node.status, status.serves else { continue }
+            if best.map({ $0.term < status.term }) ?? true { best = (node.id, status.term) }
+        }
+        leader = best?.id
     }
 
     /// Takes back what was sent to a node that does not lead any more, to send it elsewhere.
@@ -350,13 +357,14 @@ package struct ClusterClient {
 
     /// Sends what waits to whom it is for, and gives up what has waited too long.
     package mutating func endTurn(now: Instant) {
-        closeBatch()
+        if open?.sendsAt ?? .never <= now { closeBatch() }
         giveUp(now: now)
         reportPresence(now: now)
-        let leader = leader
         if let leader { sendToLeader(leader) }
-        advanceReadAhead(now: now)
-        sendQueries(leader: leader, now: now)
+        if readAhead != nil { advanceReadAhead(now: now) }
+        if !queries.isEmpty || !quarantine.isEmpty || hasScans {
+            sendQueries(leader: leader, now: now)
+        }
         advanceTreeFetches(leader: leader, now: now)
     }
 
@@ -364,7 +372,9 @@ package struct ClusterClient {
         for place in batches.indices where batches[place].node == nil {
             if batches[place].mayBeAppended { resentCount += 1 }
             batches[place].node = leader
-            update(leader) { $0.scans.hasEvents = true }
+            for index in nodes.indices where nodes[index].id == leader {
+                nodes[index].scans.hasEvents = true
+            }
             let (events, oldest) = (batches[place].payload, batches[0].id)
             send(.submit, to: leader, reserving: events.count) { payload in
                 let start = payload.count
@@ -378,7 +388,7 @@ package struct ClusterClient {
             let request = isAgain ? renamed(commands[place].request) : commands[place].request
             send(.command, to: leader) { request.append(to: &$0) }
         }
-        sendRequests(to: leader)
+        if !requests.isEmpty { sendRequests(to: leader) }
     }
 
     /// The command under another request id: `PlantedBug.retryWithNewRequest`.
@@ -418,8 +428,8 @@ package struct ClusterClient {
             let isUnknown = command.mayBeDone || command.node != nil
             deliveries.append(.command(command.exchange, isUnknown ? .unknown : .none))
         }
-        commands.removeAll { $0.deadline <= now }
-        giveUpRequests(now: now)
+        if !commands.isEmpty { commands.removeAll { $0.deadline <= now } }
+        if !requests.isEmpty { giveUpRequests(now: now) }
         giveUpFetches(now: now)
     }
 }

@@ -144,6 +144,7 @@ extension ClusterClient {
     }
 
     private mutating func failFetches(where isOver: (PendingFetch) -> Bool) {
+        guard !fetches.isEmpty else { return }
         for fetch in fetches where isOver(fetch) { finish(fetch, with: nil, now: fetch.askedAt) }
         fetches.removeAll(where: isOver)
     }

@@ -222,6 +222,7 @@ extension ClusterClient {
                 && (!pending.isShort || nodes.allSatisfy { takesShortRead($0.id) })
             if !mayOthersGo { blocked |= 1 << queue }
         }
+        hasScans = nodes.contains { !$0.scans.isIdle }
     }
 
     private func takesShortRead(_ node: NodeID) -> Bool {

@@ -12,6 +12,7 @@ struct ScanTurns: Sendable {
     private var starts: [Instant] = []
     private var readerCount: Int = 1
 
+    var isIdle: Bool { starts.isEmpty && pausesUntil == nil }
     var isFree: Bool { starts.count < readerCount && pausesUntil == nil }
 
     mutating func begin(now: Instant) {

@@ -38,7 +38,7 @@ struct EventSheet {
     private let reason: EventExport.ReasonReader?
     private(set) var cells: SheetCells
     private var document = JSONDocument()
-    /// The members of the columns, in their order.
+    /// The members of the columns, in their order, and then those that mark a removed event.
     private var members: MemberFinder
     /// Room for one text.
     private var text: [UInt8] = []
@@ -56,7 +56,7 @@ struct EventSheet {
         self.reason = reason
         let why: [Column] = reason != nil ? [("reason", "", .reason)] : []
         columns = ofAdministration ? Self.administration + removed : Self.events + outcome + why
-        members = MemberFinder(columns.map(\.member))
+        members = MemberFinder(columns.map(\.member) + ["erased", "compacted", "first_sequence"])
     }
 
     /// A mark by which Excel knows UTF-8, and the columns' names.
@@ -99,11 +99,11 @@ struct EventSheet {
         _ column: Column, _ node: Int?, _ row: Span<UInt8>, to output: inout [UInt8]
     ) {
         if column.content == .removal {
-            if document.member("erased", of: document.root, in: row) != nil {
+            if members.values[columns.count] != nil {
                 JSONWriter.appendRaw("erased", to: &output)
-            } else if document.member("compacted", of: document.root, in: row) != nil {
+            } else if members.values[columns.count + 1] != nil {
                 JSONWriter.appendRaw("compacted", to: &output)
-            } else if let first = document.member("first_sequence", of: document.root, in: row) {
+            } else if let first = members.values[columns.count + 2] {
                 JSONWriter.appendRaw("expired from ", to: &output)
                 output.append(row.extracting(document[first].range))
             }
@@ -148,7 +148,8 @@ struct EventSheet {
         let value: JSONNode = document[node]
         let isJSON: Bool = value.kind != .string
         // Without a copy, where there is nothing to unescape.
-        if !(node..<Int(value.next)).contains(where: { document[$0].hasEscapes }),
+        if !value.hasEscapes,
+            !isJSON || !(node..<Int(value.next)).contains(where: { document[$0].hasEscapes }),
             SheetCells.appendUnchanged(
                 row.extracting(isJSON ? value.range : value.content), to: &output)
         {

@@ -21,42 +21,32 @@ struct SheetCells {
             return false
         }
         let start: Int = output.count
-        output.append(UInt8(ascii: "\""))
-        var copied: Int = 0
-        var offset: Int = nextSpecial(in: text, from: 0)
-        while offset < text.count {
-            guard text[offset] == UInt8(ascii: "\"") else {
-                output.removeLast(output.count - start)
-                return false
+        output.append(addingCapacity: 2 * text.count + 2) { added in
+            unsafe added.withUnsafeMutableBufferPointer { buffer, count in
+                guard let cell = buffer.baseAddress else { return }
+                count = unsafe quote(text, into: cell)
             }
-            // The quote ends this part and begins the next, so it is doubled.
-            output.append(text.extracting(copied..<(offset + 1)))
-            copied = offset
-            offset = nextSpecial(in: text, from: offset + 1)
         }
-        output.append(text.extracting(copied..<text.count))
-        output.append(UInt8(ascii: "\""))
-        return true
+        return output.count > start
     }
 
-    /// The offset of the next quote, semicolon or control character, or the end; eight bytes at a time.
-    private static func nextSpecial(in text: Span<UInt8>, from start: Int) -> Int {
-        let ones: UInt64 = 0x0101_0101_0101_0101
-        var offset: Int = start
-        while offset + 8 <= text.count {
-            let word: UInt64 = text.littleEndian(at: offset)
-            let quotes: UInt64 = (word ^ (ones &* 0x22)) &- ones
-            let semicolons: UInt64 = (word ^ (ones &* 0x3B)) &- ones
-            let controls: UInt64 = word &- (ones &* 0x20)
-            let marks: UInt64 = (quotes | semicolons | controls) & ~word & (ones &* 0x80)
-            if marks != 0 { return offset + marks.trailingZeroBitCount / 8 }
-            offset += 8
+    /// Writes the text in quotes and returns that length; 0 if it has a semicolon or control character.
+    private static func quote(_ text: Span<UInt8>, into cell: UnsafeMutablePointer<UInt8>) -> Int {
+        let (quote, semicolon) = (UInt8(ascii: "\""), UInt8(ascii: ";"))
+        var end = text.count + 1
+        if unsafe !text.copyPlain(to: cell + 1, without: semicolon) {
+            end = 1
+            for offset in text.indices {
+                let byte = text[offset]
+                guard byte >= 0x20, byte != semicolon else { return 0 }
+                // The next byte overwrites the second copy, unless this is a quote.
+                unsafe (cell + end).update(repeating: byte, count: 2)
+                end &+= byte == quote ? 2 : 1
+            }
         }
-        while offset < text.count, text[offset] >= 0x20, text[offset] != 0x22, text[offset] != 0x3B
-        {
-            offset += 1
-        }
-        return offset
+        unsafe cell[0] = quote
+        unsafe cell[end] = quote
+        return end + 1
     }
 
     /// Appends a text. True when it was cut.
@@ -127,15 +117,12 @@ struct SheetCells {
         byte >= 0x20 ? byte != UInt8(ascii: "\"") : byte == 0x09 || byte == 0x0A
     }
 
-    /// Appends a time as both take it: `2026-11-24 10:12:25.410`.
+    /// Appends a time of RFC 3339 as both take it: `2026-11-24 10:12:25.410`.
     static func append(time: Span<UInt8>, to output: inout [UInt8]) {
-        var text: InlineArray<23, UInt8> = .init(repeating: 0)
-        var count: Int = 0
-        for offset in 0..<min(time.count, text.count) where time[offset] != UInt8(ascii: "Z") {
-            text[count] = time[offset] == UInt8(ascii: "T") ? UInt8(ascii: " ") : time[offset]
-            count += 1
-        }
-        output.append(text.span.extracting(0..<count))
+        var count = min(time.count, 23)
+        if count > 0, time[count - 1] == UInt8(ascii: "Z") { count -= 1 }
+        output.append(time.extracting(0..<count))
+        if count > 10 { output[output.count - count + 10] = UInt8(ascii: " ") }
     }
 
     /// Where a text ends that is no longer than a cell may be: in front of a character.

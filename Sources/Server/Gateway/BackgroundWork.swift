@@ -11,7 +11,10 @@ protocol BackgroundWork: AnyObject {
 
     /// When `advance` has something to do although nothing arrives.
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant?
-    /// Does what is due. Called in every turn.
+    /// Until when `advance` may be skipped, unless the `WorkSchedule` is woken; zero while work is
+    /// under way.
+    func idleUntil(_ loop: GatewayServer) -> Instant
+    /// Does what is due.
     func advance(_ loop: GatewayServer, now: Instant)
     /// Called four times a second.
     func sweep(_ loop: GatewayServer, now: Instant)
@@ -27,6 +30,7 @@ extension BackgroundWork {
     var isDelivering: Bool { false }
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { nil }
+    func idleUntil(_ loop: GatewayServer) -> Instant { .never }
     func advance(_ loop: GatewayServer, now: Instant) {}
     func sweep(_ loop: GatewayServer, now: Instant) {}
     func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {}

@@ -50,6 +50,7 @@ extension GatewayServer {
         }
         if cluster.hasRoom, connection.http.pendingOutput < GatewayLimits.replayOutputBytes {
             submitPiece(bulk, connection, now: now)
+            if bulk.isFull { cluster.flush() }
         }
         queue(connection)
     }
@@ -128,7 +129,8 @@ extension GatewayServer {
                 let record: Range<Int> = start..<core.features.events.draft.count
                 cluster.append(
                     core.features.events.draft, record, expected: expected,
-                    exchange: connection.exchangeID, item: bulk.lines.count, now: now)
+                    exchange: connection.exchangeID, item: bulk.lines.count, expectsMore: true,
+                    now: now)
                 bulk.add(
                     waiting: uniqueID, refusalOfNew: refusalOfNew,
                     byteCount: record.count, now: now)

@@ -1,3 +1,4 @@
+import Bytes
 import ClusterClient
 import Compression
 import Gateway
@@ -42,7 +43,7 @@ final class ClientConnection {
     /// Unpacks the body of the current request; nil once that is done, and where it came as it is.
     var unpacking: BodyDecompression?
     /// Packs the answer that is under way; nil where that goes out as it is.
-    var compressor: Deflation?
+    var compressor: (any StreamCompressor)?
     /// The rest of a whole response that is sent in pieces.
     var unsentBody: ArraySlice<UInt8> = []
     /// Of the request that is there, or comes next.
@@ -136,7 +137,7 @@ final class ClientConnection {
     func flush(_ poller: Poller, now: Instant) throws(SystemError) -> Bool {
         var isBlocked = false
         while http.pendingOutput > 0, !isBlocked {
-            switch try socket.write(http.output, from: http.outputStart) {
+            switch try socket.write(http.output.first, from: http.output.start) {
             case .count(let count): http.didWrite(count, now: now.nanoseconds)
             case .wouldBlock: isBlocked = true
             case .closed: return false
@@ -148,7 +149,7 @@ final class ClientConnection {
             try socket.shutdownWrite()
         }
         if http.shouldClose { return false }
-        var wanted: Interest = http.wantsBytes && !isWaiting ? .read : []
+        var wanted: Interest = http.wantsBytes && !isWaiting ? .read : Interest(rawValue: 0)
         if isBlocked { wanted.insert(socket.writeAwaitsPeer ? .read : .write) }
         if poller !== self.poller {
             try self.poller.remove(socket.descriptor)

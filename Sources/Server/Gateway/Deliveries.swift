@@ -22,6 +22,7 @@ extension GatewayServer {
                 deliver(delivery, now: now)
             } else {
                 features.all.first { $0.owner == owner }?.take(delivery, self, now: now)
+                features.schedule.wake()
             }
         }
         deliveries.removeAll(keepingCapacity: true)
@@ -127,7 +128,9 @@ extension GatewayServer {
                 metrics.appended(after: now.nanoseconds(since: connection.admittedAt))
                 SettingWarnings.note(receipt, of: event, in: &core)
             }
-            if features.mail.holds(receipt, item: item, for: connection, core.state, now: now) {
+            if core.state.owesMail,
+                features.mail.holds(receipt, item: item, for: connection, core.state, now: now)
+            {
                 return
             }
         }

@@ -21,6 +21,7 @@ final class Features {
     let refusals: RefusalRecorder = .init()
     /// In the order of a turn.
     let all: [any BackgroundWork]
+    let schedule: WorkSchedule
 
     init(_ configuration: GatewayConfiguration, _ loops: GatewayLoops, place: Int)
         throws(SystemError)
@@ -56,5 +57,6 @@ final class Features {
             targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings,
             refusals, findings, trials,
         ]
+        schedule = WorkSchedule(all)
     }
 }

@@ -214,9 +214,9 @@ package final class GatewayServer {
             cluster.endTurn(now: now)
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
-            for work in features.all { work.advance(self, now: now) }
+            features.schedule.advance(self, now: now)
             startNextRequests(now: now)
-            cluster.leaseGrants.removeAll(keepingCapacity: true)
+            cluster.leaseGrants = []
             reportUses(now: now)
             cluster.report(core.features.warnings.takeReports())
             cluster.endTurn(now: now)
@@ -236,6 +236,7 @@ package final class GatewayServer {
         var messages: [Message] = []
         inbox.take(into: &messages)
         for message in messages { message(self, now) }
+        features.schedule.wake()
     }
 
     /// Those that it presents, and the cluster's authority.
@@ -244,6 +245,10 @@ package final class GatewayServer {
     }
 
     private func reportUses(now: Instant) {
+        guard
+            !core.sessionUses.isEmpty || !core.dailyUses.isEmpty
+                || !core.features.subscriptionUses.isEmpty
+        else { return }
         // Through one access to `core`, so that its state is not copied in every turn.
         func take(_ core: inout GatewayCore, at time: Moment) -> (
             [SessionUse], [SessionUse], [LeaseRequest]
@@ -302,12 +307,9 @@ package final class GatewayServer {
         let now = Self.now
         guard waiting.isEmpty, responded.isEmpty else { return 0 }
         guard cluster.deliveries.isEmpty || awaitsNewStatus(now: now) else { return 0 }
-        var deadline = min(
+        let deadline = min(
             nextSweep, drain?.deadline ?? stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
-            links.deadline ?? nextSweep)
-        for work in features.all {
-            deadline = min(deadline, work.deadline(self, now: now) ?? deadline)
-        }
+            links.deadline ?? nextSweep, features.schedule.deadline)
         return deadline.nanoseconds(since: now)
     }
 

@@ -1,4 +1,5 @@
 import ClusterClient
+import Compression
 import Gateway
 import HTTPWire
 import Linux
@@ -71,10 +72,7 @@ extension GatewayServer {
         guard let read = connection.read else { return false }
         var context = readerContext(now: now)
         context.requestID = connection.requestID
-        switch input {
-        case .slice, .sliceWhileDrained: context.readerCount = cluster.readerCount
-        default: break
-        }
+        context.isGzip = connection.compressor is Deflation
         var hasActed = false
         perform(on: connection, now: now) { actions in
             read.reader?.step(input, context, core.state, into: &actions)

@@ -192,7 +192,9 @@ final class NodeLinks {
         case .commandAnswer: try loop.cluster.commandAnswer(payload, bytes.span, from: link.peer)
         case .clusterAnswer: try loop.cluster.clusterAnswer(payload, bytes.span, from: link.peer)
         case .fetched: try loop.cluster.fetched(payload, bytes.span, from: link.peer, now: now)
-        case .leaseGrants: try loop.cluster.receiveLeaseGrants(payload, bytes.span)
+        case .leaseGrants:
+            try loop.cluster.receiveLeaseGrants(payload, bytes.span)
+            loop.features.schedule.wake()
         case .readCrashed:
             loop.cluster.crashed(link.peer, in: try ReadFingerprint(payload, bytes.span))
             loop.log.write(.error, "a read crashed a node", [("node", "\(link.peer)")])
@@ -223,6 +225,7 @@ final class NodeLinks {
         link.directory = nil
         if loop.core.state.directory.map({ $0.version < directory.version }) ?? true {
             loop.core.state.directory = directory
+            loop.features.schedule.wake()
         }
     }
 
@@ -256,6 +259,7 @@ final class NodeLinks {
         guard loop.core.state.directory != nil else {
             return Self.follow(applied, in: &link.directory)
         }
+        loop.features.schedule.wake()
         return loop.core.state.changeDirectory(by: applied.change) { Self.follow(applied, in: &$0) }
     }
 

@@ -3,7 +3,7 @@ import Gateway
 import HTTPWire
 import Records
 
-// Bodies that come as gzip, and answers that go out as gzip. Both are work of the loop, a piece in each turn; further
+// Bodies that come as gzip, and answers that go out as gzip or zstd. Both are work of the loop, a piece in each turn; further
 // pieces come through the queue of long requests (`canGoOn`).
 
 extension GatewayServer {
@@ -35,21 +35,21 @@ extension GatewayServer {
         }
     }
 
-    /// A compressor for the current response; nil if the client does not accept gzip or is not
+    /// A compressor for the current response; nil if the client accepts no coding or is not
     /// authenticated, or if connections already hold too much memory.
-    func compressor(for connection: ClientConnection) -> Deflation? {
+    func compressor(for connection: ClientConnection) -> (any StreamCompressor)? {
         let (head, bytes) = (connection.http.head, connection.http.bytes)
         guard connection.isIdentified, head.minorVersion == 1, connection.http.canStream,
             heldBytes < configuration.memory.packingBytes,
-            ContentCoding.wantsGzip(head, bytes.span)
+            let coding = ContentCoding.preferred(head, bytes.span)
         else { return nil }
         // Higher levels make a tenth less of events, in twice the time.
-        return Deflation(level: 1, isSmall: true)
+        return coding == .zstd ? ZstandardStream() : Deflation(level: 1, isSmall: true)
     }
 
     /// A piece of the answer as the client gets it; with `.all` it can read all of that at once.
     func pack(
-        _ piece: ArraySlice<UInt8>, _ connection: ClientConnection, flush: Deflation.Flush = .all
+        _ piece: ArraySlice<UInt8>, _ connection: ClientConnection, flush: FlushMode = .all
     ) -> [UInt8] {
         guard let compressor = connection.compressor else { return Array(piece) }
         var packed: [UInt8] = []
@@ -64,7 +64,8 @@ extension GatewayServer {
     }
 
     /// The headers of a response whose compression depends on `Accept-Encoding`.
-    func codingHeaders(_ compressor: Deflation?) -> [(StaticString, String)] {
-        [("Vary", "Accept-Encoding")] + (compressor == nil ? [] : [("Content-Encoding", "gzip")])
+    func codingHeaders(_ compressor: (any StreamCompressor)?) -> [(StaticString, String)] {
+        guard let compressor else { return [("Vary", "Accept-Encoding")] }
+        return [("Vary", "Accept-Encoding"), ("Content-Encoding", compressor.coding)]
     }
 }

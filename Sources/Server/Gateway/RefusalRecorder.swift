@@ -20,6 +20,8 @@ final class RefusalRecorder: BackgroundWork {
 
     func close() { isClosing = true }
 
+    func idleUntil(_ loop: GatewayServer) -> Instant { loop.isStopping ? .zero : .never }
+
     func advance(_ loop: GatewayServer, now: Instant) {
         guard loop.isStopping else { return }
         if isClosing { record(loop, isLast: true, now: now) }

@@ -98,7 +98,7 @@ extension GatewayServer {
     /// Sends a chunk as it is.
     func writeChunk(_ chunk: [UInt8], _ connection: ClientConnection, now: Instant) {
         connection.access?.answerBytes += chunk.count
-        connection.http.writeChunk(chunk.span, now: now.nanoseconds)
+        connection.http.writeChunk(chunk, now: now.nanoseconds)
     }
 
     func endStream(_ connection: ClientConnection, now: Instant) {

@@ -22,6 +22,7 @@ final class SharedReads: BackgroundWork {
     /// True if a tail takes over the query that the connection's reader has just made.
     func join(_ connection: ClientConnection, _ loop: GatewayServer, now: Instant) -> Bool {
         guard let follower = connection.read?.reader?.follower else { return false }
+        loop.features.schedule.wake()
         return tails[follower.isStale ? 1 : 0].join(
             follower, as: connection.exchangeID, loop.readerContext(now: now), loop.core.state)
     }
@@ -41,6 +42,10 @@ final class SharedReads: BackgroundWork {
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? {
         tails.contains { $0.hasWork } && !loop.awaitsNewStatus(now: now) ? now : nil
+    }
+
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        tails[0].isUnused && tails[1].isUnused ? .never : .zero
     }
 
     func advance(_ loop: GatewayServer, now: Instant) {

@@ -9,7 +9,7 @@ struct Standstill {
     /// After that, nodes have so long to send a new status.
     static let graceNanoseconds: UInt64 = 2_000_000_000
 
-    private var next = Instant(nanoseconds: .max)
+    private var next = Instant.never
     private var lastBeat: Instant?
     private var graceUntil = Instant.zero
     /// The last beat before the standstill, and until when input may be that old.

@@ -53,6 +53,6 @@ extension GatewayServer {
         }
         guard stream.awaitsFirstSlice else { return .zero }
         let pause = UInt64(cluster.queuedQueryCount) * 1_000_000
-        return min(now.advanced(byNanoseconds: pause), deadline ?? Instant(nanoseconds: .max))
+        return min(now.advanced(byNanoseconds: pause), deadline ?? .never)
     }
 }

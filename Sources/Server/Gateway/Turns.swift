@@ -15,7 +15,7 @@ struct WaitingClients {
     /// The index of the list that was served last.
     private var place = 0
 
-    var isEmpty: Bool { lists.allSatisfy(\.isEmpty) }
+    var isEmpty: Bool { lists[0].isEmpty && lists[1].isEmpty }
 
     mutating func append(_ connection: ClientConnection) {
         // A bulk request's token is checked before its body is read.

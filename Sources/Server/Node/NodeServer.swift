@@ -226,7 +226,7 @@ package final class NodeServer {
         while true {
             let deadline = min(
                 read { $0.nextDeadline() }, connections.deadline, diskDeadline,
-                stopDeadline ?? Instant(nanoseconds: .max))
+                stopDeadline ?? .never)
             let timeout = wantsTurn ? 0 : deadline.nanoseconds(since: Self.now)
             try connections.poller.wait(timeoutNanoseconds: timeout, into: &ready)
             turn.now = Self.now
@@ -338,7 +338,7 @@ package final class NodeServer {
         case .maintained(.failure(.corrupt(let file, _, .indexTable))): reopen(file)
         case .maintained(.failure(let failure)): throw NodeFailure("the archive: \(failure)")
         case .read(.answer(let destination, let frame)):
-            connections.send(frame, to: destination, for: self, now: now)
+            for piece in frame { connections.send(piece, to: destination, for: self, now: now) }
         case .read(.unsettled(let rows)):
             ReadCrash.blaming(rows.fingerprint) { replica.settle(rows, &turn) }
         case .read(.crashed(let read)): connections.reportCrash(in: read)

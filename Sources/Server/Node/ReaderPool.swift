@@ -13,7 +13,8 @@ extension Locked: ReaderLock {}
 /// other reads. Slices are answered in any order.
 final class ReaderPool: Sendable {
     enum Result: Sendable {
-        case answer(Destination, [UInt8])
+        /// A frame, in pieces.
+        case answer(Destination, [[UInt8]])
         /// An entry could not be read.
         case failed(FailedRead)
         case unsettled(UnsettledSlice)
@@ -108,7 +109,6 @@ final class ReaderPool: Sendable {
             received.removeAll(keepingCapacity: true)
             signals[reader].waitAndTake(into: &received)
             for work in queue.withLock({ $0.take(for: reader) }) {
-                var frame: [UInt8] = []
                 switch work {
                 case .stop: return
                 case .letGo:
@@ -117,10 +117,10 @@ final class ReaderPool: Sendable {
                 case .follow(let manifest): source.columns?.follow(manifest)
                 case .rows(let job):
                     let ending = ReadCrash.blaming(job.fingerprint) {
-                        job.run(source, bookmarks: bookmarks, leaf: &leaf, into: &frame)
+                        job.run(source, bookmarks: bookmarks, leaf: &leaf)
                     }
                     switch ending {
-                    case .answered: finish(with: .answer(.client(job.client), frame))
+                    case .answered(let frame): finish(with: .answer(.client(job.client), frame))
                     case .failed(let failed): finish(with: .failed(failed))
                     case .unsettled(let slice): finish(with: .unsettled(slice))
                     }
@@ -128,9 +128,10 @@ final class ReaderPool: Sendable {
                         report(.unusableColumns(files))
                     }
                 case .fetch(let job):
+                    var frame: [UInt8] = []
                     if let finding = job.run(source, into: &frame) { report(.found(finding)) }
                     // The answer leaves before another reader can get the next fetch.
-                    report(.answer(job.destination, frame))
+                    report(.answer(job.destination, [frame]))
                     update { $0.finish(reader, bookmarks: bookmarks.positions) }
                 }
             }

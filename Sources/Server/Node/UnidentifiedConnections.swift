@@ -25,7 +25,7 @@ struct UnidentifiedConnections {
     private var counts: [ClientAddress?: Int] = [:]
 
     /// When the first one is overdue.
-    var deadline: Instant { waiting.first?.until ?? Instant(nanoseconds: .max) }
+    var deadline: Instant { waiting.first?.until ?? .never }
 
     mutating func insert(_ token: UInt64, from address: ClientAddress?, now: Instant) {
         let until = now.advanced(byNanoseconds: Self.patienceNanoseconds)

@@ -55,8 +55,8 @@ package struct Compactor {
     /// The stubs of the output, old and new.
     var removals: RemovalBitmaps { rewriter.removals }
     var readers: RemovedRanges { rewriter.listing.ranges }
-    /// Empty in a plan.
-    private(set) var leaves: OutputLeaves = .init()
+    /// The leaves and pruned subtrees of the output, which the tree must have too. Empty in a plan.
+    var leaves: LeafBatch = .init()
     /// Where the entries of the output are, as far as it is made; of no use in a plan.
     package private(set) var catalogue: SegmentCatalogue
 
@@ -129,9 +129,8 @@ package struct Compactor {
         if isSealed, read < bytes.count { throw corrupt(at: read, .bytesAfterSeal) }
         offset += read
         rewriter.tally.inputBytes += read
-        var hasher = hasher
-        hasher.update(output.span, in: hashed..<output.count)
-        self.hasher = hasher
+        let made = output
+        hasher.update(made.span, in: hashed..<made.count)
         return read
     }
 
@@ -164,6 +163,9 @@ package struct Compactor {
 
     /// Whether anything of what was taken so far changes.
     var changes: Bool { tally.changes }
+
+    /// False once a plan has found a change: the run that follows verifies the input.
+    var needsInputDigest: Bool { mode == .run || !changes }
 
     /// Gives up what is in `output`, which the caller has written.
     package mutating func drain() {
@@ -295,7 +297,7 @@ package struct Compactor {
         previousChecksum = sealed.checksum
         catalogue.append(sealed)
         let written: [UInt8] = output
-        try leaves.append(sealed, in: written.span, at: start)
+        try leaves.add(sealed, in: written.span, at: start)
     }
 
     private func corrupt(at place: Int, _ defect: LogDefect) -> ReadFailure {

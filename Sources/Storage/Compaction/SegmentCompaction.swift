@@ -5,8 +5,8 @@ package import SegmentLog
 
 /// Compacts one segment file on disk.
 ///
-/// Memory use is at most twice `pieceBytes` plus twice the longest entry. The output gets a new
-/// file name, which the manifest lists only once the output replaces the input. A partial output
+/// Memory use is at most twice `pieceBytes` plus twice the longest entry, and 1 MiB for hashing.
+/// The output gets a new file name, which the manifest lists only once the output replaces the input. A partial output
 /// left by a crash is deleted at the next attempt or the next start.
 ///
 /// A compressed input gives a compressed output. An uncompressed output overwrites an obsolete
@@ -16,6 +16,10 @@ package struct SegmentCompaction<D: Disk> {
     /// The bytes read, and roughly written, at a time; more for a longer entry. A posted event
     /// waits for at most one or two such disk operations.
     package static var pieceBytes: Int { 256 * 1_024 }
+
+    /// Gets the output in buffers of whole entries, each with its offset in the file. It may start again
+    /// at offset 0, where the segment's header precedes the entries.
+    package typealias Observer = ([UInt8], Int) throws(ReadFailure) -> Void
 
     /// The result of compacting one segment.
     package struct Output: Sendable {
@@ -88,12 +92,12 @@ package struct SegmentCompaction<D: Disk> {
         }
         let places = SegmentPlaces(
             digests: compactor.digests(), catalogue: compactor.catalogue, summary: [])
-        return (places, compactor.leaves.hashes.count)
+        return (places, compactor.leaves.takeSubtrees().count)
     }
 
     /// Writes the compacted segment, unless nothing would change. The caller must sync the file to
     /// make it durable. Throws `corrupt` if the input does not match its digest.
-    package func run() throws(ReadFailure) -> Output {
+    package func run(observe: Observer = { _, _ in }) throws(ReadFailure) -> Output {
         let savedBytes: Int = try savedByteCount()
         // First scan for changes. Stop at the first one unless the input is compressed: compressing
         // the output requires its total length in advance.
@@ -112,9 +116,9 @@ package struct SegmentCompaction<D: Disk> {
         let file = FileName.segment(input.firstIndex, generation: rules.generation)
         let compressed =
             savedBytes > 0
-            ? try writeCompressed(file, byteCount: search.finish().outputBytes) : nil
+            ? try writeCompressed(file, byteCount: search.finish().outputBytes, observe) : nil
         var compactor: Compactor =
-            if let compressed { compressed.compactor } else { try writeUncompressed(file) }
+            if let compressed { compressed.compactor } else { try writeUncompressed(file, observe) }
         var tally: SegmentTally = try compactor.finish()
         let digests = compactor.digests()
         precondition(
@@ -125,7 +129,7 @@ package struct SegmentCompaction<D: Disk> {
         return Output(
             descriptor: compactor.descriptor(digests),
             written: (digests, compactor.catalogue), tally: tally, removals: compactor.removals,
-            readers: compactor.readers, leaves: compactor.leaves.hashes)
+            readers: compactor.readers, leaves: compactor.leaves.takeSubtrees())
     }
 
     /// Builds a replacement for a damaged segment from the `entries` recovered from its `bytes`.
@@ -146,12 +150,12 @@ package struct SegmentCompaction<D: Disk> {
         return Output(
             descriptor: descriptor, written: (digests, compactor.catalogue), tally: compactor.tally,
             removals: compactor.removals, readers: compactor.readers,
-            leaves: compactor.leaves.hashes)
+            leaves: compactor.leaves.takeSubtrees())
     }
 
     /// Writes the output compressed. Returns nil and leaves no file if compression saves no space.
     private func writeCompressed(
-        _ file: String, byteCount: Int
+        _ file: String, byteCount: Int, _ observe: Observer
     ) throws(ReadFailure) -> (compactor: Compactor, storedByteCount: Int)? {
         var writer: CompressedWriter<D>
         do {
@@ -161,7 +165,7 @@ package struct SegmentCompaction<D: Disk> {
             writer = begun
             if let recycled { try disk.remove(recycled) }
         } catch { throw .disk(error) }
-        let compactor = try make { bytes, _ throws(DiskError) in try writer.append(bytes) }
+        let compactor = try make(observe) { bytes, _ throws(DiskError) in try writer.append(bytes) }
         precondition(
             compactor.outputOffset == byteCount,
             "\(file) has \(compactor.outputOffset) bytes instead of the planned \(byteCount)")
@@ -172,7 +176,9 @@ package struct SegmentCompaction<D: Disk> {
         } catch { throw .disk(error) }
     }
 
-    private func writeUncompressed(_ file: String) throws(ReadFailure) -> Compactor {
+    private func writeUncompressed(_ file: String, _ observe: Observer) throws(ReadFailure)
+        -> Compactor
+    {
         var isRecycled = false
         do {
             if let recycled, try disk.byteCount(of: recycled) != nil {
@@ -182,7 +188,7 @@ package struct SegmentCompaction<D: Disk> {
                 try disk.createAnew(file)
             }
         } catch { throw .disk(error) }
-        let compactor = try make { bytes, offset throws(DiskError) in
+        let compactor = try make(observe) { bytes, offset throws(DiskError) in
             try disk.writeUnsynced([bytes], to: file, at: offset)
         }
         do {
@@ -193,10 +199,11 @@ package struct SegmentCompaction<D: Disk> {
 
     /// Runs the compaction, passing each output buffer and its file offset to `write`.
     private func make(
-        _ write: ([UInt8], Int) throws(DiskError) -> Void
+        _ observe: Observer, write: ([UInt8], Int) throws(DiskError) -> Void
     ) throws(ReadFailure) -> Compactor {
         func flush(_ compactor: inout Compactor) throws(ReadFailure) {
             do { try write(compactor.output, compactor.outputOffset) } catch { throw .disk(error) }
+            try observe(compactor.output, compactor.outputOffset)
             compactor.drain()
         }
         var compactor = compactor(.run)
@@ -257,11 +264,12 @@ package struct SegmentCompaction<D: Disk> {
                 throw .corrupt(file: input.file, offset: offset, defect: .unsealed)
             }
             let taken: Int = try compactor.take(piece.span)
-            if checksDigest { hasher.update(piece.span, in: 0..<taken) }
+            if checksDigest, compactor.needsInputDigest { hasher.update(piece.span, in: 0..<taken) }
             offset += taken
             guard try continues(&compactor) else { return false }
         }
-        if checksDigest, hasher.finish().root(SHA256()) != input.digest {
+        if checksDigest, compactor.needsInputDigest, hasher.finish().root(SHA256()) != input.digest
+        {
             throw .corrupt(file: input.file, offset: 0, defect: .digest)
         }
         return true

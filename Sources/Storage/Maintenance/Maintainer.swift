@@ -140,8 +140,7 @@ package struct Maintainer<D: Disk> {
     private mutating func archive(_ segment: SealedSegment) throws(ReadFailure) -> IndexTable? {
         let file = FileName.segment(segment.header.firstIndex)
         var rows: SegmentRows? = SegmentRows(seed: tables.seed)
-        let (places, seal) = try SegmentPlaces.make(
-            of: file, byteCount: segment.byteCount, header: segment.header, on: disk, rows: &rows)
+        let (places, seal, grown) = try read(segment, rows: &rows)
         guard seal.index == segment.state.seal else {
             throw .corrupt(file: file, offset: segment.byteCount, defect: .unsealed)
         }
@@ -153,7 +152,7 @@ package struct Maintainer<D: Disk> {
         next.append(descriptor, runs: segment.runs)
         let table = try write(
             rows, descriptor.firstSequence..<descriptor.nextSequence, segment.indexFormat)
-        try growTree(through: segment)
+        if let grown { try adopt(grown) }
         try onDisk { disk throws(DiskError) in
             try disk.replace(descriptor.places, with: places.encoded)
             try segment.state.store(on: disk)

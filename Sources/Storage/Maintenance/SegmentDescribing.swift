@@ -4,10 +4,11 @@ import SegmentLog
 
 extension SegmentPlaces {
     /// Reads a whole segment and describes it, with the SEAL that ends it. Gathers the rows of its
-    /// events where they are wanted.
-    static func make(
-        of file: String, byteCount: Int, header: SegmentHeader, on disk: some Disk,
-        rows: inout SegmentRows?
+    /// events where they are wanted. `visit` gets each entry.
+    static func make<D: Disk>(
+        of file: String, byteCount: Int, header: SegmentHeader, on disk: D,
+        rows: inout SegmentRows?,
+        visit: (SegmentWalk<D>.Step, SegmentWalk<D>) throws(ReadFailure) -> Void = { _, _ in }
     ) throws(ReadFailure) -> (SegmentPlaces, seal: EntryHeader) {
         var walk = try SegmentWalk(
             disk, file: file, byteCount: byteCount, expected: header, hashing: true)
@@ -24,6 +25,7 @@ extension SegmentPlaces {
                     summary.insert(stored, in: window.span, recordedAt: records.recordedAt)
                 }
             } catch { throw walk.corrupt(.entry(error)) }
+            try visit(step, walk)
             seal = step.header
         }
         guard let seal else { throw .corrupt(file: file, offset: 0, defect: .unsealed) }

@@ -51,12 +51,22 @@ package struct SegmentMaking: Sendable {
     let columns: (tables: IndexTables, recipe: ColumnRecipe)?
 
     /// Makes the output, its places and its columns, durable on return. Memory is that of
-    /// `SegmentCompaction`, and then that of one block of columns.
+    /// `SegmentCompaction`, and that of one block of columns.
     package func run(on disk: some Disk) throws(ReadFailure) -> MadeSegment {
+        var indexer = OutputIndexer(self, on: disk)
+        do { return try run(&indexer, on: disk) } catch {
+            try indexer.cancel()
+            throw error
+        }
+    }
+
+    private func run<D>(_ indexer: inout OutputIndexer<D>, on disk: D) throws(ReadFailure)
+        -> MadeSegment
+    {
         let compaction = SegmentCompaction(
             disk: disk, input: input.segment, merging: input.merged, after: input.before,
             rules: rules, superseded: superseded, recycling: recycled)
-        let output = try output(of: compaction, on: disk)
+        let output = try output(of: compaction, &indexer, on: disk)
         let made = MadeSegment(
             descriptor: output.descriptor, tally: output.tally,
             removals: output.removals.hasStubs ? output.removals.range : nil,
@@ -67,7 +77,7 @@ package struct SegmentMaking: Sendable {
             throw .corrupt(file: input.segment.file, offset: 0, defect: .otherEntries)
         }
         let places: SegmentPlaces
-        if let summary = try carriedSummary(output.tally, on: disk) {
+        if let summary = try carriedSummary(output.tally, on: disk) ?? indexer.finishSummary() {
             places = SegmentPlaces(
                 digests: written.digests, catalogue: written.catalogue, summary: summary.encoded)
         } else {
@@ -79,28 +89,18 @@ package struct SegmentMaking: Sendable {
             if PlantedBug.outputsNotSynced.isPlanted { return made }
             try disk.sync([output.descriptor.file, output.descriptor.places])
         } catch { throw .disk(error) }
-        try writeColumns(of: output.descriptor, on: disk)
+        try indexer.finishColumns(of: output.descriptor)
         return made
     }
 
-    /// A file that cannot be written now is left to the node's schedule.
-    private func writeColumns(of output: SegmentDescriptor, on disk: some Disk) throws(ReadFailure)
-    {
-        do {
-            // After an undone compaction, a segment with other content may have had the same name.
-            if try disk.byteCount(of: output.columns) != nil { try disk.remove(output.columns) }
-        } catch { throw .disk(error) }
-        guard let columns else { return }
-        let file = ColumnFile(of: output, after: input.before, in: manifest, on: disk)
-        do { _ = try file.write(columns.tables, recipe: columns.recipe) } catch {
-            if case .file(let failure) = error, !failure.isNoSpace { throw failure }
-        }
-    }
-
     private func output<D>(
-        of compaction: SegmentCompaction<D>, on disk: D
+        of compaction: SegmentCompaction<D>, _ indexer: inout OutputIndexer<D>, on disk: D
     ) throws(ReadFailure) -> SegmentCompaction<D>.Output {
-        do { return try compaction.run() } catch {
+        do {
+            return try compaction.run { bytes, offset throws(ReadFailure) in
+                try indexer.take(bytes, at: offset)
+            }
+        } catch {
             guard rules.policy == .dropDamaged, error.isDamage(of: input.segment.file) else {
                 throw error
             }

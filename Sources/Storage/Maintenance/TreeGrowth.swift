@@ -1,5 +1,5 @@
-import Crypto
 package import Records
+import RevisionTables
 package import SegmentLog
 package import Transparency
 import TreeFiles
@@ -28,7 +28,7 @@ extension Maintainer {
     ) throws(ReadFailure) -> TreeReport {
         var failure: ReadFailure?
         if anew {
-            var former: EventTree = tree ?? EventTree(hash)
+            var former: EventTree = tree ?? EventTree()
             former.beginRebuild()
             (tree, treePruning) = (former, nil)
         }
@@ -38,7 +38,7 @@ extension Maintainer {
             // Damage is for those to mend who find it in the log, and room may come back.
             guard error.isCorrupt || error.isUnreadable || error.isNoSpace else { throw error }
             failure = error
-            tree = error == .foreignTree ? EventTree(hash) : nil
+            tree = error == .foreignTree ? EventTree() : nil
         }
         var tree = try openTree()
         self.tree = nil
@@ -87,26 +87,38 @@ extension Maintainer {
         self.tree = tree
     }
 
+    /// Reads a sealed segment once, for its places, its index rows and the tree.
+    ///
     /// The tree has all events of a segment before the manifest names it, unless it is being made for an
     /// archive that is there already.
-    mutating func growTree(through segment: SealedSegment) throws(ReadFailure) {
-        guard var tree, tree.lastIndex >= manifest.lastIndex else { return }
-        self.tree = nil
-        do throws(ReadFailure) {
-            try tree.append(
-                FileName.segment(segment.header.firstIndex), byteCount: segment.byteCount,
-                segment.header, on: disk)
-            try tree.store(on: disk)
-        } catch {
-            if error == .foreignTree { return self.tree = EventTree(hash) }
-            guard error.isNoSpace else { throw error }
-            return
+    mutating func read(
+        _ segment: SealedSegment, rows: inout SegmentRows?
+    ) throws(ReadFailure) -> (SegmentPlaces, seal: EntryHeader, grown: EventTree?) {
+        var growing = tree?.lastIndex ?? .zero >= manifest.lastIndex ? tree.take() : nil
+        let described = try SegmentPlaces.make(
+            of: FileName.segment(segment.header.firstIndex), byteCount: segment.byteCount,
+            header: segment.header, on: disk, rows: &rows
+        ) { step, walk throws(ReadFailure) in
+            do throws(ReadFailure) { try growing?.append(step, of: walk) } catch {
+                guard error == .foreignTree else { throw error }
+                (tree, growing) = (EventTree(), nil)
+            }
         }
-        self.tree = tree
+        return (described.0, described.seal, growing)
+    }
+
+    /// Makes the tree from `read` durable. Without room, it is read from its files again.
+    mutating func adopt(_ grown: consuming EventTree) throws(ReadFailure) {
+        do {
+            try grown.store(on: disk)
+            tree = grown
+        } catch {
+            guard error.isNoSpace else { throw error }
+        }
     }
 
     func openTree() throws(ReadFailure) -> EventTree {
         if let tree { return tree }
-        do { return try EventTree(on: disk, hash) } catch { throw .disk(error) }
+        do { return try EventTree(on: disk) } catch { throw .disk(error) }
     }
 }

@@ -438,7 +438,7 @@ package struct Verification<D: Disk> {
         _ segment: SegmentDescriptor, after previous: SegmentDescriptor?, _ bytes: Span<UInt8>,
         besides known: [Damage]
     ) throws(DiskError) -> [Damage] {
-        var hasher = ChunkHasher(hash)
+        var hasher = ChunkHasher()
         hasher.update(bytes, in: 0..<bytes.count)
         let found = hasher.finish()
         guard found.root(hash) != segment.digest else { return [] }

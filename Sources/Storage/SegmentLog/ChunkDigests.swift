@@ -73,23 +73,21 @@ package struct ChunkDigests: Equatable, Sendable {
 
 /// Makes the digests of a file whose bytes come in order, in pieces of any size.
 package struct ChunkHasher {
-    private let hash: SHA256
+    /// Chunks wait here until they fill the lanes.
+    private var batch: SHA256Batch = .init()
     private var chunks: [Digest] = []
     private var byteCount = 0
     /// Bytes of the chunk that is not whole yet.
     private var pending = 0
 
-    package init(_ hash: SHA256 = SHA256()) { self.hash = hash }
+    package init() {}
 
     package mutating func update(_ bytes: Span<UInt8>, in range: Range<Int>) {
         var offset = range.lowerBound
         while offset < range.upperBound {
-            if pending == 0 {
-                hash.begin()
-                hash.update([0])
-            }
+            if pending == 0 { batch.bytes.append(0) }
             let end = min(range.upperBound, offset + ChunkDigests.chunkBytes - pending)
-            hash.update(bytes, in: offset..<end)
+            batch.bytes.append(bytes.extracting(offset..<end))
             pending += end - offset
             byteCount += end - offset
             offset = end
@@ -99,6 +97,7 @@ package struct ChunkHasher {
 
     package mutating func finish() -> ChunkDigests {
         if pending > 0 { endChunk() }
+        chunks += batch.takeDigests()
         guard let digests = ChunkDigests(byteCount: byteCount, chunks: chunks) else {
             preconditionFailure("\(chunks.count) chunks of \(byteCount) bytes")
         }
@@ -106,7 +105,8 @@ package struct ChunkHasher {
     }
 
     private mutating func endChunk() {
-        chunks.append(hash.finishDigest())
+        batch.endMessage()
+        if batch.count == SHA256Batch.laneCount { chunks += batch.takeDigests() }
         pending = 0
     }
 }

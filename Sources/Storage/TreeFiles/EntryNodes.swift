@@ -1,39 +1,27 @@
 import BugZoo
 import Bytes
-package import Crypto
 package import Records
 package import Transparency
 
 /// Turns what an entry stores into nodes of the tree: a leaf for a record or a stub, and the subtrees
 /// of a pruned run.
 package struct EntryNodes {
-    private var leaf: Leaf
+    private var leaves: LeafBatch = .init()
 
-    package init(hash: SHA256 = SHA256()) { leaf = Leaf(hash: hash) }
+    package init() {}
 
-    /// Appends the nodes of the entry at `start` of `bytes`.
+    /// Appends the nodes of the entry at `start` of `bytes`, up to a defect.
     package mutating func append(
         _ header: EntryHeader, in bytes: Span<UInt8>, at start: Int, to nodes: inout [TreeNode]
     ) throws(EntryDefect) {
+        defer { nodes += leaves.takeSubtrees().lazy.map { TreeNode($0) } }
         var records = StoredRecords(header, at: start)
-        while let stored = try records.next(bytes) { append(stored, records, bytes, to: &nodes) }
-    }
-
-    /// `stored` is what `records` gave last.
-    mutating func append(
-        _ stored: StoredRecords.Stored, _ records: StoredRecords, _ bytes: Span<UInt8>,
-        to nodes: inout [TreeNode]
-    ) {
-        let hash: Digest
-        switch stored {
-        case .record(let record):
-            hash = leaf.hash(
-                of: record, in: bytes, sequence: records.sequence, recordedAt: records.recordedAt)
-        case .stub where PlantedBug.treeForgetsStubs.isPlanted: hash = TreeHash().empty
-        case .stub(let stub): hash = leaf.hash(entry: stub.leafEntry)
-        case .pruned(let run): return nodes += run.subtrees.map { TreeNode($0) }
+        while var stored = try records.next(bytes) {
+            if PlantedBug.treeForgetsStubs.isPlanted, case .stub = stored {
+                stored = .stub(.expired(leafEntry: []))
+            }
+            leaves.add(stored, of: records, in: bytes)
         }
-        nodes.append(TreeNode(first: records.sequence.value, height: 0, hash: hash))
     }
 }
 

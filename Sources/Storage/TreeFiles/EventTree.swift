@@ -1,6 +1,5 @@
 import BugZoo
 import Bytes
-package import Crypto
 package import Records
 package import SegmentLog
 package import Transparency
@@ -27,8 +26,8 @@ package struct EventTree {
     /// The layout in the head on the disk, once `knowsHead`.
     private var storedLayout: LeafLayout?
     private var knowsHead: Bool = false
-    private var entryNodes: EntryNodes
-    private var hash: TreeHash
+    private var entryNodes: EntryNodes = .init()
+    private var hash: TreeHash = .init()
     /// nil unless it is rebuilt in place of a tree whose root is known.
     private var overwritten: OverwrittenHashes?
 
@@ -46,16 +45,13 @@ package struct EventTree {
     }
 
     /// A tree without leaves; what is in the files is written again.
-    package init(_ hash: SHA256) {
-        entryNodes = EntryNodes(hash: hash)
-        self.hash = TreeHash(hash: hash)
-    }
+    package init() {}
 
     /// Gives up all leaves, so that they are taken from the log again.
     package mutating func beginRebuild() {
         let former: OverwrittenHashes =
             overwritten ?? OverwrittenHashes(root: newestRoot, layout: layout)
-        self = EventTree(SHA256())
+        self = EventTree()
         overwritten = former
     }
 
@@ -72,8 +68,7 @@ package struct EventTree {
 
     /// Goes on with the files of `disk`; begins anew where they cannot be read, or are not what their head
     /// says.
-    package init(on disk: some Disk, _ hash: SHA256) throws(DiskError) {
-        self.init(hash)
+    package init(on disk: some Disk) throws(DiskError) {
         guard let head = try TreeHead.load(from: disk) else { return }
         overwritten = OverwrittenHashes(root: head.root, layout: head.layout)
         do throws(ReadFailure) {
@@ -114,13 +109,18 @@ package struct EventTree {
         _ file: String, byteCount: Int, _ header: SegmentHeader, on disk: some Disk
     ) throws(ReadFailure) {
         var walk = try SegmentWalk(disk, file: file, byteCount: byteCount, expected: header)
-        while let step = try walk.next() {
-            guard step.header.index > lastIndex else { continue }
-            guard isContinued(by: step.header) else { throw .foreignTree }
-            let window = walk.window
-            do { try append(step.header, in: window.span, at: step.range.lowerBound) } catch {
-                throw walk.corrupt(.entry(error))
-            }
+        while let step = try walk.next() { try append(step, of: walk) }
+    }
+
+    /// Takes the entry that the walk has come to, unless it has it already.
+    package mutating func append<D>(_ step: SegmentWalk<D>.Step, of walk: SegmentWalk<D>)
+        throws(ReadFailure)
+    {
+        guard step.header.index > lastIndex else { return }
+        guard isContinued(by: step.header) else { throw .foreignTree }
+        let window = walk.window
+        do { try append(step.header, in: window.span, at: step.range.lowerBound) } catch {
+            throw walk.corrupt(.entry(error))
         }
     }
 

@@ -63,7 +63,14 @@ package struct SegmentEvents {
         _ file: String, _ byteCount: Int, _ disk: some Disk, _ hashesStoredBytes: Bool
     ) throws(ReadFailure) {
         let hash = SHA256()
-        var entryNodes = EntryNodes(hash: hash)
+        var leaves = LeafBatch()
+        var contents: [(resource: Resource, digest: Digest)] = []
+        defer {
+            nodes = leaves.takeSubtrees().map { TreeNode($0) }
+            events = zip(nodes, contents).map {
+                Event(node: $0, resource: $1.resource, stored: $1.digest)
+            }
+        }
         var walk = try SegmentWalk(
             disk, file: file, byteCount: byteCount, expected: nil, hashing: true)
         while let step = try walk.next() {
@@ -71,8 +78,8 @@ package struct SegmentEvents {
             var records = StoredRecords(step.header, at: step.range.lowerBound)
             do throws(EntryDefect) {
                 while let stored = try records.next(window.span) {
-                    entryNodes.append(stored, records, window.span, to: &nodes)
-                    addEvents(of: stored, window, hashesStoredBytes ? hash : nil)
+                    leaves.add(stored, of: records, in: window.span)
+                    contents += Self.contents(of: stored, window, hashesStoredBytes ? hash : nil)
                 }
                 if step.header.kind == .compactDone {
                     let entry = try Entry(verifying: Array(window[step.range]))
@@ -83,11 +90,11 @@ package struct SegmentEvents {
         digest = walk.digests().root(hash)
     }
 
-    /// Adds one for each of the nodes that `stored` has just added.
-    private mutating func addEvents(
+    /// One for each node of `stored`.
+    private static func contents(
         of stored: StoredRecords.Stored, _ window: [UInt8], _ hash: SHA256?
-    ) {
-        var resource: Resource = .pruned
+    ) -> Repeated<(resource: Resource, digest: Digest)> {
+        let resource: Resource
         var digest: Digest = .zero
         switch stored {
         case .record(let record):
@@ -103,10 +110,8 @@ package struct SegmentEvents {
                 stub.append(to: &bytes)
                 digest = Digest(hash.hash(bytes))
             }
-        case .pruned: break
+        case .pruned(let run): return repeatElement((.pruned, .zero), count: run.subtrees.count)
         }
-        while events.count < nodes.count {
-            events.append(Event(node: nodes[events.count], resource: resource, stored: digest))
-        }
+        return repeatElement((resource, digest), count: 1)
     }
 }

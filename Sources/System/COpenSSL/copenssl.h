@@ -83,6 +83,12 @@ static inline int daybook_sha256_finish(void *state, unsigned char *digest) {
     return SHA256_Final(digest, state);
 }
 
+static inline int daybook_sha256(const uint8_t *bytes, size_t start, size_t end, void *digest) {
+    SHA256_CTX state;
+    return SHA256_Init(&state) && SHA256_Update(&state, bytes + start, end - start) &&
+           SHA256_Final(digest, &state);
+}
+
 #pragma GCC diagnostic pop
 
 static inline EVP_PKEY *daybook_new_key(void) { return EVP_EC_gen("P-256"); }

@@ -12,6 +12,15 @@ ptrdiff_t daybook_find(const void *bytes, size_t count, const void *needle, size
     return found == NULL ? -1 : found - (const char *)bytes;
 }
 
+size_t daybook_find_byte(const void *bytes, size_t count, uint8_t byte) {
+    const char *found = count == 0 ? NULL : memchr(bytes, byte, count);
+    return found == NULL ? count : (size_t)(found - (const char *)bytes);
+}
+
+bool daybook_equal(const void *left, const void *right, size_t count) {
+    return count == 0 || memcmp(left, right, count) == 0;
+}
+
 #define INTERLEAVE(Number)                                                   \
     for (size_t row = 0; row < count; row++) {                               \
         Number number = 0;                                                   \

@@ -298,9 +298,14 @@ package final class DirectoryFiles: StoredFiles {
 
     /// Names stay in this directory: a slash, or one of the dots, is our bug.
     private func checkedName(_ name: String) -> String {
+        let bytes = name.utf8Span.span
+        var hasSeparator = false
+        for offset in bytes.indices where bytes[offset] == 47 || bytes[offset] == 0 {
+            hasSeparator = true
+        }
         precondition(
-            !name.isEmpty && name != "." && name != ".." && !name.utf8.contains(47)
-                && !name.utf8.contains(0), "the file name \"\(name)\"")
+            !name.isEmpty && name != "." && name != ".." && !hasSeparator,
+            "the file name \"\(name)\"")
         return name
     }
 

@@ -227,4 +227,9 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case outputsNotCompared = "outputs-not-compared"
     /// A compaction's outputs are in the page cache alone when a manifest names them.
     case outputsNotSynced = "outputs-not-synced"
+
+    // MARK: Turns
+
+    /// An applied entry does not wake the chores that depend on it.
+    case entryWakesNobody = "entry-wakes-nobody"
 }

@@ -68,7 +68,7 @@ extension Ledger {
     private var alertMarks: ClosedMark? { directory.mail.hasUpgradedAlerts ? marks : nil }
 
     /// Whether events are judged at all.
-    var hasAlerts: Bool { !directory.mail.rules.alerts.isEmpty }
+    package var hasAlerts: Bool { !directory.mail.rules.alerts.isEmpty }
 
     /// No trace of an erased event stays in mail.
     mutating func eraseMail(about uniqueID: [UInt8], at time: Timestamp) {

@@ -71,9 +71,17 @@ struct Administration {
 
     /// When a request that waits is refused.
     var deadline: Instant {
-        requests.reduce(Instant(nanoseconds: .max)) { earliest, request in
+        requests.reduce(Instant.never) { earliest, request in
             if case .waits(let until) = request.stage { min(earliest, until) } else { earliest }
         }
+    }
+
+    /// Whether no request is open, and no member waits to be named or promoted.
+    func isIdle(_ log: ReplicatedLog) -> Bool {
+        guard requests.isEmpty, estimate == nil else { return false }
+        let rows = log.memberRows
+        return !log.serves || rows.count == 1
+            || rows.allSatisfy { $0.role == .voter && $0.incarnation != .unknown }
     }
 
     // MARK: Requests that come

@@ -51,6 +51,13 @@ struct CompactionLead {
     /// Such a batch has no results yet.
     mutating func continueBatch(now: Instant) { burst.extend(now: now) }
 
+    /// Whether only a new entry can give it work. A schedule follows the wall clock, which may jump.
+    func isIdle(_ log: ReplicatedLog) -> Bool {
+        guard log.serves else { return true }
+        return round == nil && log.hasCompacted && log.ledger.retention.isIdle
+            && log.ledger.pendingBaseline == nil && log.activeSchedule == nil
+    }
+
     mutating func advance(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard log.serves else { return }
         scheduled.follow(log, &turn)

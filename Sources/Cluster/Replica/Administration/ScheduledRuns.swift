@@ -22,7 +22,7 @@ struct ScheduledRuns {
     /// Searches the spared segments for a run that is due, up to the log's end at that moment.
     private var check: (finder: EventFinder, end: Sequence, after: RunResult?)?
 
-    /// Called in every turn of a leader that serves.
+    /// Called in every turn of a leader that serves and has a schedule, and after each change of it.
     mutating func follow(_ log: ReplicatedLog, _ turn: inout Turn) {
         let schedule: ActiveSchedule? = log.activeSchedule
         if history.since != schedule?.since ?? .zero {

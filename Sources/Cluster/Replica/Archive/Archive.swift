@@ -83,6 +83,18 @@ struct Archive {
             ? min(deadline, scrub.deadline, compression.deadline, columns.deadline) : deadline
     }
 
+    /// When its next periodic work is due; zero while anything is archived, compacted, fetched or repaired.
+    func idleUntil(_ log: ReplicatedLog) -> Instant {
+        guard isSettled, compacting.isSettled, !mayHoldFetched, log.hasCompacted,
+            log.sealed.isEmpty,
+            fetches.isEmpty, parkedReads.isEmpty, unreadable.isEmpty, log.damaged.isEmpty,
+            log.replaced.isEmpty, !log.index.hasWideTables
+        else { return .zero }
+        return min(
+            min(scrub.deadline, compacting.reportDeadline),
+            min(compression.deadline, columns.deadline))
+    }
+
     // MARK: Segments that come
 
     /// Hands over the sealed segments that this node's own disk has: what is committed may be in

@@ -56,7 +56,7 @@ struct ColumnSchedule {
     /// When a task is due.
     var deadline: Instant {
         guard running == nil, !(unchecked.isEmpty && missing.isEmpty) else {
-            return Instant(nanoseconds: .max)
+            return .never
         }
         return unchecked.isEmpty ? pausedUntil : .zero
     }
@@ -221,5 +221,6 @@ extension Replica {
     package mutating func note(_ unusable: UnusableColumnFiles) {
         guard log.ledger.rules.version >= .v4 else { return }
         archive.columns.note(unusable)
+        chores.wake(.archive)
     }
 }

@@ -119,7 +119,7 @@ struct Compacting {
 
     /// When there is something to tell again; never without an open compaction.
     var deadline: Instant {
-        parts.isEmpty ? Instant(nanoseconds: .max) : reportDeadline
+        parts.isEmpty ? .never : reportDeadline
     }
 
     /// Takes note of what an applied entry changed.

@@ -39,9 +39,9 @@ struct CompressionSchedule {
 
     /// When a task is due.
     var deadline: Instant {
-        guard running == nil else { return Instant(nanoseconds: .max) }
+        guard running == nil else { return .never }
         if !unmeasured.isEmpty { return .zero }
-        return waiting.isEmpty ? Instant(nanoseconds: .max) : pausedUntil
+        return waiting.isEmpty ? .never : pausedUntil
     }
 
     /// Hands the next task to the maintainer, if one is due.

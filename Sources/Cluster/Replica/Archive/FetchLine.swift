@@ -82,7 +82,7 @@ struct FetchLine {
 
     /// When the next request may be sent, if no reply comes before.
     var roomAt: Instant {
-        let never = Instant(nanoseconds: .max)
+        let never = Instant.never
         let window = windowBytes
         guard inflightCount < Self.requestLimit else { return never }
         guard inflightBytes >= window else { return .zero }
@@ -116,7 +116,7 @@ struct FetchLine {
     }
 
     var deadline: Instant {
-        requests.reduce(Instant(nanoseconds: .max)) { $1.isOverdue ? $0 : min($0, $1.deadline) }
+        requests.reduce(Instant.never) { $1.isOverdue ? $0 : min($0, $1.deadline) }
     }
 
     mutating func send(_ request: Request) {

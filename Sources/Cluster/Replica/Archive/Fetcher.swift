@@ -67,7 +67,7 @@ struct Fetcher {
     var isIdle: Bool { wanted.isEmpty }
 
     /// When `turn` has something to do.
-    var deadline: Instant { isIdle ? Instant(nanoseconds: .max) : dueAt }
+    var deadline: Instant { isIdle ? .never : dueAt }
 
     /// The segments of which no peer gave a piece when they were last asked.
     var missingSegments: [SegmentName] {
@@ -128,7 +128,7 @@ struct Fetcher {
         guard now >= dueAt else { return }
         expire(now: now)
         earn(now: now)
-        dueAt = Instant(nanoseconds: .max)
+        dueAt = Instant.never
         var roomAt = lines.map(\.roomAt)
         for index in wanted.indices where wanted[index].request == nil {
             guard wanted[index].notBefore <= now else {

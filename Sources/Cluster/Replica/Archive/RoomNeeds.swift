@@ -31,6 +31,9 @@ struct RoomNeeds {
 extension Archive {
     /// The blocked work that needs the most disk space; nil if there is enough for all.
     func shortage(_ log: ReplicatedLog) -> RoomShortage? {
+        guard needs.archiving | needs.step.free | needs.purge | needs.catchUp > 0 else {
+            return nil
+        }
         let retention = log.ledger.retention
         let hasErasedRows = !log.index.tables.expired.erased.isEmpty
         let isStepWanted =

@@ -37,7 +37,7 @@ struct Scrub {
     }
 
     /// When a step is due.
-    var deadline: Instant { isRunning ? Instant(nanoseconds: .max) : due }
+    var deadline: Instant { isRunning ? .never : due }
 
     /// The next step, when one is due.
     mutating func step(_ archive: Manifest, now: Instant) -> MaintenanceTask? {

@@ -191,8 +191,27 @@ extension ReplicatedLog {
 
     // MARK: Receipts
 
+    /// Hashes the new events together. Returns nil if a needed entry cannot be read.
+    mutating func receipts(_ decisions: [PendingSubmit.Decision], _ turn: inout Turn) -> [Receipt]?
+    {
+        var receipts: [Receipt] = []
+        receipts.reserveCapacity(decisions.count)
+        for decision in decisions {
+            guard let receipt = receipt(decision, &turn) else { break }
+            receipts.append(receipt)
+        }
+        var leaves = newLeaves.takeSubtrees()[...]
+        for index in receipts.indices
+        where receipts[index].verdict == .appended
+            && receipts[index].sequence == leaves.first?.first
+        {
+            receipts[index].leafHash = leaves.removeFirst().hash
+        }
+        return receipts.count == decisions.count ? receipts : nil
+    }
+
     /// The receipt for one event; nil if its entry cannot be read.
-    mutating func receipt(_ decision: PendingSubmit.Decision, _ turn: inout Turn)
+    private mutating func receipt(_ decision: PendingSubmit.Decision, _ turn: inout Turn)
         -> Receipt?
     {
         switch decision {

@@ -52,6 +52,9 @@ struct LeaseKeeper {
         return tenures.isEmpty ? nil : nextCheckAt
     }
 
+    /// Until then a leader that serves has nothing to do, unless a request comes.
+    var idleUntil: Instant { waiting.isEmpty && unconfirmed.isEmpty ? nextCheckAt : .zero }
+
     /// Renews the sender's lease if it holds it, and queues what has to be logged.
     mutating func receive(
         _ request: LeaseRequest, from client: ClientID, _ directory: Directory,
@@ -162,6 +165,7 @@ extension Replica {
         _ requests: [LeaseRequest], from client: ClientID, _ turn: inout Turn
     ) {
         guard log.serves, keepsLeases else { return }
+        chores.wake(.bookkeeping)
         let time: Timestamp = log.nextTimestamp(turn)
         for request in requests {
             leases.receive(request, from: client, log.ledger.directory, time: time, now: turn.now)

@@ -22,6 +22,7 @@ extension Replica {
     /// Reports about mail, from a gateway.
     package mutating func noteMail(_ reports: [MailReport]) {
         guard log.serves else { return }
+        chores.wake(.bookkeeping)
         let knowsAll = log.ledger.rules.version >= .v3
         let reports: [MailReport] = reports.compactMap(admitted)
         for report in knowsAll ? reports : reports.compactMap(\.older)

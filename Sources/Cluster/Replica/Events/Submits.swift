@@ -237,12 +237,7 @@ extension Replica {
 
     /// Sends the submit's receipts. Returns false if a needed entry cannot be read.
     private mutating func answer(_ submit: PendingSubmit, _ turn: inout Turn) -> Bool {
-        var receipts: [Receipt] = []
-        receipts.reserveCapacity(submit.decisions.count)
-        for decision in submit.decisions {
-            guard let receipt = log.receipt(decision, &turn) else { return false }
-            receipts.append(receipt)
-        }
+        guard let receipts = log.receipts(submit.decisions, &turn) else { return false }
         turn.send(to: .client(submit.client)) { bytes in
             Frame.append(.receipts, to: &bytes) { payload in
                 Receipts.begin(

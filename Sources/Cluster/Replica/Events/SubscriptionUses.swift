@@ -49,6 +49,7 @@ extension Replica {
     /// Uses of subscriptions, from a gateway.
     package mutating func noteUses(_ uses: [SubscriptionUse]) {
         guard log.serves else { return }
+        chores.wake(.bookkeeping)
         for use in uses where isCurrent(use) { subscribing.add(use) }
     }
 

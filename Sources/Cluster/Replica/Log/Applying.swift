@@ -5,15 +5,15 @@ import Records
 import SegmentLog
 
 extension ReplicatedLog {
-    /// Applies the next committed entry. Returns false if there is none, it cannot be read or
+    /// Applies the next committed entry and returns its kind; nil if there is none, it cannot be read or
     /// applied, or this event loop iteration's work budget is spent.
-    mutating func applyNext(_ turn: inout Turn) -> Bool {
-        guard ledger.applied < consensus.commitIndex, turn.failure == nil else { return false }
+    mutating func applyNext(_ turn: inout Turn) -> EntryKind? {
+        guard ledger.applied < consensus.commitIndex, turn.failure == nil else { return nil }
         guard hasLookups, bytesReadInTurn < settings.readBytesPerTurn else {
             turn.wantsTurn = true
-            return false
+            return nil
         }
-        guard let entry = entry(at: ledger.applied.next, &turn) else { return false }
+        guard let entry = entry(at: ledger.applied.next, &turn) else { return nil }
         do {
             try ledger.apply(entry)
         } catch .index(let damage) {
@@ -23,7 +23,7 @@ extension ReplicatedLog {
         } catch {
             turn.failure = .ledger("\(error)")
         }
-        guard turn.failure == nil else { return false }
+        guard turn.failure == nil else { return nil }
         lookupCount += entry.header.recordCount
         if let openCommand, openCommand.index <= ledger.applied { self.openCommand = nil }
         switch entry.header.kind {
@@ -39,7 +39,7 @@ extension ReplicatedLog {
             turn.notices.append(.compactionsUndone(after: undoneCompactions?.kept ?? .zero))
         default: break
         }
-        return true
+        return entry.header.kind
     }
 
     /// Snapshots the state after an applied SEAL, and queues the segment for archiving.

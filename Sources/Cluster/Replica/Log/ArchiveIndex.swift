@@ -36,7 +36,7 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
     package var isMergeDue: Bool { tables.nextMerge() != nil }
     package var hasWideTables: Bool { tables.nextToShorten != nil }
 
-    package var blockCount: Int { blocks.count }
+    package private(set) var blockCount: Int = 0
 
     package func adopt(_ table: IndexTable) -> [IndexTable] { tables.adopt(table) }
 
@@ -64,6 +64,7 @@ package final class DiskArchiveIndex<D: Disk>: ArchiveIndex {
     private func removingDamagedTable<Found>(
         _ look: () throws(IndexFailure) -> Found
     ) throws(IndexDamage) -> Found {
+        defer { blockCount = blocks.count }
         do throws(IndexFailure) {
             return try look()
         } catch {

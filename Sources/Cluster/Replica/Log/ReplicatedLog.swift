@@ -32,6 +32,8 @@ struct ReplicatedLog {
     let salts: KeyStream
     let hash = SHA256()
     var leaf = Leaf(hash: SHA256())
+    /// Empty outside `receipts`.
+    var newLeaves: LeafBatch = .init()
 
     /// Changes of the members that are not applied, and the disks of the peers.
     var changes = MemberChanges()

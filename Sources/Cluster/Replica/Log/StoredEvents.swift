@@ -8,7 +8,7 @@ import Records
 
 extension ReplicatedLog {
     /// Builds the receipt for an event of `entry` from its record or stub. `offset` is the record's
-    /// position, if known.
+    /// position, if known. The hash of an appended record is left to `receipts`.
     mutating func receipt(
         _ verdict: Receipt.Verdict, _ revision: Revision, of sequence: Sequence, in entry: Entry,
         at offset: Int?
@@ -44,8 +44,12 @@ extension ReplicatedLog {
         }
         let record = try RecordView(decoding: bytes, at: place, end: end)
         receipt.salt = Identifier(bytes, at: record.salt.lowerBound)
-        receipt.leafHash = leaf.hash(
-            of: record, in: bytes, sequence: sequence, recordedAt: receipt.recordedAt)
+        if verdict == .appended {
+            newLeaves.add(record, in: bytes, sequence: sequence, recordedAt: receipt.recordedAt)
+        } else {
+            receipt.leafHash = leaf.hash(
+                of: record, in: bytes, sequence: sequence, recordedAt: receipt.recordedAt)
+        }
         return receipt
     }
 

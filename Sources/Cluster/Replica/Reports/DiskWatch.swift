@@ -83,6 +83,7 @@ extension ReplicatedLog {
 extension Replica {
     /// The driver measured the disk. It does so every second at least.
     package mutating func measured(free: UInt64, total: UInt64, _ turn: inout Turn) {
+        chores.wake(.archive)
         let wasLow = log.disks.own.isLow
         log.disks.own = DiskSpace(
             free: free, total: total,

@@ -46,7 +46,7 @@ extension Replica {
     }
 
     /// Whether the peer's release knows probes.
-    func isProbed(_ peer: NodeID) -> Bool { log.speakers.version(of: peer) >= .v6 }
+    func isProbed(_ peer: NodeID) -> Bool { log.speakers.knowsProbes(peer) }
 
     mutating func sendProbes(_ turn: inout Turn) {
         let leader: NodeID? = log.consensus.leader
@@ -96,7 +96,10 @@ extension Replica {
     }
 
     private func commitConfirmedAt(now: Instant) -> Instant? {
-        log.consensus.commitConfirmedAt(now: now, isProbed: isProbed)
+        // The method `isProbed` would capture a copy of the whole replica.
+        log.consensus.commitConfirmedAt(now: now) { [speakers = log.speakers] in
+            speakers.knowsProbes($0)
+        }
     }
 
     private func send(_ probe: Probe, to peer: NodeID, _ turn: inout Turn) {

@@ -82,7 +82,7 @@ struct RepairPeers {
 
     var deadline: Instant {
         if let flying = asked.first(where: { $0.id != nil }) { return flying.time }
-        return asked.map(\.time).min() ?? Instant(nanoseconds: .max)
+        return asked.map(\.time).min() ?? .never
     }
 
     /// Whom to ask now, with the question `id`; nil while another has time for an answer.

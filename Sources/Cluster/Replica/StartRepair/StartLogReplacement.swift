@@ -71,7 +71,7 @@ package struct StartLogReplacement<D: Disk>: StartRepair {
             bytesPerSecond: settings.fetchBytesPerSecond,
             answerNanoseconds: settings.consensus.electionTimeoutNanoseconds, seed: seed)
         // A shorter tree would seem to differ wherever it lacks a hash.
-        if try EventTree(on: disk, hash).size >= root.size {
+        if try EventTree(on: disk).size >= root.size {
             goOn(with: DifferenceSearch(from: root))
         } else {
             askForManifest()

@@ -77,7 +77,7 @@ struct TreeWatch {
 
     /// When there is something to do for the tree; never while nothing happens.
     func deadline(_ log: ReplicatedLog) -> Instant {
-        var deadline = isBehind(log) ? due : Instant(nanoseconds: .max)
+        var deadline = isBehind(log) ? due : .never
         if log.serves, isCheckpointWanted(log) { deadline = min(deadline, checkpointDue) }
         return deadline
     }

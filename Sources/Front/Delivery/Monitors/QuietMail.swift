@@ -17,7 +17,7 @@ package struct QuietMail: Sendable {
 
     /// The numbers of the held messages. Any change of the book may have ended a mute.
     package mutating func held(_ book: MonitorBook, now: Timestamp) -> Set<UInt64> {
-        ends = ends.filter { book.revision == revision && now < $0.value }
+        ends = book.revision == revision ? ends.filter { now < $0.value } : [:]
         revision = book.revision
         return Set(ends.keys)
     }

@@ -2,8 +2,10 @@ import Bytes
 package import HTTPWire
 import Records
 
-/// How content is packed on its way (RFC 9110 section 8.4): as gzip, or not at all.
-package enum ContentCoding {
+/// How content is packed on its way (RFC 9110 section 8.4). Only responses can be zstd.
+package enum ContentCoding: Sendable {
+    case gzip, zstd
+
     /// Whether the request's body is gzip. Refuses any other coding, and gzip in gzip.
     static func isGzip(_ head: HTTPHead, _ bytes: Span<UInt8>) throws(Refusal) -> Bool {
         let codings = head.list("content-encoding", in: bytes).filter { $0 != "identity" }
@@ -18,22 +20,25 @@ package enum ContentCoding {
         return !codings.isEmpty
     }
 
-    /// Whether the client would rather have its answer as gzip (RFC 9110 section 12.5.3).
-    package static func wantsGzip(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
-        var (gzip, identity, other): (Double?, Double?, Double?)
+    /// The coding that the client prefers for its response (RFC 9110 section 12.5.3); nil for none.
+    /// `*` means gzip, because a client that sends it may not know zstd.
+    package static func preferred(_ head: HTTPHead, _ bytes: Span<UInt8>) -> ContentCoding? {
+        var (gzip, zstd, identity, other): (Double?, Double?, Double?, Double?)
         for member in head.list("accept-encoding", in: bytes) {
             let parts = member.split(separator: ";").map { $0.filter { $0 != " " && $0 != "\t" } }
             let quality = parts.dropFirst().first { $0.hasPrefix("q=") }
             let weight = quality.map { Double($0.dropFirst(2)) ?? 0 } ?? 1
             switch parts.first {
             case "gzip", "x-gzip": gzip = weight
+            case "zstd": zstd = weight
             case "identity": identity = weight
             case "*": other = weight
             default: break
             }
         }
         let weight = gzip ?? other ?? 0
-        return weight > 0 && weight >= identity ?? 0
+        if let zstd, zstd > 0, zstd >= max(weight, identity ?? 0) { return .zstd }
+        return weight > 0 && weight >= identity ?? 0 ? .gzip : nil
     }
 
     /// `x-gzip` is an older name (RFC 9110 section 8.4.1.3).

@@ -62,7 +62,8 @@ package struct GatewayCore {
 
     /// Returns a 409 response if the `Daybook-Log` header names a log other than this cluster's.
     /// Runs before authentication, because a cluster restored from backup may not know the token.
-    package func refusalOfOtherLog(
+    /// It is `mutating` only so that the class that owns the core does not copy it for the call.
+    package mutating func refusalOfOtherLog(
         _ head: HTTPHead, in bytes: Span<UInt8>, requestID: String
     ) -> Response? {
         guard let value = head.value("daybook-log", in: bytes), !value.isEmpty else { return nil }

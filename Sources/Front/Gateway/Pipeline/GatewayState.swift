@@ -28,16 +28,19 @@ package struct GatewayState {
                 directory.map { !$0.withdrawnServices.isEmpty || !$0.withdrawnRoutes.isEmpty }
                 ?? false
             recordsReads = directory?.recordsReads ?? false
+            owesMail = directory?.mail.owed.isEmpty == false
         }
     }
     /// Changes with `directory`. What is cached from it is valid for one generation.
     private(set) var directoryGeneration: UInt64 = 0
     /// Changes with `directory`, except by changes that leave everybody's access as it is.
     private(set) var accessGeneration: UInt64 = 0
-    // Every request asks for these three, and reading them from the directory would copy it.
+    // Every request asks for these, and reading them from the directory would copy it.
     package private(set) var knowsDirectory: Bool = false
     private(set) var hasWithdrawn: Bool = false
     private(set) var recordsReads: Bool = false
+    /// Whether any mail or chat message waits to be sent.
+    package private(set) var owesMail: Bool = false
 
     /// A node sent a directory that cannot be read, and none has sent a good one.
     package var isDirectoryUnreadable: Bool = false

@@ -6,7 +6,7 @@ import Records
 enum ViewDetail: String, CaseIterable, Sendable { case none, summary, full }
 
 /// The parameters `application_view` and `session_view`.
-struct RequestedViews: Sendable {
+struct RequestedViews: Equatable, Sendable {
     var application: ViewDetail = .none
     var session: ViewDetail = .none
 }

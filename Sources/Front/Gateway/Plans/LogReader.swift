@@ -91,8 +91,8 @@ package struct ReaderContext: Sendable {
     /// The log's next sequence number, as last reported by the leader; nil without a leader.
     let leaderEnd: Sequence?
     package var requestID: String = ""
-    /// The number of slices that the leader can read at once. Set when the input is a slice.
-    package var readerCount: Int = 1
+    /// Whether the response is gzip, for which a large slice would hold up the loop.
+    package var isGzip: Bool = false
 
     package init(time: Moment, wasPaused: Bool, leaderEnd: Sequence?) {
         self.time = time

@@ -39,6 +39,9 @@ final class MailWorkers: BackgroundWork {
     var isDelivering: Bool { desk.isTrying }
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { desk.deadline }
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        loop.core.state.owesMail || desk.isTrying || desk.deadline != nil ? .zero : .never
+    }
     func close() { desk.close() }
 
     func stop(_ loop: GatewayServer, now: Instant) {

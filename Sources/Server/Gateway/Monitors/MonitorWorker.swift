@@ -27,6 +27,10 @@ final class MonitorWorker: BackgroundWork {
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { scheduler.deadline }
 
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        loop.place == 0 ? min(nextLook, scheduler.deadline ?? nextLook) : .never
+    }
+
     func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
         switch result {
         case .slice(let exchange, let slice): scheduler.take(slice, of: exchange)
@@ -38,12 +42,13 @@ final class MonitorWorker: BackgroundWork {
         nextLook = now
     }
 
-    /// Does what is due about monitors. Most turns of a busy loop return at once.
+    /// Does what is due about monitors.
     func advance(_ loop: GatewayServer, now: Instant) {
         guard loop.place == 0 else { return }
         for grant in loop.cluster.leaseGrants { scheduler.receive(grant) }
-        let isDue: Bool = now >= min(nextLook, scheduler.deadline ?? nextLook)
-        guard isDue || loop.core.state.directory?.version != version else { return }
+        guard now >= idleUntil(loop) || loop.core.state.directory?.version != version else {
+            return
+        }
         nextLook = now.advanced(byNanoseconds: MonitorWorker.lookNanoseconds)
         version = loop.core.state.directory?.version
         let directory: Directory? = loop.core.state.directory

@@ -30,11 +30,14 @@ final class NoticeReads: BackgroundWork {
         }
         notices.begin(attempt, erasedThrough: loop.cluster.erasedThrough, now: now)
         advance(loop, now: now)
+        if !notices.isIdle { loop.features.schedule.wake() }
     }
 
     func take(_ result: ClusterResult, _ loop: GatewayServer, now: Instant) {
         notices.take(result)
     }
+
+    func idleUntil(_ loop: GatewayServer) -> Instant { notices.isIdle ? .never : .zero }
 
     func advance(_ loop: GatewayServer, now: Instant) {
         guard !notices.isIdle else { return }

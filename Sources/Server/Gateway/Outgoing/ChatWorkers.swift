@@ -98,6 +98,9 @@ final class ChatWorkers: BackgroundWork {
     var isDelivering: Bool { scheduler.isTrying }
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { scheduler.deadline }
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        loop.core.state.owesMail || scheduler.deadline != nil ? .zero : .never
+    }
     func close() { scheduler.close() }
 
     /// Does what is due about alerts to chat targets.

@@ -112,6 +112,9 @@ final class SinkWorkers: BackgroundWork {
     var isDelivering: Bool { desk.isTrying }
 
     func deadline(_ loop: GatewayServer, now: Instant) -> Instant? { nextTurn }
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        loop.core.state.directory?.sinkIDs.isEmpty == false || desk.isTrying ? .zero : .never
+    }
     func close() { desk.close() }
 
     func stop(_ loop: GatewayServer, now: Instant) {

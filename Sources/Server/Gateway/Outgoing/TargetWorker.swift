@@ -49,6 +49,10 @@ final class TargetWorker: BackgroundWork {
         makesKey = place == 0
     }
 
+    func idleUntil(_ loop: GatewayServer) -> Instant {
+        finishedTests.isEmpty ? nextRefreshAt : .zero
+    }
+
     func advance(_ loop: GatewayServer, now: Instant) {
         guard let current = loop.core.state.directory?.targets.rows else { return }
         if now >= nextRefreshAt || current != rows { refresh(loop, now: now) }
@@ -110,6 +114,7 @@ final class TargetWorker: BackgroundWork {
         site.forbidden = forbidden.filter { !files.contains($0) }
         site.genesis = loop.configuration.genesisWord
         loop.core.state.targetSite = site
+        loop.features.schedule.wake()
         loop.features.chat.scheduler.names = files.union(readable)
         loop.features.chat.scheduler.forbidden = Set(site.forbidden)
         // Sinks of the other kinds have their secrets only in files.

@@ -1,3 +1,4 @@
+import Bytes
 import Compression
 
 /// Writes the compressed form of a segment to a temporary file, which then takes the segment's name.
@@ -69,7 +70,8 @@ package struct CompressedWriter<D: Disk> {
 
     private mutating func compressPending() {
         let frame = zstd.compress(pending)
-        if zstd.decompress(frame, byteCount: pending.count) != pending { hasWrongFrame = true }
+        let restored = zstd.decompress(frame, byteCount: pending.count) ?? []
+        if !restored.span.equals(pending.span, in: restored.indices) { hasWrongFrame = true }
         let start = batchOffset + batch.count
         let checksum = CompressedLayout.checksum(of: frame)
         frames.append(.init(range: start..<(start + frame.count), checksum: checksum))

@@ -62,12 +62,12 @@ struct ColumnCheck {
         var frame: [UInt8] = []
         do {
             _ = try reads.begin(&context, patienceNanoseconds: 0, into: &jobs) { _ in true }
-            switch jobs[0].run(source, leaf: &leaf, into: &frame) {
-            case .answered: break
+            switch jobs[0].run(source, leaf: &leaf) {
+            case .answered(let pieces): frame = pieces.reduce([], +)
             case .failed: return nil
             case .unsettled(var slice):
                 _ = try slice.settle(replica.ledger)
-                slice.append(to: &frame)
+                frame = slice.frame.reduce([], +)
             }
         } catch { return nil }
         var rows: Range<Int> = 0..<0

@@ -89,7 +89,7 @@ package struct ExpiryCrashScript: CrashScript {
         let archive: Manifest = node.replica.catalogue.archive
         let disk = SimulatedDisk(copying: node.disk)
         var roots: [TreeRoot] = []
-        for var tree in [try EventTree(on: disk, SHA256()), EventTree(SHA256())] {
+        for var tree in [try EventTree(on: disk), EventTree()] {
             if !roots.isEmpty { try disk.remove(disk.names.filter { $0.hasPrefix("tree") }) }
             while try tree.appendNext(of: archive, on: disk) { try tree.store(on: disk) }
             roots.append(try tree.root(size: archive.nextSequence.value, on: disk))

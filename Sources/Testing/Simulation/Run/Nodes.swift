@@ -402,9 +402,8 @@ extension Simulation {
         guard node.life == life, let process = node.process,
             let link = process.clients.last(where: { $0.id == job.client })?.link
         else { return }
-        var frame: [UInt8] = []
-        switch job.run(process.source, leaf: &leaf, into: &frame) {
-        case .answered: sendToGateway(frame, link)
+        switch job.run(process.source, leaf: &leaf) {
+        case .answered(let frame): sendToGateway(frame.reduce([], +), link)
         case .unsettled(let rows):
             try give(node) { $0.replica.settle(rows, &$0.turn) }
         case .failed(let failed):

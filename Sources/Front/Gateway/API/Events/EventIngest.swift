@@ -33,7 +33,8 @@ package struct EventIngest {
         return EventPlan(
             uniqueID: Array(request.parameters.set.text[parsing.parameters.uniqueID]),
             expected: parsing.expected, refusalOfNew: refusal,
-            views: Views(parsing.views, of: request.credential, state),
+            views: parsing.views == RequestedViews()
+                ? Views() : Views(parsing.views, of: request.credential, state),
             hostMoment: warnings.hostMoment(
                 of: parsing, request.parameters.set, application, at: request.time.wall))
     }

@@ -139,7 +139,7 @@ package struct Replay: LogReader {
         let consistency: Query.Consistency =
             hasBegun && !isStale ? .after(cursor.logEnd) : .of(stale: isStale, after: after)
         var request: SliceRequest = cursor.request(reach: access.reach)
-        if mayEnlarge(request) { request.byteLimit <<= sliceSize.doublings }
+        if mayEnlarge(request) { request.byteLimit = sliceSize.bytes }
         actions.append(.query(consistency, request, anywhere: !hasBegun && after != nil))
     }
 
@@ -192,9 +192,9 @@ package struct Replay: LogReader {
                 .log(isError: false, message, fields: [("sequence", "\(cursor.range.from)")]))
             return fail(Refusal(.notReady), &actions)
         }
-        sliceSize.note(
-            logEnd: slice.head.end, isDrained: isDrained,
-            readerCount: isStale ? 1 : context.readerCount, now: context.time.now)
+        if !context.isGzip {
+            sliceSize.note(logEnd: slice.head.end, isDrained: isDrained, now: context.time.now)
+        }
         // So that the acknowledgement of this page needs no `PositionCheck`.
         actions.append(.noteLogEnd(slice.head.end))
         switch cursor.take(slice, hasBegun: phase == .streaming) {

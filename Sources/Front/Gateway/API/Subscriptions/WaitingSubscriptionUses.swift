@@ -21,6 +21,8 @@ package struct WaitingSubscriptionUses {
     /// When all are checked against the directory again.
     private var nextCheck: Instant = .zero
 
+    package var isEmpty: Bool { uses.isEmpty && fresh.isEmpty }
+
     /// False when there is no room. Another reader's use replaces one only after that was sent.
     mutating func add(_ use: LeaseChange) -> Bool {
         if let waiting = uses[use.subject], waiting.use.generation == use.generation {

@@ -11,6 +11,8 @@ package struct DailyUses {
     private var reported: [TokenID: SessionUse] = [:]
     private var nextCheck: Instant = .zero
 
+    package var isEmpty: Bool { unreported.isEmpty && reported.isEmpty }
+
     /// `user`: of a session, whose use counts as the user's.
     mutating func note(_ id: TokenID, user: UserID?, at time: Timestamp, rules: LogRules) {
         guard rules >= .v5 else { return }

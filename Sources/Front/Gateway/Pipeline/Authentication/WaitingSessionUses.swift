@@ -19,6 +19,8 @@ package struct WaitingSessionUses {
 
     private var waitingUses: [TokenID: WaitingUse] = [:]
 
+    package var isEmpty: Bool { waitingUses.isEmpty }
+
     /// Whether the credential is a session whose use must be recorded before its request is served.
     static func isDue(_ credential: Credential, at time: Moment, _ state: GatewayState) -> Bool {
         guard let id = credential.session?.id, let session = state.directory?.session(id) else {

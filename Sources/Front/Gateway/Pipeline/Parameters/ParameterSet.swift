@@ -13,11 +13,14 @@ enum ParameterValue: Equatable {
 
 /// The parameters of one request, out of its body and its query string. Reused.
 struct ParameterSet {
-    private static let namesByLength: [[ParameterName]] = {
-        var table: [[ParameterName]] = Array(repeating: [], count: 32)
-        for name in ParameterName.allCases { table[name.text.utf8.count].append(name) }
-        return table
-    }()
+    private static let namesByLength: [[(name: ParameterName, first: UInt8?)]] = (0..<32).map {
+        length in
+        ParameterName.allCases.filter { $0.text.utf8.count == length }.map {
+            ($0, $0.text.utf8.first)
+        }
+    }
+
+    private static let noValues: [ParameterValue] = ParameterName.allCases.map { _ in .absent }
 
     private(set) var document = JSONDocument(valueLimit: GatewayLimits.bodyValues)
     /// Whether `document` is this request's body, and an object.
@@ -68,8 +71,7 @@ struct ParameterSet {
     }
 
     private mutating func reset() {
-        values.removeAll(keepingCapacity: true)
-        for _ in ParameterName.allCases { values.append(.absent) }
+        values = Self.noValues
         text.removeAll(keepingCapacity: true)
         hasBodyObject = false
         nameCount = 0
@@ -145,15 +147,17 @@ struct ParameterSet {
 
     private func known(_ name: Int, _ bytes: Span<UInt8>) -> ParameterName? {
         let node = document[name]
-        let candidates: [ParameterName]
-        if node.hasEscapes {
-            candidates = ParameterName.allCases
-        } else {
-            guard node.content.count < Self.namesByLength.count else { return nil }
-            candidates = Self.namesByLength[node.content.count]
+        guard !node.hasEscapes else {
+            return ParameterName.allCases.first {
+                document.equals(name, $0.text.utf8Span.span, in: bytes)
+            }
         }
-        for candidate in candidates
-        where document.equals(name, candidate.text.utf8Span.span, in: bytes) {
+        let content = node.content
+        guard content.count < Self.namesByLength.count else { return nil }
+        for (candidate, first) in Self.namesByLength[content.count]
+        where first == bytes[content.lowerBound]
+            && bytes.equals(candidate.text.utf8Span.span, in: content)
+        {
             return candidate
         }
         return nil
