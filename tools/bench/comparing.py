@@ -3,8 +3,10 @@
 Daybook, Redis, NATS JetStream and PostgreSQL run beside each other, with three nodes each, and answer
 when an event is durable on two. nginx answers 200 to the same request and stores nothing. One thread of
 load asks them in turns: for one event a request from so many clients (1,64,256), for bulks of 1,000
-events from four, and for all events in their order. Figures are medians of the rounds; Daybook's ratio to
-each stands behind its events a second. Each --program gets a cluster and a column of ratios, in the order
+events from four, and for all events in their order: alone, and beside a client that posts twice a second
+or a hundred times. The latencies of these last rows are those of the posts. The CPU time of writes includes
+the work that follows them. Figures are medians of the rounds; Daybook's ratio to each stands behind its
+events a second. Each --program gets a cluster and a column of ratios, in the order
 given. A program that has `fields=posted` replays with that too, in a row and column of its own.
 tools/setup --peers installs the others. The spread is the range of the rounds' rates over their median.
 """
@@ -18,21 +20,56 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import peer_servers
-from measuring import DEFAULT_PROGRAM, ROOT, Failure, measured
+from measuring import DEFAULT_PROGRAM, ROOT, Failure, measured, processor_seconds
 from peer_servers import System
 
-FIGURES = ("events_per_second", "cpu_us_per_event", "p50_ms", "p99_ms")
+FIGURES = ("events_per_second", "cpu_us_per_event", "p50_ms", "p99_ms", "bytes_per_event")
+STEP_SECONDS = 0.5
+SETTLE_SECONDS = 600
+# A system that uses less of a core has only its timers running.
+IDLE_SHARE = 0.1
 Run = dict[str, str | int]
 BULK: Run = {"mode": "bulk", "clients": 4, "batch": 1_000}
 
 
 def runs(clients: list[int]) -> list[Run]:
     singles: list[Run] = [{"mode": "single", "clients": count} for count in clients]
-    return [*singles, BULK, {"mode": "replay"}]
+    replays: list[Run] = [{"mode": "replay", "posts": rate} for rate in (0, 2, 100)]
+    return [*singles, BULK, *replays]
+
+
+def settle(system: System) -> float:
+    """Waits until the system has no work left, and returns the processor seconds of that work."""
+    work = idle = pause = 0.0
+    deadline = time.monotonic() + SETTLE_SECONDS
+    while idle < (pause := max(pause, system.pause_seconds())):
+        if time.monotonic() > deadline:
+            raise Failure(f"{system.name} is still busy {SETTLE_SECONDS} s after its load")
+        before = processor_seconds(system.pids())
+        time.sleep(STEP_SECONDS)
+        used = processor_seconds(system.pids()) - before
+        work, idle = (work + used, 0) if used > IDLE_SHARE * STEP_SECONDS else (work, idle + STEP_SECONDS)
+    return work
+
+
+def measure(system: System, load: Run) -> dict[str, Any]:
+    posts = int(load.pop("posts", 0))
+    with ThreadPoolExecutor() as threads:
+        poster: Run = {"mode": "single", "pause": 1000 // max(posts, 1)}
+        beside = threads.submit(measured, system.pids, load | poster) if posts else None
+        result = measured(system.pids, load | {"grows": int(posts > 0)})
+    if not result["events"]:
+        raise Failure(f"{system.name} finished no {load['mode']} request in time: raise --seconds")
+    if beside:
+        result |= {figure: beside.result()[figure] for figure in ("p50_ms", "p99_ms")}
+    if load["mode"] != "replay":
+        result["cpu_us_per_event"] += settle(system) * 1e6 / result["acknowledged"]
+    return {"bytes_per_event": 0} | result
 
 
 def in_turns(systems: list[System], run: Run, rounds: int, seconds: int) -> list[dict[str, Any]]:
@@ -41,11 +78,7 @@ def in_turns(systems: list[System], run: Run, rounds: int, seconds: int) -> list
     results: dict[str, list[dict[str, Any]]] = {name: [] for _, name, _ in variants}
     for _ in range(rounds):
         for system, name, options in variants:
-            results[name].append(measured(system.pids, options | run | {"seconds": seconds}))
-            if not results[name][-1]["events"]:
-                raise Failure(f"{name} finished no {run['mode']} request in {seconds} s: raise --seconds")
-            # What a system does after its answers belongs to nobody's figures.
-            time.sleep(1)
+            results[name].append(measure(system, options | run | {"seconds": seconds}))
     rows = []
     for name, found in results.items():
         medians = {figure: statistics.median(one[figure] for one in found) for figure in FIGURES}
@@ -59,10 +92,12 @@ def show(rows: list[dict[str, Any]]) -> None:
     rates = [row["events_per_second"] for row in rows if row["system"].startswith("daybook")]
     for row in rows:
         ratios = " ".join(f"{rate / row['events_per_second']:>6.2f}" for rate in rates)
+        clients = f"+{row['posts']}/s" if row.get("posts") else row.get("clients", 1)
+        size = f"{row['bytes_per_event']:>6.0f} bytes" if row["bytes_per_event"] else ""
         print(
-            f"{row['mode']:<7}{row.get('clients', 1):>4}  {row['system']:<17}"
+            f"{row['mode']:<7}{clients:>6}  {row['system']:<17}"
             f"{row['events_per_second']:>10,.0f} events/s {ratios}  {row['cpu_us_per_event']:>8.2f} CPU-µs"
-            f"{row['p50_ms']:>10.2f} ms p50{row['p99_ms']:>10.2f} ms p99{row['spread']:>6.0%} spread",
+            f"{row['p50_ms']:>10.2f} ms p50{row['p99_ms']:>10.2f} ms p99{row['spread']:>6.0%} spread{size}",
             flush=True,
         )
 

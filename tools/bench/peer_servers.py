@@ -100,6 +100,10 @@ class System:
                 found += map(int, read_proc(thread / "children").split())
         return found
 
+    def pause_seconds(self) -> float:
+        """The longest time for which it may be idle now, although it has work left."""
+        return 1
+
     def run(self, *command: str | Path, user: str | None = None) -> None:
         """Starts one server, whose output is in a file beside its data."""
         with (self.directory / f"{len(self.servers)}.log").open("wb") as log:
@@ -143,6 +147,13 @@ class Daybook(System):
         # cluster/run finds its processes by this name.
         self.binary = self.directory / "daybook"
         self.binary.symlink_to(binary)
+        self.segment_count = 0
+
+    def pause_seconds(self) -> float:
+        """After a segment is archived, its columns and its compression may each wait for ten seconds."""
+        before = self.segment_count
+        self.segment_count = len(list((ROOT / ".cluster" / str(self.port)).rglob("*.places")))
+        return 11 if self.segment_count > before else 1
 
     def cluster(self, verb: str) -> None:
         environment = os.environ | {"DAYBOOK_TEST_BINARY": str(self.binary)}

@@ -36,10 +36,12 @@ struct ClosedLoop {
     private var waiting = 0
     private var isSending = true
     private let mode: Mode
+    private let pauseNanoseconds: UInt64
 
     init(_ options: Options) throws {
         poller = try Poller()
         mode = options.mode
+        pauseNanoseconds = options.pauseNanoseconds
         random = RandomDigits(seed: SystemRandomNumberGenerator.seed())
         report = Report(mode: options.mode.rawValue, clients: options.clients)
         for number in 0..<options.clients {
@@ -127,6 +129,11 @@ struct ClosedLoop {
         connection.request.renew(&random)
         connection.sent = 0
         connection.startedAt = now
+        if pauseNanoseconds > 0 {
+            var none: [Readiness] = []
+            try poller.wait(timeoutNanoseconds: pauseNanoseconds, into: &none)
+            connection.startedAt = Clock.monotonicNanoseconds()
+        }
         try send(number)
     }
 

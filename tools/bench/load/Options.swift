@@ -13,13 +13,17 @@ struct UsageError: Error, CustomStringConvertible {
 
 /// The command line: `bench --to HOST:PORT --token-file FILE --mode single|bulk|replay
 /// [--clients N] [--seconds S] [--warm-up S] [--batch EVENTS] [--wire http|redis|nats|postgresql]
-/// [--fields NAMES]`.
+/// [--fields NAMES] [--pause MILLISECONDS] [--grows 0|1]`.
 struct Options {
     let address: SocketAddress
     let mode: Mode
     let clients: Int
     let windowNanoseconds: UInt64
     let warmUpNanoseconds: UInt64
+    /// Between a response and the next request; only for one client.
+    let pauseNanoseconds: UInt64
+    /// Whether others post during a replay.
+    let grows: Bool
     let wire: Wire
     let host: String
     let token: String
@@ -31,7 +35,7 @@ struct Options {
         var values = [
             "--clients": "1", "--seconds": "5", "--warm-up": "1", "--batch": "1000",
             "--mode": "single", "--to": "", "--token-file": "",
-            "--wire": "http", "--fields": "",
+            "--wire": "http", "--fields": "", "--pause": "0", "--grows": "0",
         ]
         guard arguments.count.isMultiple(of: 2) else {
             throw UsageError(description: "an option without a value")
@@ -57,6 +61,8 @@ struct Options {
         clients = try number("--clients", 1...4_096)
         windowNanoseconds = UInt64(try number("--seconds", 1...3_600)) * 1_000_000_000
         warmUpNanoseconds = UInt64(try number("--warm-up", 0...600)) * 1_000_000_000
+        pauseNanoseconds = UInt64(try number("--pause", 0...(clients == 1 ? 1_000 : 0))) * 1_000_000
+        grows = try number("--grows", 0...1) == 1
         host = values["--to"] ?? ""
         fields = values["--fields"] ?? ""
         address = try SocketAddress(host)

@@ -11,6 +11,10 @@ struct PeerReader: AnswerReader {
     private var bytes: [UInt8] = []
     private var offset = 0
     private var partsLeft = 0
+    /// The id of the last entry of a full page of Redis.
+    private var lastID: String?
+
+    var nextPage: RequestTemplate? { lastID.map { Wire.redisPage(from: "(\($0)") } }
 
     init(_ wire: Wire, isReplay: Bool) {
         self.wire = wire
@@ -20,6 +24,7 @@ struct PeerReader: AnswerReader {
     mutating func begin(partCount: Int) {
         partsLeft = partCount
         eventCount = 0
+        lastID = nil
     }
 
     mutating func consume(_ bytes: [UInt8]) throws(ResponseDefect) -> Bool {
@@ -49,6 +54,9 @@ struct PeerReader: AnswerReader {
         case "$":
             next += number + 2
             guard next <= bytes.count else { return false }
+            if isReplay, eventCount == Wire.pageEvents - 1, lastID == nil {
+                lastID = String(decoding: bytes[(end + 1)..<(next - 2)], as: UTF8.self)
+            }
             // In a replay, what is as long as an event is one.
             if !isReplay || number == RequestTemplate.eventBytes { eventCount += 1 }
         case "*": partsLeft += number

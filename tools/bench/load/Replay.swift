@@ -9,6 +9,8 @@ struct Replay: ~Copyable {
     private var reader: any AnswerReader
     private var input: [UInt8] = []
     private var ready: [Readiness] = []
+    /// Received in the current pass.
+    private var byteCount: Int = 0
 
     init(_ options: Options) throws {
         let socket = try StreamSocket.connect(to: options.address)
@@ -28,10 +30,11 @@ struct Replay: ~Copyable {
 
     /// Opens the window after one whole pass and closes it after the pass in which it ends, so
     /// that only whole passes are counted.
-    mutating func run(window: UInt64) throws {
+    mutating func run(window: UInt64, grows: Bool) throws {
         var report = Report(mode: Mode.replay.rawValue, clients: 1)
         if let greeting { _ = try ask(greeting) }
         let found = try pass()
+        let eventBytes = byteCount / max(found, 1)
         var begin = Clock.monotonicNanoseconds()
         let deadline = begin + window
         report.open(at: begin)
@@ -39,18 +42,23 @@ struct Replay: ~Copyable {
             let again = try pass()
             let end = Clock.monotonicNanoseconds()
             report.record(events: again, nanoseconds: end - begin)
-            guard again == found else {
+            guard grows ? again >= found : again == found else {
                 throw ResponseDefect(description: "\(again) events, and \(found) before")
             }
             begin = end
         } while begin < deadline
         report.close(at: begin)
-        StandardStream.output.write("{\"found\": \(found)}\n")
+        StandardStream.output.write("{\"found\": \(found), \"bytes_per_event\": \(eventBytes)}\n")
         report.finish()
     }
 
     /// Reads everything once and returns how many events that were.
-    private mutating func pass() throws -> Int { try ask(request) }
+    private mutating func pass() throws -> Int {
+        byteCount = 0
+        var count = try ask(request)
+        while let next = reader.nextPage { count += try ask(next) }
+        return count
+    }
 
     private mutating func ask(_ request: RequestTemplate) throws -> Int {
         reader.begin(partCount: request.partCount)
@@ -67,6 +75,7 @@ struct Replay: ~Copyable {
             if try socket.read(into: &input) == .closed {
                 throw ResponseDefect(description: "the gateway closed the connection")
             }
+            byteCount += input.count
             guard try reader.consume(input) else { continue }
             guard reader.status == 200 else {
                 throw ResponseDefect(description: "replay answered \(reader.status)")

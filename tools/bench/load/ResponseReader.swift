@@ -1,3 +1,5 @@
+import Bytes
+
 /// An answer that this program does not understand.
 struct ResponseDefect: Error, CustomStringConvertible {
     let description: String
@@ -9,6 +11,8 @@ protocol AnswerReader {
     var status: Int { get }
     /// Events that were taken, where the answer says how many, or read by a replay.
     var eventCount: Int { get }
+    /// The request for a replay's next page; nil after the last.
+    var nextPage: RequestTemplate? { get }
 
     /// Makes ready for the next answer, which has as many parts.
     mutating func begin(partCount: Int)
@@ -39,6 +43,7 @@ struct ResponseReader: AnswerReader {
     private(set) var status = 0
     /// Lines of the body so far, or those that begin as an accepted event does.
     private(set) var eventCount = 0
+    let nextPage: RequestTemplate? = nil
 
     /// Whether lines are compared with `success`, or only counted.
     private let countsSuccesses: Bool
@@ -166,28 +171,19 @@ struct ResponseReader: AnswerReader {
         return number
     }
 
-    /// Through the pointer, whose loop the compiler makes into vector code.
-    private func newlines(_ bytes: Span<UInt8>) -> Int {
-        unsafe bytes.withUnsafeBufferPointer { buffer in
-            unsafe buffer.reduce(0) { $0 &+ ($1 == 10 ? 1 : 0) }
-        }
-    }
-
     private mutating func count(_ bytes: [UInt8], _ range: Range<Int>) {
-        guard countsSuccesses else {
-            eventCount += newlines(bytes.span.extracting(range))
-            return
-        }
-        for offset in range {
-            let byte = bytes[offset]
-            if byte == 10 {
-                eventCount += matches && column >= Self.success.count ? 1 : 0
-                column = 0
-                matches = true
-            } else {
-                if column < Self.success.count, byte != Self.success[column] { matches = false }
-                column += 1
+        var start = range.lowerBound
+        while start < range.upperBound {
+            let end = bytes.span.lineFeed(from: start, end: range.upperBound)
+            if countsSuccesses {
+                for byte in bytes[start..<end].prefix(Self.success.count - column) {
+                    if byte != Self.success[column] { matches = false }
+                    column += 1
+                }
             }
+            guard end < range.upperBound else { return }
+            if !countsSuccesses || matches && column == Self.success.count { eventCount += 1 }
+            (start, column, matches) = (end + 1, 0, true)
         }
     }
 }

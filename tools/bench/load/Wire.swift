@@ -11,6 +11,8 @@ enum Wire: String {
     private static let identifier = String(repeating: "0", count: 32)
     /// Rows of one transaction in bulk.
     private static let rows = 100
+    /// Redis takes less processor time in pages than for one large reply.
+    static let pageEvents: Int = 1_000
 
     /// The request that connection `number` sends first; nil: nothing.
     func greeting(of number: Int) -> RequestTemplate? {
@@ -64,7 +66,7 @@ enum Wire: String {
     private func replay(from number: Int) -> RequestTemplate {
         switch self {
         case .http: preconditionFailure("requests of HTTP are made elsewhere")
-        case .redis: return RequestTemplate(Array(Self.command("XRANGE", "events", "-", "+").utf8))
+        case .redis: return Self.redisPage(from: "-")
         case .nats:
             let consumer =
                 "{\"stream_name\": \"EVENTS\", \"config\": {\"deliver_subject\": \"_D.\(number)\", "
@@ -77,6 +79,11 @@ enum Wire: String {
             return RequestTemplate(
                 Self.query("COPY (SELECT event FROM events ORDER BY number) TO STDOUT"))
         }
+    }
+
+    static func redisPage(from start: String) -> RequestTemplate {
+        RequestTemplate(
+            Array(command("XRANGE", "events", start, "+", "COUNT", "\(pageEvents)").utf8))
     }
 
     /// A command of Redis with its arguments.

@@ -6,7 +6,7 @@ do {
     let options = try Options(Process.arguments)
     if options.mode == .replay {
         var replay = try Replay(options)
-        try replay.run(window: options.windowNanoseconds)
+        try replay.run(window: options.windowNanoseconds, grows: options.grows)
     } else {
         var loop = try ClosedLoop(options)
         try loop.run(warmUp: options.warmUpNanoseconds, window: options.windowNanoseconds)
