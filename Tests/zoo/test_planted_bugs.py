@@ -13,6 +13,7 @@ def test_planted_bugs_are_found(planted_simulator, pytestconfig, record_property
         flags = []
     else:
         names = {name for name, run in bug_zoo.stored_findings().items() if (run.hunt, run.seed) in SHORT_RUNS}
+        names.add("entry-wakes-nobody")
         # A search would take too long in the quick build.
         flags = ["--stored-only"]
     output = run_tool("tools/bug_zoo.py", planted_simulator, *flags, *(f"--only={name}" for name in sorted(names)))

@@ -52,6 +52,8 @@ struct LoneNode {
     /// Starts it, lets it lead, and does all that it finds to do.
     init(on disk: SimulatedDisk, settings: ReplicaSettings) throws {
         self.disk = disk
+        var settings = settings
+        settings.checksSkippedChores = true
         let recovered = try LogDirectory.recover(
             disk: disk, clusterID: Self.cluster, settings: settings.log)
         let index = try IndexTables.start(
