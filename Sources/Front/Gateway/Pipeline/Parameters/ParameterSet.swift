@@ -71,7 +71,8 @@ struct ParameterSet {
     }
 
     private mutating func reset() {
-        values = Self.noValues
+        values.removeAll(keepingCapacity: true)
+        values.append(contentsOf: Self.noValues)
         text.removeAll(keepingCapacity: true)
         hasBodyObject = false
         nameCount = 0
