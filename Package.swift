@@ -250,7 +250,8 @@ let package = Package(
             "daybook",
             imports: [
                 "Bytes", "ClientCommands", "Columns", "Consensus", "Crypto", "Delivery",
-                "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance", "Records",
+                "Diagnosis", "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance",
+                "Records",
                 "Replica", "Restoration", "RevisionTables", "SegmentInspection", "SegmentLog",
                 "Server", "Tar", "Transparency",
             ]),

@@ -27,8 +27,7 @@ extension [CertificateRow] {
     init(_ certificates: [TLSCertificate]) {
         self.init()
         for known in certificates {
-            // Public certificates may have no common name.
-            let holder = known.name.isEmpty ? known.hosts.first ?? "" : known.name
+            let holder = known.holder
             guard !contains(where: { $0.holder == holder && $0.file == known.file }) else {
                 continue
             }

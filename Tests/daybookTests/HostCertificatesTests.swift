@@ -47,6 +47,13 @@ final class HostCertificatesTests {
             }
             #expect(failure?.description.hasPrefix("\(name) is outside") == true)
         }
+        for added in ["audit.other.test", "172.16.0.1"] {
+            try host.permit([added])
+            #expect(try host.prepare(names: [first, neighbour, added], adopting: nil) == [])
+        }
+        for name in strangers.split(separator: " ") {
+            #expect((try? host.prepare(names: [String(name)], adopting: nil)) == nil)
+        }
     }
 
     @Test(arguments: [

@@ -46,6 +46,8 @@ def write_control(root: Path, work: Path, release: Release, changelog: str) -> N
     (work / "debian").mkdir()
     shutil.copyfile(DEBIAN / "control", work / "debian" / "control")
     (work / "debian" / "changelog").write_text(changelog)
+    # Debian's libzstd asks for its own version. All functions that Daybook calls are in that of Ubuntu 22.04.
+    (work / "debian" / "shlibs.local").write_text("libzstd 1 libzstd1 (>= 1.4.8)\n")
     run("dpkg-shlibdeps", "-Tsubstvars", f"-e{root}/usr/bin/daybook", inside=work)
     run("dpkg-gencontrol", "-Tsubstvars", f"-P{root}", "-ffiles", inside=work)
     for name in [*SCRIPTS, "templates"]:

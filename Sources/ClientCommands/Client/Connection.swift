@@ -70,8 +70,8 @@ extension HTTPClient {
     static let answerLimit = 64 * 1_024 * 1_024
 
     /// The client of a command's gateways.
-    convenience init(_ arguments: Arguments) throws {
-        let gateways = try Gateways(arguments)
+    convenience init(_ arguments: Arguments, records: Bool = false) throws {
+        let gateways = try Gateways(arguments, records: records)
         try self.init(
             gateways.endpoints, token: gateways.token, security: try gateways.security())
         givenFlags = Set(arguments.origins.keys)

@@ -12,17 +12,25 @@ struct Gateways {
     /// Set if DAYBOOK_AS and DAYBOOK_TO name different gateways; the login is used then.
     private(set) var ambiguity: String?
 
-    init(_ arguments: Arguments) throws {
+    /// A command that `records` events never gets the `ServerToken`.
+    init(_ arguments: Arguments, records: Bool = false) throws {
         func flag(_ name: String) -> String? {
             arguments.origins[name] == .flag ? arguments.value(name) : nil
         }
         let named = try flag("to").map { text throws(UsageError) in try Endpoint.list(text) }
         guard let login = try Self.login(arguments, for: named) else {
             usesLogin = false
-            endpoints = try Endpoint.list(orLocal: arguments.value("to"))
+            let own = ServerToken.text(for: arguments)
+            guard own == nil || !records else {
+                throw UsageError(
+                    "no token: give --token-file FILE, or set DAYBOOK_TOKEN. The server's own is not "
+                        + "used to record events: `daybook token create --application NAME --out FILE` makes one"
+                )
+            }
+            endpoints = try Endpoint.list(orLocal: arguments.value("to"), mayAssume: own == nil)
             authority = arguments.value("ca")
             do {
-                token = try TokenSource.read(arguments, login: Self.fittingLogin(for: named))
+                token = try own ?? TokenSource.read(arguments, login: Self.fittingLogin(for: named))
             } catch let error as UsageError where arguments.value("as") != nil {
                 throw UsageError(
                     "\(error). The login in DAYBOOK_AS is for a different gateway than --to")

@@ -15,15 +15,18 @@ package final class LocalServer: Sendable {
     /// Bytes of the file. A longer one is ignored.
     private static let limit: Int = 1_024
 
-    private let url: String
+    private let lines: Locked<(url: String, pin: String)> = .init(("", ""))
     private let file: Locked<PublishedFile?> = .init(nil)
 
-    package init(url: String) { self.url = url }
+    package init() {}
 
-    /// Publishes the server until this object ends. A failure is only logged.
-    package func publish(_ web: TLSContext?) {
+    /// Publishes the server until this object ends. nil keeps the former value. A failure is only logged.
+    package func publish(url: String? = nil, _ web: TLSContext? = nil) {
         guard let path = Environment.value(Self.variable), !path.isEmpty else { return }
-        let text = url + "\n" + (web.map { Hex.encode($0.fingerprint) + "\n" } ?? "")
+        let text = lines.withLock {
+            $0 = (url ?? $0.url, web.map { Hex.encode($0.fingerprint) + "\n" } ?? $0.pin)
+            return $0.url + "\n" + $0.pin
+        }
         do throws(SystemError) {
             let new = try PublishedFile(path, Array(text.utf8))
             file.withLock { $0 = new }
@@ -35,6 +38,11 @@ package final class LocalServer: Sendable {
 
     package static var isServeUnitRunning: Bool {
         PublishedFile.read(servePath, limit: limit) != nil
+    }
+
+    /// Whether commands look for a packaged service, and one was started since the boot.
+    static var isPackaged: Bool {
+        paths.contains { standardPaths.contains($0) && SmallFile.exists(SmallFile.parent(of: $0)) }
     }
 
     /// The server that runs on this host; nil if none has published itself.

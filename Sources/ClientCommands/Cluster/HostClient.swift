@@ -1,4 +1,4 @@
-import Diagnosis
+package import Diagnosis
 package import JSON
 import Linux
 package import Records
@@ -65,10 +65,23 @@ package struct HostClient {
         return Member.list("members", in: try JSONAnswer(response))
     }
 
-    package func status() throws -> (nodes: [Member], survivesLoss: Bool, canInvite: Bool) {
-        let json = try JSONAnswer(try send(HTTPRequest(target: "/v1/cluster")))
-        let view = ClusterView(json)
-        return (Member.list("nodes", in: json), view.survivesNodeLoss == true, view.hasRules(.v6))
+    package func status() throws -> (nodes: [Member], view: ClusterView) {
+        let json = try JSONAnswer(try send(ClusterView.request))
+        return (Member.list("nodes", in: json), ClusterView(json))
+    }
+
+    /// The highest number that a removed member had. No expiry removes these records.
+    package func highestRemovedNode() throws -> UInt32 {
+        let request = HTTPRequest(
+            target: "/v1/events?resource=administration&unique_id=members/delete")
+        guard let rows = try? client.answer(to: request) else {
+            // Damage must not prevent a replacement. Each invited number has taken an entry of the log.
+            return UInt32(clamping: try status().view.commit)
+        }
+        return try rows.split(separator: 0x0A).compactMap { line in
+            let row = try JSONAnswer(Array(line))
+            return UInt32(row.text("subject", row.document.root))
+        }.max() ?? 0
     }
 
     /// Posts to `/v1/cluster/PATH`.

@@ -45,7 +45,7 @@ enum StatusSummary {
             }
         let outage =
             alerting.heartbeat.map { "only the missing heartbeat at \($0) shows it" }
-            ?? "only a --heartbeat shows it, and this server has none"
+            ?? "only a \(view.installation.setting("heartbeat")) shows it, and this server has none"
         return ["told of Daybook's problems: \(told)", "if all of Daybook stops: \(outage)"]
             .map { Printable.text($0) + "\n" }.joined()
     }

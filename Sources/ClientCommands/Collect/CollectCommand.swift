@@ -60,7 +60,7 @@ package enum CollectCommand {
         let file: CollectStateFile? = try arguments.value("state").map(CollectStateFile.init)
         let stop: StopRequest? = try isFollowing ? StopRequest() : nil
         let gateway = try CollectGateway(
-            try HTTPClient(arguments), waitSeconds: wait, stop: stop)
+            try HTTPClient(arguments, records: true), waitSeconds: wait, stop: stop)
         let collection = try RunCollection(options, gateway: gateway, file: file)
         guard let stop else { return try collectOnce(path, collection, isJSON: isJSON) }
         return try LogFollower(path: path, collection: collection, stop: stop, isJSON: isJSON).run()

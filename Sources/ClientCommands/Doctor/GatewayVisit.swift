@@ -43,10 +43,11 @@ struct GatewayVisit {
     mutating func diagnosis() throws -> DoctorReport {
         let endpoints = gateways.endpoints
         let states = endpoints.map { ($0, Self.state(of: $0, security)) }
-        let anyAnswers = states.contains { if case .silent = $0.1 { false } else { true } }
-        let silent = states.compactMap { endpoint, state -> Finding? in
-            guard case .silent(let reason) = state else { return nil }
-            return Self.silence(of: endpoint, reason, isOnly: !anyAnswers)
+        func silent(_ installation: Installation?) -> [Finding] {
+            states.compactMap { endpoint, state in
+                guard case .silent(let reason) = state else { return nil }
+                return Self.silence(of: endpoint, reason, installation)
+            }
         }
         let answering =
             states.filter { $0.1 == .ready }.map(\.0)
@@ -54,7 +55,7 @@ struct GatewayVisit {
         guard let first = answering.first else {
             return DoctorReport(
                 serves: false, lookedAt: endpoints.map { "\($0.url), which does not answer" },
-                findings: silent)
+                findings: silent(nil))
         }
         let client = try HTTPClient(
             answering, token: gateways.token, security: security)
@@ -72,14 +73,14 @@ struct GatewayVisit {
                 lookAtSignIn(from: endpoint, examination, &diagnosis)
             }
         }
-        diagnosis.findings += silent + unready(states, diagnosis.serves)
+        diagnosis.findings +=
+            silent(view.installation) + unready(states, diagnosis.serves, view.installation)
         diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
             .flatMap { findings(ofFurther: $0.0, view) }
-        diagnosis.findings = diagnosis.findings.map(examination.adaptedToUnits)
         if let retention = view.retention, retention.schedule.rule.policy != nil {
             diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention))")
         }
-        if let unknown = LinkText.unknownLinks(view) { diagnosis.unseen.append(unknown) }
+        diagnosis.unseen += [LinkText.unknownLinks(view), view.uncheckedClients].compactMap(\.self)
         diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
         return diagnosis
     }
@@ -198,7 +199,10 @@ struct GatewayVisit {
         }
     }
 
-    private static func silence(of endpoint: Endpoint, _ reason: String, isOnly: Bool) -> Finding {
+    /// `installation` is that of a gateway which responds; nil if none does.
+    private static func silence(
+        of endpoint: Endpoint, _ reason: String, _ installation: Installation?
+    ) -> Finding {
         let remedy = TLSRemedy(reason, at: endpoint) {
             guard let system = try? TLSContext.client(authority: nil) else { return false }
             if case .silent = state(of: endpoint, system) { return false }
@@ -218,12 +222,12 @@ struct GatewayVisit {
                 meaning: "Use https://, with --ca if its certificate is from a private authority.",
                 host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
         }
-        guard isOnly else {
+        if let installation {
             return Finding(
                 name: "gateway-silent",
                 problem: "The gateway \(endpoint.url) does not answer: \(reason).",
                 meaning: "Clients that use only this gateway cannot post.",
-                host: endpoint.host, command: "systemctl restart daybook-gateway")
+                host: endpoint.host, command: installation.restart(.gateway).command)
         }
         let restart: (advice: String, command: String) = Self.restart(of: endpoint)
         return Finding(
@@ -239,10 +243,11 @@ struct GatewayVisit {
         guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
             return (
                 " In a cluster from `daybook setup`, the service is daybook-gateway. If you started "
-                    + "Daybook by hand, start it that way again.", "systemctl restart daybook-serve"
+                    + "Daybook by hand, start it that way again.",
+                Installation.serve.restart(.gateway).command
             )
         }
-        let service: String? = ["daybook-gateway", "daybook-serve"].first {
+        let service: String? = [Installation.separate, .serve].map(\.gatewayUnit).first {
             SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
         }
         return service.map {
@@ -271,7 +276,9 @@ struct GatewayVisit {
     }
 
     /// Gateways that do not reach the cluster, while others do.
-    private func unready(_ states: [(Endpoint, State)], _ serves: Bool) -> [Finding] {
+    private func unready(
+        _ states: [(Endpoint, State)], _ serves: Bool, _ installation: Installation
+    ) -> [Finding] {
         guard serves, states.count > 1 else { return [] }
         return states.compactMap { endpoint, state in
             guard case .unready(let reason) = state else { return nil }
@@ -279,7 +286,7 @@ struct GatewayVisit {
                 name: "gateway-unready",
                 problem: "The gateway \(endpoint.url) is not ready: \(Self.reasons(in: reason)).",
                 meaning: "Its clients cannot post, while other gateways reach the cluster.",
-                host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+                host: endpoint.host, command: installation.journal(.gateway).command)
         }
     }
 
@@ -298,14 +305,12 @@ struct GatewayVisit {
         else { return [] }
         let examination = ClusterExamination(view, now: Timestamp.now)
         let gateway = (endpoint.url, endpoint.host)
-        return examination.witnesses(of: gateway) + examination.missingLibrary(at: gateway)
-            + examination.forbiddenTargets(at: gateway)
-            + examination.unreadableTargets(at: gateway) + examination.missingHeartbeat(at: gateway)
-            + examination.unusableMail(at: gateway)
-            + view.differingSettings(at: gateway, from: first)
-            + examination.unreadableClientSecret(at: gateway)
-            + examination.failingSignIn(at: gateway) + examination.revokedTokensTried(at: gateway)
-            + [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+        let missed = [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+        // The first gateway has the rest already, if it got this one's report.
+        let host = first.clients?.hosts.first { $0.node == view.clients?.node }
+        guard host?.setup == nil else { return missed }
+        return examination.gatewayFindings(at: gateway)
+            + first.differences(from: view.sharedSettings, of: gateway) + missed
     }
 
     /// Nodes that the first gateway reaches, and this further one does not.
@@ -322,7 +327,7 @@ struct GatewayVisit {
                 + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
             meaning: "Its clients cannot post while the leader is a node that it cannot reach. "
                 + "Check the network between them.",
-            host: endpoint.host, command: "journalctl -u daybook-gateway -n 50")
+            host: endpoint.host, command: view.installation.journal(.gateway).command)
     }
 
     // MARK: The cluster
@@ -336,7 +341,8 @@ struct GatewayVisit {
             let motionless = view.motionless(since: first ?? view)
             first = first ?? view
             let examination = ClusterExamination(view, now: Timestamp.now)
-            if examination.isSteady, view.isSettled, motionless.isEmpty { return view }
+            let isChecked = view.clients?.isSettled ?? (view.uncheckedClients == nil)
+            if examination.isSteady, view.isSettled, isChecked, motionless.isEmpty { return view }
             if Clock.monotonicNanoseconds() >= end {
                 view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
                 return view

@@ -44,6 +44,8 @@ struct StopAssessment {
     private(set) var remaining: [UInt64] = []
     /// The consequences of the stop, and other remarks for the operator.
     private(set) var notes: [String] = []
+    /// The reasons why clients could not post after the stop. They do not change the verdict.
+    private(set) var warnings: [String] = []
 
     /// Creates the assessment for a cluster that could not be asked.
     init(_ target: UInt64, failure: String) {
@@ -107,6 +109,8 @@ struct StopAssessment {
         } else if let group = majority(of: fit, in: view, unknownLinksWork: leaderStays) {
             (verdict, remaining) = (.yes, group.map(\.id))
             notes = consequences(view, group) + problems.map(\.text)
+            notes += view.uncheckedClients.map { [LinkText.sentence($0)] } ?? []
+            warnings = view.clientProblems(without: target)
         } else {
             let possible = others.filter { node in
                 !problems.contains { $0.node == node.id && !$0.isUnknown }

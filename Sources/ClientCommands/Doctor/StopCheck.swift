@@ -7,6 +7,8 @@ enum StopCheck {
     /// Longer than the 3 s for which a node or link still counts after its last frame, so a `yes`
     /// rests only on what was heard after the command started.
     private static let watchNanoseconds: UInt64 = 4_000_000_000
+    /// The longest wait for a check of clients that began after the command.
+    private static let clientCheckNanoseconds: UInt64 = 15_000_000_000
     /// Longer than the 100 ms between two statuses of a node.
     private static let pauseNanoseconds: UInt64 = 250_000_000
     /// Before the first view, whose end of the log the voters have to reach. A gateway's view lags,
@@ -35,14 +37,16 @@ enum StopCheck {
             $0.serves && $0.nodes.allSatisfy(\.isReachable)
         }
         .best.client
-        let end = Clock.monotonicNanoseconds() + watchNanoseconds
+        let start = Clock.monotonicNanoseconds()
         client.pause(nanoseconds: settleNanoseconds)
         let first = try ClusterView.fetch(client).1
         var (previous, badViews) = (first, 0)
         while true {
             client.pause(nanoseconds: pauseNanoseconds)
-            let isLast = Clock.monotonicNanoseconds() >= end
+            let watched = Clock.monotonicNanoseconds() - start
             let view = try ClusterView.fetch(client).1
+            let isFresh = view.clients?.ageMilliseconds ?? 0 < watched / 1_000_000
+            let isLast = watched >= (isFresh ? watchNanoseconds : clientCheckNanoseconds)
             let assessment = StopAssessment(
                 node, in: view, history: isLast ? .init(first: first, previous: previous) : nil)
             badViews = assessment.verdict == .yes ? 0 : badViews + 1
@@ -56,6 +60,9 @@ enum StopCheck {
         let remaining = LinkText.nodes(assessment.remaining)
         let headline =
             switch assessment.verdict {
+            case .yes where !assessment.warnings.isEmpty:
+                "Warning: without node \(node) a majority remains, but clients may be unable to post. "
+                    + "`daybook doctor` has the remedy."
             case .yes where assessment.remaining.count == 1:
                 "Node \(node) can be stopped: \(remaining) keeps taking events."
             case .yes: "Node \(node) can be stopped: \(remaining) keep taking events."
@@ -63,7 +70,7 @@ enum StopCheck {
             case .unknown: "Do not stop node \(node): the check could not be completed."
             case .noSuchNode: "There is no node \(node)."
             }
-        let details = assessment.reasons.map(\.text) + assessment.notes
+        let details = assessment.reasons.map(\.text) + assessment.warnings + assessment.notes
         return ([headline] + details.map { "- " + $0 }).map { Printable.text($0) + "\n" }.joined()
     }
 
@@ -92,6 +99,7 @@ enum StopCheck {
         }
         reasons.close(to: &output)
         object.member("notes", assessment.notes, to: &output)
+        object.member("warnings", assessment.warnings, to: &output)
         object.close(to: &output)
         return output + [0x0A]
     }

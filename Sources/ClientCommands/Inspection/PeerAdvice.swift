@@ -21,7 +21,7 @@ struct PeerAdvice {
         return isAtStart
             ? (
                 "\(meaning) when you start it with its usual user and settings.",
-                directory.memberRoot == nil ? command : "systemctl restart daybook-serve"
+                directory.memberRoot == nil ? command : Installation.serve.restart(.node).command
             )
             : (
                 "\(meaning) when it next reads it. \(DamageAdvice.scrubbing)",

@@ -56,7 +56,7 @@ struct JobConnection: Sendable {
     init(_ arguments: Arguments, application: String?) {
         var destination: SpoolDestination = Self.assumedDestination(arguments, application)
         do {
-            let found = try Gateways(arguments)
+            let found = try Gateways(arguments, records: true)
             // Runs are spooled while the server on this host is down and publishes no address.
             destination.gateways = found.endpoints.map {
                 $0.origin == .given ? $0.url.lowercased() : Endpoint.standard

@@ -52,29 +52,46 @@ package enum CertificateAuthority {
                 (NID_subject_key_identifier, "hash"),
             ])
         if !webConstraints.isEmpty {
-            try certificate.extend(
-                issuer: certificate,
-                [
-                    (NID_name_constraints, "critical," + webConstraints.joined(separator: ",")),
-                    (NID_ext_key_usage, "serverAuth"),
-                ])
+            try certificate.constrain(to: webConstraints)
+            try certificate.extend(issuer: certificate, [(NID_ext_key_usage, "serverAuth")])
         }
         try certificate.sign(as: certificate, with: key)
         return CertifiedKey(certificate: try certificate.pem(), key: try key.pem())
     }
 
     /// The same self-signed authority, valid for ten years from now. Name and key stay, so either
-    /// certificate verifies all that the authority issues.
-    package static func extended(_ authority: CertifiedKey) throws(CertificateFailure)
+    /// certificate verifies all that the authority issues. `webConstraints` replace the present ones.
+    package static func extended(_ authority: CertifiedKey, webConstraints: [String]? = nil)
+        throws(CertificateFailure)
         -> CertifiedKey
     {
         guard hasSigned(authority.certificate, authority: authority.certificate) else {
             throw CertificateFailure("the authority", reason: "only its issuer can extend it")
         }
         let certificate = try Draft(pem: authority.certificate)
+        if let webConstraints { try certificate.constrain(to: webConstraints) }
         try certificate.setSerialAndValidity(seconds: authoritySeconds)
         try certificate.sign(as: certificate, with: OwnedKey(pem: authority.key))
         return CertifiedKey(certificate: try certificate.pem(), key: authority.key)
+    }
+
+    /// The authority's name constraints, in the notation of `make`.
+    package static func webConstraints(of authority: CertifiedKey) throws(CertificateFailure)
+        -> [String]
+    {
+        let certificate = try Draft(pem: authority.certificate)
+        let index = unsafe X509_get_ext_by_NID(certificate.pointer, NID_name_constraints, -1)
+        guard index >= 0 else { return [] }
+        let printed = try unsafe written("the name constraints") { bio in
+            unsafe X509V3_EXT_print(bio, X509_get_ext(certificate.pointer, index), 0, 0)
+        }
+        var heading = ""
+        return printed.split { $0 <= 0x20 }.compactMap { bytes in
+            let word = String(decoding: bytes, as: UTF8.self)
+            guard word.hasSuffix(":") else { return "\(heading);\(word)" }
+            heading = word.dropLast().lowercased()
+            return nil
+        }
     }
 
     /// Whether the first certificate of `authority` has signed `certificate`. Dates do not count.
@@ -137,7 +154,8 @@ package enum CertificateAuthority {
     }
 
     /// A key that `authority` vouches for under `name`, for both ends of connections to `hosts`: DNS
-    /// names and addresses. The key is new unless `keptKey` is given.
+    /// names and addresses. The key is new unless `keptKey` is given. An empty `name` gives the subject
+    /// `O=daybook`.
     package static func issue(
         by authority: CertifiedKey, name: String, hosts: [String], seconds: Int,
         keptKey: [UInt8]? = nil
@@ -232,11 +250,12 @@ package enum CertificateAuthority {
     init(subject: String, key: OwnedKey, seconds: Int) throws(CertificateFailure) {
         guard let made = unsafe X509_new() else { throw CertificateFailure("a certificate") }
         unsafe pointer = made
-        let text = Array(subject.utf8)
+        let text = Array((subject.isEmpty ? "daybook" : subject).utf8)
+        let field = subject.isEmpty ? NID_organizationName : NID_commonName
         let name = unsafe X509_get_subject_name(pointer)
         guard unsafe X509_set_version(pointer, 2) == 1,
             unsafe X509_NAME_add_entry_by_NID(
-                name, NID_commonName, MBSTRING_UTF8, text, Int32(text.count), -1, 0) == 1,
+                name, field, MBSTRING_UTF8, text, Int32(text.count), -1, 0) == 1,
             unsafe X509_set_pubkey(pointer, key.pointer) == 1
         else { throw CertificateFailure("a certificate for \(subject)") }
         try setSerialAndValidity(seconds: seconds)
@@ -264,6 +283,13 @@ package enum CertificateAuthority {
                 throw CertificateFailure("\"\(value)\" in a certificate")
             }
         }
+    }
+
+    func constrain(to names: [String]) throws(CertificateFailure) {
+        let index = unsafe X509_get_ext_by_NID(pointer, NID_name_constraints, -1)
+        if index >= 0 { unsafe X509_EXTENSION_free(X509_delete_ext(pointer, index)) }
+        try extend(
+            issuer: self, [(NID_name_constraints, "critical," + names.joined(separator: ","))])
     }
 
     func sign(as issuer: Draft, with key: OwnedKey) throws(CertificateFailure) {

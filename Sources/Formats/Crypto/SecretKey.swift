@@ -20,6 +20,11 @@ package struct SecretKey: Equatable, Sendable {
 
     package static func random() -> SecretKey { SecretKey(RandomBytes.make(count: byteCount)) }
 
+    /// Derives a key for one purpose from another random secret.
+    package init(for purpose: String, from secret: [UInt8]) {
+        self.init(SHA256().hash(Array("\(purpose)\n".utf8) + secret))
+    }
+
     /// Reads what `file` writes. White space does not count.
     package init?(file: [UInt8]) {
         let text = String(decoding: file, as: UTF8.self).filter { !$0.isWhitespace }

@@ -9,8 +9,8 @@ enum AlertingFindings {
                     .monitorUnevaluated, problem: problem,
                     meaning: "Jobs can fail without an alert, so Daybook sends no heartbeat. "
                         + "Remove the cause that its log names, or change or delete the monitor.",
-                    host: "the host of each gateway",
-                    command: "journalctl -u daybook-gateway -g monitor"))
+                    host: examination.gatewayHost("each"),
+                    step: examination.installation.journal(.gateway, "-g monitor")))
         }
         for target in alerting.failingTargets {
             findings.append(

@@ -49,7 +49,8 @@ package struct BackupFindings {
         else { return [] }
         let remedy =
             first.isService
-            ? "Set BACKUP_DIRECTORY in /etc/daybook/backup.conf to" : "Back up to"
+            ? "Set BACKUP_DIRECTORY in \(Installation.settingsDirectory)/backup.conf to"
+            : "Back up to"
         return [
             "The backups in \(first.directory) are on the same disk as the events, and would be "
                 + "lost with it. \(remedy) another disk, or copy them to another host."

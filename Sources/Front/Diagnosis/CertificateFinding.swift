@@ -5,50 +5,65 @@ extension CertificateView {
     /// Every client needs the extended authority, which takes longer than a renewal.
     package static let authorityWarningDays: Int64 = 180
 
-    /// nil while nobody has to act.
-    var finding: Finding? {
-        guard needsAttention else { return nil }
-        let date = RFC3339.date(expiresAt)
-        let end = daysLeft < 0 ? "has run out, on \(date)" : "runs out on \(date)"
-        let remedy = remedy
-        return Finding(
-            .certificateRunsOut, subject: holder,
-            problem: "The certificate of \(holder)\(file.isEmpty ? "" : " in \(file)") \(end)."
-                + (renewalError.map { " It cannot be renewed: \($0)." } ?? ""),
-            meaning: "Once it has expired, new connections fail. No event is lost. " + remedy.text,
-            host: remedy.host, command: remedy.command)
-    }
-
-    private var needsAttention: Bool {
+    fileprivate var needsAttention: Bool {
         if renewalError != nil { return true }
         if isWebAuthority == true { return daysLeft < Self.authorityWarningDays }
         if externalIssuer != nil { return isRenewalOverdue == true }
         return daysLeft < ClusterExamination.certificateDays
     }
+}
 
-    private var remedy: (text: String, host: String?, command: String) {
-        if isWebAuthority == true {
+extension ClusterExamination {
+    /// nil while nobody has to act.
+    func finding(_ certificate: CertificateView) -> Finding? {
+        guard certificate.needsAttention else { return nil }
+        let date = RFC3339.date(certificate.expiresAt)
+        let end = certificate.daysLeft < 0 ? "has run out, on \(date)" : "runs out on \(date)"
+        // Several hosts may have copies of one external certificate.
+        let owner = certificate.externalIssuer == nil ? nil : ownNode
+        let place =
+            (certificate.file.isEmpty ? "" : " in \(certificate.file)")
+            + (owner.map { " on \(host($0))" } ?? "")
+        let remedy = remedy(for: certificate)
+        return Finding(
+            .certificateRunsOut, node: owner.map(id), subject: certificate.holder,
+            problem: "The certificate of \(certificate.holder)\(place) \(end)."
+                + (certificate.renewalError.map { " It cannot be renewed: \($0)." } ?? ""),
+            meaning: "Once it has expired, new connections fail. No event is lost. " + remedy.text,
+            host: owner.map(host) ?? remedy.host, step: remedy.step)
+    }
+
+    private func remedy(for certificate: CertificateView)
+        -> (text: String, host: String?, step: Installation.Step)
+    {
+        if certificate.isWebAuthority == true {
             let directory =
-                file.isEmpty ? "/var/lib/daybook/tls" : String(file.dropLast("/ca.pem".count))
+                certificate.file.isEmpty
+                ? "\(installation.dataDirectory)/tls"
+                : String(certificate.file.dropLast("/ca.pem".count))
             return (
                 "Clients trust this authority. Extend it, and give them the new ca.pem of any host.",
-                "each host", "daybook tls renew --dir \(ShellWord.quoted(directory))"
+                "each host",
+                .init(command: "daybook tls renew --dir \(ShellWord.quoted(directory))")
             )
         }
-        if renewsItself == true {
+        if certificate.renewsItself == true {
             return (
                 "Its host tries to renew it every minute, and logs why that fails.",
-                "the host that holds it", "journalctl -u daybook-serve -g 'cannot renew'"
+                "the host that holds it", installation.journal(.gateway, "-g 'cannot renew'")
             )
         }
-        guard let externalIssuer else {
+        guard let issuer = certificate.externalIssuer else {
             return (
-                "Renew it on the machine that has the CA key.", nil, "daybook tls renew --dir setup"
+                "Renew it on the machine that has the CA key.", nil,
+                .init(command: "daybook tls renew --dir setup")
             )
         }
+        if let copy = ClientFindings(self)?.renewal { return (copy.text, nil, copy.step) }
         return (
-            "Get a new one from its issuer, \"\(externalIssuer)\", and reload the gateway. The "
-                + "command applies if you use certbot.", "the host of the gateway", "certbot renew"
+            "Get a new one from its issuer, \"\(issuer)\", and reload the gateway. The "
+                + "command applies if you use certbot.", "the host of the gateway",
+            .init(command: "certbot renew")
         )
     }
 }

@@ -36,12 +36,7 @@ package struct ClusterExamination {
     package var warnings: [String] {
         SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
-            + LimitWarnings(view).warnings + setAsideWarnings
-    }
-
-    /// Each gateway has its own witnesses. These are the findings of one beside the first.
-    package func witnesses(of gateway: (url: String, host: String)) -> [Finding] {
-        SigningFindings(self).witnesses(of: gateway)
+            + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
     }
 
     /// The status with this diagnosis in it.
@@ -57,8 +52,7 @@ package struct ClusterExamination {
     var nodes: [NodeView] { view.nodes }
     private var voters: [NodeView] { view.voters }
     private var isOneProcess: Bool { view.isOneProcess }
-    /// Other hosts are taken to run the same units as the gateway's. If one does not, the wrong unit
-    /// refuses to start there, and names the right one.
+    package var installation: Installation { view.installation }
     var isServe: Bool { view.isServe || isOneProcess }
 
     /// A human-readable summary of the checks made.
@@ -73,40 +67,18 @@ package struct ClusterExamination {
             + (knowsGrowth ? "" : "; days until disks are full: not known yet")
     }
 
-    /// The `--data` of the packaged service. The status does not say where a node keeps its data.
-    var usualDirectory: String { isServe ? "/var/lib/daybook" : "/var/lib/daybook/node" }
-
-    /// The finding with advice that fits `daybook serve`, if the gateway is part of one.
-    package func adaptedToUnits(_ finding: Finding) -> Finding {
-        guard isServe, !finding.command.contains("daybook-serve") else { return finding }
-        let words: [Substring] = finding.command.split(
-            separator: " ", omittingEmptySubsequences: false)
-        let command: String = words.map {
-            $0 == "daybook-node" || $0 == "daybook-gateway" ? "daybook-serve" : $0
-        }.joined(separator: " ")
-        guard words.first != "daybook", command != finding.command else { return finding }
-        let byHand: String = command.hasPrefix("journalctl") ? "read its output" : "restart it"
-        var adapted = Finding(
-            name: finding.name, node: finding.node, problem: finding.problem,
-            meaning: finding.meaning
-                + (isOneProcess
-                    ? " If you started `daybook serve` by hand, \(byHand) instead of running this command."
-                    : ""),
-            host: isOneProcess ? "the server" : finding.host, command: command)
-        adapted.subject = finding.subject
-        return adapted
-    }
-
     private var knowsGrowth: Bool {
         nodes.contains { $0.storage.space?.growthSeconds ?? 0 >= Self.historySeconds }
     }
 
     private mutating func look() {
+        if let exclusion = view.exclusion { return findings = [finding(exclusion)] }
         lookAtService()
         for node in nodes where !node.isReachable && !node.awaitsJoin { lookAtSilence(of: node) }
         for node in nodes where node.isReachable { lookAtLog(of: node) }
         lookAtLinks()
         findings += MemberFindings(self).findings
+        findings += ClientFindings(self)?.findings ?? []
         lookAtSetAsideStores()
         lookAtDamage()
         findings += SigningFindings(self).findings
@@ -124,7 +96,7 @@ package struct ClusterExamination {
         lookAtDeliveries()
         lookAtReleases()
         lookAtSettings()
-        findings = findings.map(adaptedToUnits)
+        lookAtOtherHosts()
         findings.sort { $0.severity == "critical" && $1.severity != "critical" }
     }
 
@@ -150,12 +122,12 @@ package struct ClusterExamination {
         return String(address[..<colon])
     }
 
-    package func daybook(_ command: String) -> String { "daybook \(command)\(flags)" }
-
-    /// The status does not say how a node was started. `adaptedToUnits` advises a single server.
-    private var adviceWithoutSystemd: String {
-        isOneProcess ? "" : " If systemd does not run the node, start it as you did before instead."
+    /// Where commands about a gateway run.
+    func gatewayHost(_ which: String) -> String {
+        isOneProcess ? "the server" : "the host of \(which) gateway"
     }
+
+    package func daybook(_ command: String) -> String { "daybook \(command)\(flags)" }
 
     // MARK: Leader and nodes
 
@@ -185,8 +157,8 @@ package struct ClusterExamination {
                         "Acknowledged events are safe on the nodes' disks. Clients must post "
                         + "refused events again. Start \(missing) more. If the nodes are "
                         + "running, this gateway is cut off from them, and other gateways may "
-                        + "still accept events." + adviceWithoutSystemd,
-                    host: down.map(host), command: "systemctl start daybook-node"))
+                        + "still accept events." + majorityRecovery,
+                    host: down.map(host), step: installation.systemctl("start", .node)))
             return
         }
         if let leader = view.leader {
@@ -210,7 +182,7 @@ package struct ClusterExamination {
                     "An election takes about a second. If this persists, the nodes cannot reach "
                     + "each other, and their logs say why. Acknowledged events are safe.",
                 host: voters.first(where: \.isReachable).map(host),
-                command: "journalctl -u daybook-node -g 'does not reach a node'"))
+                step: installation.journal(.node, "-g 'does not reach a node'")))
     }
 
     private mutating func lookAtSilence(of node: NodeView) {
@@ -241,12 +213,21 @@ package struct ClusterExamination {
         let replacement =
             view.isServe && !view.isOneProcess && view.serves
             ? " If the host or its data is lost, run `daybook host invite --replace` with its name "
-                + "on another host." : ""
+                + "on another host. If it has a new name, run `daybook host invite --host-name NAME` on it."
+            : ""
         findings.append(
             Finding(
                 .nodeSilent, node: id(node), problem: "\(title(node)) does not answer.",
-                meaning: meaning + LinkText.lastAttempt(node) + replacement + adviceWithoutSystemd,
-                host: host(node), command: "systemctl restart daybook-node"))
+                meaning: meaning + clientsSentence + LinkText.lastAttempt(node) + replacement,
+                host: host(node), step: installation.restart(.node)))
+    }
+
+    private var clientsSentence: String {
+        guard view.serves, let clients = view.clients, clients.state != .unchecked,
+            clients.hosts.contains(where: \.state.isFaulty)
+                || !clients.hosts.contains(where: { $0.state == .usable })
+        else { return "" }
+        return " But clients of the shared name may be unable to post to the other hosts."
     }
 
     /// Whether it has the log that it should have.
@@ -263,7 +244,7 @@ package struct ClusterExamination {
                         + "replaced or rolled back.",
                     meaning: "Its vote does not count. "
                         + (isServe
-                            ? HostReplacement.steps(usualDirectory)
+                            ? HostReplacement.steps(installation.dataDirectory)
                             : "Remove it, add it again and promote it. `daybook member --help` has the commands."),
                     command: isServe
                         ? HostReplacement.command(node.address)
@@ -292,7 +273,7 @@ package struct ClusterExamination {
                     meaning:
                         "Until it catches up, new events are stored only on the other nodes. If "
                         + "the number does not fall, its disk or network is slow.",
-                    host: host(node), command: "journalctl -u daybook-node -n 50"))
+                    host: host(node), step: installation.journal(.node)))
         }
     }
 }

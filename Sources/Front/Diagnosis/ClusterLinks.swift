@@ -1,8 +1,6 @@
 // Nodes that run, and are cut off from the leader, from each other or from the gateway.
 
 extension ClusterExamination {
-    private static let linkLog = "journalctl -u daybook-node -n 50"
-
     /// Whether the cluster survives another loss, as a sentence after a space; empty if unknown.
     var toleranceSentence: String {
         guard view.survivesNodeLoss != nil, let phrase = LinkText.tolerance(view) else { return "" }
@@ -27,7 +25,7 @@ extension ClusterExamination {
                 ? "Clients cannot post through this gateway; gateways that reach the leader still "
                     + "accept events. "
                 : "If it becomes the leader, clients cannot post through this gateway. ") + advice,
-            host: "the host of the gateway", command: "journalctl -u daybook-gateway -n 50")
+            host: "the host of the gateway", step: installation.journal(.gateway))
     }
 
     /// The finding for a node at whose address a program answers, so that a restart would not help.
@@ -45,7 +43,7 @@ extension ClusterExamination {
             .nodeSilent, node: id(node),
             problem: "The gateway cannot link to \(name(node)): \(reason).",
             meaning: meaning + " " + advice, host: host(node),
-            command: mayBeClock ? "timedatectl" : Self.linkLog)
+            step: mayBeClock ? .init(command: "timedatectl") : installation.journal(.node))
     }
 
     func cutOff(_ node: NodeView) -> Finding {
@@ -58,7 +56,7 @@ extension ClusterExamination {
             problem: "\(title(node)) answers the gateway, but not the leader." + details,
             meaning: "The leader gets no confirmation that it stores new events."
                 + toleranceSentence + " Check the network between the nodes.",
-            host: host(node), command: Self.linkLog)
+            host: host(node), step: installation.journal(.node))
     }
 
     func stalled(_ node: NodeView) -> Finding {
@@ -68,7 +66,8 @@ extension ClusterExamination {
                 + (node.lacksRoom
                     ? " It waits for disk space."
                     : " Check its disk, and whether its network passes large packets."),
-            host: host(node), command: node.lacksRoom ? Self.freeSpace : Self.linkLog)
+            host: host(node),
+            step: node.lacksRoom ? .init(command: Self.freeSpace) : installation.journal(.node))
     }
 
     /// Cuts that no finding about one node explains.
@@ -89,7 +88,7 @@ extension ClusterExamination {
                         ? LinkText.sentence(phrases[0])
                         : "Nodes \(first.id) and \(second.id) do not hear each other.",
                     meaning: effect + toleranceSentence + " Check the network between them.",
-                    host: host(first), command: Self.linkLog))
+                    host: host(first), step: installation.journal(.node)))
         }
     }
 }

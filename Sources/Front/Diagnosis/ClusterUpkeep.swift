@@ -32,8 +32,12 @@ extension ClusterExamination {
                         + node.storage.damagedEntries
                         + (isLost ? ", and no reachable node has an intact copy." : "."),
                     meaning: meaning
-                        + " Give the command the --data that Daybook was started with.",
-                    host: host(node), command: "daybook segment verify --data \(usualDirectory)"))
+                        + (installation.isPackaged
+                            ? "" : " Give the command the --data that Daybook was started with."),
+                    host: host(node),
+                    command:
+                        "daybook segment verify --data \(ShellWord.quoted(installation.dataDirectory))"
+                ))
         }
         findings += reachable.compactMap(alteration)
         for node in reachable {
@@ -48,7 +52,7 @@ extension ClusterExamination {
                         "Readers may have seen both versions. The checksums were valid, so this is no "
                         + "disk fault: disks were rolled back, or files were replaced or changed. "
                         + "The administrative event nodes/repair has the hashes.",
-                    host: host(node), command: "journalctl -u daybook-node --grep majority"))
+                    host: host(node), step: installation.journal(.node, "--grep majority")))
         }
         for node in reachable {
             let repaired = node.storage.repairedChunks.saturatingAdd(node.storage.repairedEntries)
@@ -78,7 +82,7 @@ extension ClusterExamination {
                 "It repairs them once a majority of the nodes has intact ones. Until then readers "
                 + "may get the altered events. Without such a majority, copy its directory as "
                 + "evidence and restore a backup.",
-            host: host(node), command: "journalctl -u daybook-node --grep altered")
+            host: host(node), step: installation.journal(.node, "--grep altered"))
     }
 
     /// Without a path, because the status does not say where a node keeps its data.
@@ -131,7 +135,7 @@ extension ClusterExamination {
     }
 
     mutating func lookAtCertificates() {
-        findings += view.certificates.compactMap(\.finding)
+        findings += view.certificates.compactMap(finding)
     }
 
     // MARK: Clocks
@@ -246,7 +250,7 @@ extension ClusterExamination {
     }
 
     /// Stored targets that a gateway cannot decrypt.
-    package func unreadableTargets(at gateway: (url: String, host: String)?) -> [Finding] {
+    func unreadableTargets(at gateway: (url: String, host: String)?) -> [Finding] {
         let names = view.unreadableTargets ?? []
         guard !names.isEmpty else { return [] }
         return [
@@ -255,14 +259,14 @@ extension ClusterExamination {
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot decrypt "
                     + Self.list(names.prefix(10), of: names.count, "target"),
                 meaning: "It sends nothing there. Each needs the target key or its URL again: give "
-                    + "the gateway genesis.target-key with --target-key. If the key is lost, run "
+                    + "the gateway genesis.target-key with \(installation.setting("target-key")). If the key is lost, run "
                     + "`daybook target update NAME --new-key` for each.",
                 command: daybook("target list"))
         ]
     }
 
     /// Stored targets whose addresses a gateway may not reach.
-    package func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
+    func forbiddenTargets(at gateway: (url: String, host: String)?) -> [Finding] {
         let names = view.forbiddenTargets ?? []
         let isShared = view.isServe && !view.isOneProcess
         guard let first = names.first else { return [] }
@@ -273,9 +277,9 @@ extension ClusterExamination {
                     "Daybook\(gateway.map { " at \($0.url)" } ?? "") is not allowed to send to "
                     + Self.list(names.prefix(10), of: names.count, "target"),
                 meaning: "For safety, Daybook sends only to public https addresses. To allow this "
-                    + "one, add --sink-allow and its host name to the command that starts Daybook."
+                    + "one, add its host name to \(installation.setting("sink-allow")), and restart Daybook."
                     + (isShared
-                        ? " Each host needs it, as DAYBOOK_SINK_ALLOW in its settings: a test that "
+                        ? " Each host needs it: a test that "
                             + "succeeds on one says nothing about the others." : ""),
                 host: isShared ? "each host" : nil,
                 command: daybook("target test \(first)"))
@@ -283,7 +287,7 @@ extension ClusterExamination {
     }
 
     /// A client secret that a gateway cannot decrypt.
-    package func unreadableClientSecret(at gateway: (url: String, host: String)?) -> [Finding] {
+    func unreadableClientSecret(at gateway: (url: String, host: String)?) -> [Finding] {
         guard view.isClientSecretReadable == false else { return [] }
         return [
             Finding(
@@ -291,12 +295,12 @@ extension ClusterExamination {
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") cannot decrypt the "
                     + "client secret of sign-in.",
                 meaning: "Nobody can sign in there. Give the gateway genesis.target-key with "
-                    + "--target-key. If the key is lost, run `daybook sso set --new-secret`.",
+                    + "\(installation.setting("target-key")). If the key is lost, run `daybook sso set --new-secret`.",
                 command: daybook("sso show"))
         ]
     }
 
-    package func failingSignIn(at gateway: (url: String, host: String)?) -> [Finding] {
+    func failingSignIn(at gateway: (url: String, host: String)?) -> [Finding] {
         guard let error = view.signInError else { return [] }
         return [
             Finding(
@@ -326,7 +330,7 @@ extension ClusterExamination {
         ]
     }
 
-    package func revokedTokensTried(at gateway: (url: String, host: String)?) -> [Finding] {
+    func revokedTokensTried(at gateway: (url: String, host: String)?) -> [Finding] {
         guard let tokens = view.revokedTokensTried else { return [] }
         return [
             Finding(
@@ -342,7 +346,7 @@ extension ClusterExamination {
     }
 
     /// A gateway whose --heartbeat names nothing that it can send to.
-    package func missingHeartbeat(at gateway: (url: String, host: String)?) -> [Finding] {
+    func missingHeartbeat(at gateway: (url: String, host: String)?) -> [Finding] {
         guard let name = view.missingHeartbeatTarget else { return [] }
         return [
             Finding(
@@ -350,13 +354,13 @@ extension ClusterExamination {
                 problem: "The gateway\(gateway.map { " \($0.url)" } ?? "") sends no heartbeat: "
                     + "it has no json target \(name).",
                 meaning:
-                    "Correct its --heartbeat, or run `daybook target create \(name) --kind json`.",
+                    "Correct its \(installation.setting("heartbeat")), or run `daybook target create \(name) --kind json`.",
                 command: daybook("target list"))
         ]
     }
 
     /// A gateway that is set up to deliver, and has no libcurl that can.
-    package func missingLibrary(at gateway: (url: String, host: String)?) -> [Finding] {
+    func missingLibrary(at gateway: (url: String, host: String)?) -> [Finding] {
         guard let error = view.libraryError else { return [] }
         return [
             Finding(
@@ -384,7 +388,7 @@ extension ClusterExamination {
                         "Alerts of rules are dropped after 24 hours. Daybook's log says why they wait. For "
                         + "mail, run `daybook mail set` if no mail server is set up; "
                         + "a chat target needs `daybook target create`.",
-                    host: "the host of a gateway", command: "journalctl -u daybook-gateway -g mail")
+                    host: gatewayHost("a"), step: installation.journal(.gateway, "-g mail"))
             )
         }
         if case let unread = mail.unreadNotifications, unread > 0 {
@@ -443,8 +447,8 @@ extension ClusterExamination {
         default:
             return (
                 "No gateway has its secret. Store a URL with `daybook target create`; for a sink with "
-                    + "an address, start a gateway with --sink-secrets.",
-                "the host of a gateway", "journalctl -u daybook-gateway -g sink"
+                    + "an address, set \(installation.setting("sink-secrets")).",
+                gatewayHost("a"), installation.journal(.gateway, "-g sink").command
             )
         }
     }

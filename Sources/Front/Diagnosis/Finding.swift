@@ -40,6 +40,20 @@ package struct Finding: Equatable, Sendable {
             command: command)
         self.subject = subject
     }
+
+    init(
+        _ kind: FindingKind, node: String? = nil, subject: String = "", problem: String,
+        meaning: String, host: String? = nil, step: Installation.Step
+    ) {
+        self.init(
+            kind, node: node, subject: subject, problem: problem, meaning: meaning + step.caveat,
+            host: host, command: step.command)
+    }
+
+    /// Whether both are about one problem, whichever gateway has found it.
+    func isSame(as other: Finding) -> Bool {
+        (name, node, subject) == (other.name, other.node, other.subject)
+    }
 }
 
 extension Finding: StatusObject {

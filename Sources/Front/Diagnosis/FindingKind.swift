@@ -13,6 +13,10 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case linkDown = "link-down"
     case voterMissing = "voter-missing"
     case learnerWaiting = "learner-waiting"
+    case hostUnusable = "host-unusable"
+    case sharedNameIncomplete = "shared-name-incomplete"
+    case hostExcluded = "host-excluded"
+    case settingsDiffer = "gateway-settings-differ"
     case diskWentBack = "disk-went-back"
     case damageUnmended = "damage-unmended"
     case damageUnderRepair = "damage-under-repair"
@@ -62,7 +66,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     var isCritical: Bool {
         [
             .noMajority, .noLeader, .leaderNotServing, .leaderUnreached, .diskFull, .damageUnmended,
-            .filesAltered, .eventsDiffered, .witnessConflict, .logDiverged,
+            .filesAltered, .eventsDiffered, .witnessConflict, .logDiverged, .hostExcluded,
         ].contains(self)
     }
 
@@ -74,6 +78,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .leaderUnreached, .nodeCutOff, .linkDown: "a-link-is-down"
         case .nodeStalled, .nodeTakingOver, .nodeLags: "a-node-lags"
         case .voterMissing, .learnerWaiting: "a-voter-is-missing"
+        case .hostUnusable, .sharedNameIncomplete: "clients-cannot-use-a-host"
         case .diskWentBack: "a-disk-was-set-back"
         case .damageUnmended, .damageUnderRepair, .diskDamages: "damaged-files"
         case .filesAltered: "altered-files"
@@ -95,7 +100,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,
-            .revokedTokenTried:
+            .revokedTokenTried, .hostExcluded, .settingsDiffer:
             nil
         }
     }

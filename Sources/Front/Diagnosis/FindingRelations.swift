@@ -7,6 +7,7 @@ extension FindingKind {
         [
             .notificationsUnread, .tokensOfAbsentUsers, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .retentionSuspended, .revokedTokenTried,
+            .settingsDiffer,
         ].contains(self)
     }
 
@@ -14,7 +15,14 @@ extension FindingKind {
     package var isClearedByRestart: Bool {
         [
             .damageUnmended, .damageUnderRepair, .diskDamages, .filesAltered, .eventsDiffered,
-            .diskFills, .witnessConflict, .signInFailing, .witnessFailing, .certificateRunsOut,
+            .diskFills,
+        ].contains(self) || isOfOneGateway
+    }
+
+    /// Whether one gateway can have it while the others notice nothing.
+    package var isOfOneGateway: Bool {
+        [
+            .witnessConflict, .witnessFailing, .signInFailing, .certificateRunsOut,
             .gatewayLacksLibcurl, .targetUnreadable, .mailFailing,
         ].contains(self)
     }

@@ -3,7 +3,7 @@ import Bytes
 /// The advice for a member that runs `daybook serve` and cannot go on with its disk.
 package enum HostReplacement {
     package static func steps(_ directory: String) -> String {
-        "To let the host join again, stop daybook-serve on it and move everything in \(directory) "
+        "To let the host join again, stop \(Installation.serve.nodeUnit) on it and move everything in \(directory) "
             + "elsewhere. Run the command on another member, and then `daybook host join` on the host."
     }
 

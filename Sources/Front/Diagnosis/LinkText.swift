@@ -18,6 +18,7 @@ package enum LinkText {
 
     /// Why the gateway takes no events, where it has no serving leader.
     package static func noService(_ view: ClusterView) -> String {
+        if let exclusion = view.exclusion { return exclusion.phrase }
         if let leader = view.unreachedLeader {
             return "node \(leader) leads, and this gateway does not reach it"
         }
@@ -32,8 +33,10 @@ package enum LinkText {
 
     /// Whether the cluster survives the loss of one more node; nil without a leader.
     package static func tolerance(_ view: ClusterView) -> String? {
-        guard view.leader != nil else { return nil }
+        guard view.leader != nil, view.exclusion == nil else { return nil }
         return switch view.survivesNodeLoss {
+        case true? where view.clients?.state == .failing:
+            "clients may be unable to post after the loss of a host"
         case true?: "the cluster survives the loss of any one node"
         case false?:
             "the cluster does not survive the loss of "
@@ -97,7 +100,7 @@ package enum LinkText {
             $0.hears.count == view.nodes.count - 1 && $0.answersLeader != false
         }
         return [
-            tolerance(view), unknownLinks(view).map { "unknown: \($0)" },
+            tolerance(view), view.uncheckedClients, unknownLinks(view).map { "unknown: \($0)" },
             view.nodes.count > 1 && isWhole ? "all nodes hear each other" : nil,
         ].compactMap(\.self)
     }

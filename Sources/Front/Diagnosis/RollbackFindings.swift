@@ -29,6 +29,6 @@ extension ClusterExamination {
                 + "wipe it. Stop the node, restart the other nodes and the gateways, and give the "
                 + "command the stopped node's directory. \(Self.recoverySteps) Then delete the separate "
                 + "store, \(rejoining).",
-            host: host(node), command: Self.recoveryCommand(usualDirectory))
+            host: host(node), command: Self.recoveryCommand(installation.dataDirectory))
     }
 }

@@ -48,7 +48,7 @@ struct SigningFindings {
                 meaning: meaning + " Copy the log's key to tlog-key in its directory, then restart "
                     + "it. If the file is there, the node's log says what is wrong. If no copy is "
                     + "left, `daybook tlog create-key` makes a new one, which verifiers must be given.",
-                host: examination.host(node), command: "systemctl restart daybook-node")
+                host: examination.host(node), step: examination.installation.restart(.node))
         }
     }
 
@@ -64,7 +64,7 @@ struct SigningFindings {
                 meaning: "Checkpoints are signed with a different key whenever the leader "
                     + "changes, and verifiers reject them. Copy one tlog-key to every node, "
                     + "and restart those that had another.",
-                command: "systemctl restart daybook-node")
+                step: examination.installation.restart(.node))
         ]
     }
 
@@ -87,7 +87,7 @@ struct SigningFindings {
                 meaning: "The unsigned events are safe, but have no proofs. Signing needs the "
                     + "key, and a majority of the nodes with the same Merkle tree. Events in "
                     + "the trees: \(trees.joined(separator: ", ")).",
-                host: examination.host(node), command: "journalctl -u daybook-node -n 50")
+                host: examination.host(node), step: examination.installation.journal(.node))
         ]
     }
 
@@ -97,7 +97,7 @@ struct SigningFindings {
             let title: String =
                 "The witness \(witness.name)"
                 + (gateway.map { " of \($0.url)" } ?? "")
-            let command: String = "journalctl -u daybook-gateway -g witness"
+            let step = examination.installation.journal(.gateway, "-g witness")
             if let events = witness.conflictEvents {
                 return Finding(
                     .witnessConflict, subject: witness.name,
@@ -107,7 +107,7 @@ struct SigningFindings {
                     meaning: "The log was rolled back or changed, or its key signed another log. "
                         + "Signed events may be missing. Keep all backups, and ask the "
                         + "witness's operator for the signed checkpoint.",
-                    host: gateway?.host, command: command)
+                    host: gateway?.host, step: step)
             }
             let failures = witness.failures
             guard failures >= Self.witnessFailures else { return nil }
@@ -116,7 +116,7 @@ struct SigningFindings {
                 .witnessFailing, subject: witness.name,
                 problem: "\(title) has failed \(failures) requests in a row\(error ?? "").",
                 meaning: "Nothing is lost, but new checkpoints and proofs lack its cosignature.",
-                host: gateway?.host, command: command)
+                host: gateway?.host, step: step)
         }
     }
 }

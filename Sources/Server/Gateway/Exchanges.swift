@@ -128,6 +128,8 @@ extension GatewayServer {
             let isKnown = core.state.directory != nil
             if isKnown ? hasNews : core.state.isDirectoryUnreadable {
                 admit(connection, isOversized: isOversized, now: now)
+            } else if !isKnown, standing?.admitsWithoutLeader(connection, self, now: now) == true {
+                respond(clusterAnswer(true, false, []), on: connection, now: now)
             } else if waited >= configuration.settings.requestDeadlineNanoseconds {
                 refuseAwaitingDirectory(connection, now: now)
             } else {
@@ -153,6 +155,7 @@ extension GatewayServer {
                 + "--nodes ID=HOST:PORT of a current member."
             : "This gateway reaches \(reached) of \(count) nodes, "
                 + (2 * reached > count ? "which have no leader yet." : "and a majority has to run.")
+                + (standing == nil ? "" : " `daybook doctor` says more, as root on this host.")
         let refusal = Refusal(.notReady, "No node that takes events has been heard yet. " + advice)
         refuse(refusal, on: surface, connection, now: now)
     }

@@ -16,6 +16,7 @@ final class Features {
     let witnesses: WitnessPost
     let heartbeat: HeartbeatWorker
     let findings: FindingWorker = .init()
+    let hosts: HostWatch = .init()
     let provider: ProviderCalls = .init()
     let warnings: OperatorWarnings = .init()
     let refusals: RefusalRecorder = .init()
@@ -55,7 +56,7 @@ final class Features {
         heartbeat = HeartbeatWorker(place == 0 ? configuration.heartbeat : nil, gateway: gateway)
         all = [
             targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings,
-            refusals, findings, trials,
+            refusals, findings, trials, hosts,
         ]
         schedule = WorkSchedule(all)
     }

@@ -1,3 +1,4 @@
+package import Diagnosis
 package import Gateway
 package import Linux
 package import Records
@@ -36,8 +37,9 @@ package struct GatewayConfiguration: Sendable {
     package var genesisWord: String = "FILE"
     /// nil if this gateway takes no invitations.
     package var hostSecrets: HostSecrets?
-    /// `ClusterView.sharedSettings`; nil unless `daybook serve` runs as a member.
-    package var sharedSettings: [String]?
+    /// nil for a gateway without a node in its process.
+    package var host: HostConfiguration?
+    package var installation: Installation?
     /// nil for no heartbeat.
     package var heartbeat: HeartbeatSettings?
     /// The witnesses that are asked to cosign the log's checkpoints.

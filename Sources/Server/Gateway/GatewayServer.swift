@@ -1,6 +1,7 @@
 import ClusterClient
 import Crypto
 import Delivery
+import Diagnosis
 import Gateway
 import HTTPWire
 import Ledger
@@ -35,7 +36,9 @@ package final class GatewayServer {
     /// clients do not wait for them, however many there are.
     let unidentified: Poller
     /// Of the first loop, which accepts for all.
-    private(set) var listener: Listener?
+    var listener: Listener?
+    /// Set under `serve`.
+    private(set) var standing: HostStanding?
     let inbox: Mailbox<Message>
     let passwords: WorkerThreads
     /// Passwords that are hashed or wait for it.
@@ -89,6 +92,7 @@ package final class GatewayServer {
     /// Set from the order to stop until the requests under way are finished.
     private var drain: Drain?
     var isStopping: Bool { stopsBy != nil }
+    var takesPart: Bool { standing?.exclusion == nil }
 
     /// Listens; the links to the nodes are opened by the first turn.
     package convenience init(_ configuration: GatewayConfiguration) throws {
@@ -105,7 +109,6 @@ package final class GatewayServer {
         accessLog = configuration.accessLog
         poller = try Poller()
         unidentified = try Poller()
-        listener = place == 0 ? try Self.listen(configuration) : nil
         let inbox = loops.places[place].inbox
         self.inbox = inbox
         passwords = try WorkerThreads(count: 2, name: "password")
@@ -134,9 +137,9 @@ package final class GatewayServer {
         cluster.presence = GatewayPresence(
             gateway: loops.id, loop: UInt16(place), loopCount: UInt16(loops.places.count))
         input.reserveCapacity(256 * 1_024)
-        if let listener {
-            try unidentified.register(
-                listener.socket.descriptor, token: Self.listenToken, interest: .read)
+        if place == 0 {
+            try listen(on: configuration.listen)
+            standing = HostStanding(configuration, webPort: try localPort())
             logStart()
         }
         try poller.register(unidentified, token: Self.unidentifiedToken)
@@ -144,13 +147,15 @@ package final class GatewayServer {
             inbox.wakeup.descriptor, token: Self.inboxToken, interest: .read)
     }
 
-    private static func listen(_ configuration: GatewayConfiguration) throws -> Listener {
+    func listen(on address: String) throws {
         let listener = try Listener(
-            configuration.listen, by: configuration.names, hasTLS: configuration.web != nil)
+            address, by: configuration.names, hasTLS: configuration.web != nil)
         listener.socket.reserveDescriptors(configuration.connectionLimit)
         try listener.socket.limitBuffers(
             received: GatewayLimits.receivedBytes, unsent: GatewayLimits.unsentBytes)
-        return listener
+        try unidentified.register(
+            listener.socket.descriptor, token: Self.listenToken, interest: .read)
+        self.listener = listener
     }
 
     package func localPort() throws -> UInt16 { try listener?.socket.localPort() ?? 0 }
@@ -185,7 +190,7 @@ package final class GatewayServer {
     }
 
     static var now: Instant { Instant(nanoseconds: Clock.monotonicNanoseconds()) }
-    static var wall: Timestamp { Timestamp(microseconds: Clock.wallMicroseconds()) }
+    static var wall: Timestamp { ClusterClock.now }
 
     /// Runs this loop's turns until it is stopped.
     func serve() throws {
@@ -214,7 +219,7 @@ package final class GatewayServer {
             cluster.endTurn(now: now)
             resumeAwaitingDirectory(now: now)
             deliverAll(now: now)
-            features.schedule.advance(self, now: now)
+            if takesPart { features.schedule.advance(self, now: now) }
             startNextRequests(now: now)
             cluster.leaseGrants = []
             reportUses(now: now)
@@ -309,7 +314,7 @@ package final class GatewayServer {
         guard cluster.deliveries.isEmpty || awaitsNewStatus(now: now) else { return 0 }
         let deadline = min(
             nextSweep, drain?.deadline ?? stopsBy ?? nextSweep, cluster.nextDeadline() ?? nextSweep,
-            links.deadline ?? nextSweep, features.schedule.deadline)
+            links.deadline ?? nextSweep, takesPart ? features.schedule.deadline : nextSweep)
         return deadline.nanoseconds(since: now)
     }
 

@@ -153,6 +153,7 @@ final class NodeLinks {
             }
             connection.frames.payloadLimit = Frame.payloadBytes
             link.opened(connection)
+            if link.isInProcess { loop.standing?.disk = welcome.incarnation }
             noNodeWarningAt = nil
             loop.cluster.opened(link.peer, speaking: welcome.versions)
             loop.log.write(.info, "linked", [("node", "\(link.peer)")])
@@ -160,7 +161,7 @@ final class NodeLinks {
             note(HandshakeRefusal(payload, bytes.span).reason, link)
             return false
         case .status:
-            let status = try NodeStatus(payload, bytes.span)
+            let status = withNewestMembers(try NodeStatus(payload, bytes.span))
             let leader = loop.cluster.leader
             loop.cluster.heard(status)
             note(status, now: now)
@@ -201,6 +202,19 @@ final class NodeLinks {
         default: throw FrameDefect.kind(kind.rawValue)
         }
         return true
+    }
+
+    /// Until a leader is heard, the log of this host's node knows the members better than a status.
+    private func withNewestMembers(_ status: NodeStatus) -> NodeStatus {
+        guard !loop.core.state.knowsDirectory, !status.serves,
+            let newest = loop.configuration.inProcessPort?.facts.withLock({ $0.newest }),
+            newest.index > status.membersIndex
+        else { return status }
+        var status = status
+        (status.members, status.membersIndex) = (
+            newest.members, max(status.membersIndex, LogIndex(1))
+        )
+        return status
     }
 
     /// The node sends the changes of the directory before the status, so this copy is as recent as

@@ -50,12 +50,18 @@ extension GatewayServer {
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = links.isOneProcess
         view.isServe = configuration.inProcessPort != nil
+        view.reportedInstallation = showsAddresses ? configuration.installation : nil
+        features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
+        standing?.complete(&view)
         if tellsAccess {
             view.alerting = AlertingStatus.view(
                 core.state, ownProblem: loops.monitorProblem.withLock { $0 })
             let tries = loops.refusals.withLock { $0.revokedTokens }
             view.revokedTokensTried = tries.view(at: Self.wall, core.state)
-            view.sharedSettings = configuration.sharedSettings
+            if let host = configuration.host, host.isMember {
+                view.sharedSettings = host.setup.sharedSettings
+            }
+            view.openProblems = HostStatus.openProblems(core.state)
             view.backups = backups(wasUpgraded: view.upgrade?.since ?? 0 > 1)
         }
         return view

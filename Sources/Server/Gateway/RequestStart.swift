@@ -1,3 +1,4 @@
+import Bytes
 import Gateway
 import HTTPWire
 import Linux
@@ -15,7 +16,8 @@ extension GatewayServer {
         connection.source = RequestSource.of(
             head, in: bytes.span, peer: connection.peer,
             trusted: configuration.settings.trustedProxies)
-        if accessLog != nil {
+        // The hosts' probes of each other would fill the log.
+        if accessLog != nil, !Self.isProbe(head, bytes.span) {
             connection.access = AccessRecord(
                 requestID: connection.requestID, time: Self.wall, startedAt: now,
                 source: connection.source, head: head, in: bytes.span, router: core.state.router)
@@ -31,11 +33,17 @@ extension GatewayServer {
             ? refusalOfOrigin(connection, now: now)
             : CrossOrigin.preflight(head, bytes.span, .standard)
         let answer =
-            refusal ?? refusalOfPlainHTTP(connection) ?? preflight
+            refusal ?? standing?.refusal(of: connection, self) ?? refusalOfPlainHTTP(connection)
+            ?? preflight
             ?? core.refusalOfOtherLog(head, in: bytes.span, requestID: connection.requestID)
         guard let answer else { return true }
         respond(answer, on: connection, now: now)
         return false
+    }
+
+    private static func isProbe(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
+        let path = WebProbe.path
+        return bytes.equals(path.utf8Span.span, in: head.path)
     }
 
     /// Refuses a preflight from a disallowed origin. Browsers hide that response from the page, so

@@ -15,7 +15,8 @@ extension GatewayServer {
         links.sweep(now: now)
         Supervisor.present.beat(log.source, now: now.nanoseconds)
         tickHeldProofs(now: now)
-        for work in features.all { work.sweep(self, now: now) }
+        standing?.sweep(self, now: now)
+        for work in features.all where takesPart { work.sweep(self, now: now) }
         for slot in sweepSchedule.takeDue(now: now) {
             guard let connection = slots[slot] else { continue }
             visit(connection, now: now)

@@ -45,6 +45,8 @@ final class NodeConnections {
     let poller: Poller
     /// By peer.
     private(set) var links: [OutboundLink] = []
+    /// Whether another process has connected, and has taken this node for the one that it wanted.
+    private(set) var wasReached: Bool = false
     private let listener: Listener?
     let security: PeerSecurity
     private let names: AddressBook
@@ -213,6 +215,9 @@ final class NodeConnections {
                     speaker.refused(by: peer, refusal)
                     return false
                 } else if let other {
+                    if !wasReached, listener != nil {
+                        wasReached = accepted[connection.token]?.isInside == false
+                    }
                     try speaker.take(
                         kind, payload, bytes.span, from: other, as: client, now: now)
                 } else {

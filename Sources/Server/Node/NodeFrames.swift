@@ -1,8 +1,10 @@
 import Ledger
+import Linux
 import PeerWire
 import Records
 import Replica
 import SegmentLog
+import Synchronization
 
 // Handles a node's incoming frames from peers and gateways, and maintains its links to the members.
 
@@ -72,7 +74,9 @@ extension NodeServer: NodeSpeaker {
     /// Updates connections after the cluster's state changes: connects to the current members, and
     /// drops peers that are no longer allowed.
     func followMembers(now: Instant) {
-        let basis = read { LinkBasis(of: $0) }
+        let isReached =
+            connections.wasReached || inProcessPort?.maySpeak.load(ordering: .relaxed) != false
+        let basis = read { LinkBasis(of: $0, isReached: isReached) }
         guard basis != linked else { return }
         linked = basis
         let handshake = handshake
@@ -88,12 +92,27 @@ extension NodeServer: NodeSpeaker {
         let isNew =
             inProcessPort != nil && identity.isJoining
             && !replica.members.contains { $0.id == handshake.node }
+        let isSilent = isNew || !shareMembers(isReached: isReached, now: now)
         connections.link(
-            to: isNew ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
+            to: isSilent ? [] : replica.members.filter { $0.id != handshake.node }.map(reached))
         connections.drop(for: self, now: now) { hello in
             handshake.objection(to: hello).map { HandshakeRefusal(.other, $0) }
                 ?? replica.memberObjection(to: hello)
         }
+    }
+
+    /// Gives the log's members to the gateway in this process, and returns whether the node may
+    /// connect to them. The only voter always may: its learners wait for it.
+    private func shareMembers(isReached: Bool, now: Instant) -> Bool {
+        guard let port = inProcessPort else { return true }
+        let newest = replica.newestMembers
+        let maySpeak =
+            isReached || !newest.members.contains { $0.role == .voter && $0.id != port.node }
+        if maySpeak { port.maySpeak.store(true, ordering: .relaxed) }
+        port.facts.withLock {
+            $0 = .init(newest: newest, silentSince: maySpeak ? nil : $0.silentSince ?? now)
+        }
+        return maySpeak
     }
 
     /// Returns `member` with the address to connect to. `--nodes` overrides the address in the log.
@@ -115,8 +134,10 @@ struct LinkBasis: Equatable {
     private let membersVersion: UInt64
     private let serves: Bool
     private let rules: LogRules
+    private let isReached: Bool
 
-    init(of replica: borrowing Replica) {
+    init(of replica: borrowing Replica, isReached: Bool) {
+        self.isReached = isReached
         membersVersion = replica.membersVersion
         serves = replica.serves
         rules = replica.rules

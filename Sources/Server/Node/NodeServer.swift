@@ -190,7 +190,7 @@ package final class NodeServer {
         if !configuration.opensPort, replica.members.contains(where: { $0.id != identity.nodeID }) {
             log.write(
                 .error, "the other members cannot reach this node",
-                [("fix", "set --host-name and --node-listen")])
+                [("fix", "run `daybook host invite`, or set --host-name and --node-listen")])
         }
     }
 
@@ -285,6 +285,13 @@ package final class NodeServer {
         replica.measured(free: free, total: total, &turn)
         if space.isDue(now: now) { space.start(read { $0.spaceSurvey(at: Self.wall) }, now: now) }
         commitMarks.offer(read { $0.commitMark }, now: now)
+        if inProcessPort != nil {
+            if connections.links.isEmpty {
+                ClusterClock.follow(nil, at: now)
+            } else if let time = read({ $0.agreedTime(now: now) }) {
+                ClusterClock.follow(time, at: now)
+            }
+        }
         replica.certificateEnd = connections.security.certificates.first?.end ?? 0
         monitor?.note(read { $0.status(now: now) }, now: now)
         Supervisor.present.beat(Self.loopName, now: now.nanoseconds)

@@ -41,6 +41,37 @@ int daybook_resolve(
     return count;
 }
 
+void daybook_canonical_name(const char *host, char *text, size_t capacity) {
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_CANONNAME};
+    struct addrinfo *found = NULL;
+    text[0] = 0;
+    if (getaddrinfo(host, NULL, &hints, &found) != 0) return;
+    if (found->ai_canonname != NULL) snprintf(text, capacity, "%s", found->ai_canonname);
+    freeaddrinfo(found);
+}
+
+// The services may not use netlink, which getifaddrs needs, and with ip_nonlocal_bind every bind
+// succeeds. So this asks for a route, by connecting a UDP socket. No packet is sent.
+int daybook_is_own_address(const uint8_t *address, uint32_t length) {
+    struct sockaddr_in6 target = {0}, source = {0};
+    socklen_t size = sizeof source;
+    if (length > sizeof target) return 0;
+    memcpy(&target, address, length);
+    // Both families have the port at this offset.
+    target.sin6_port = 0;
+    int probe = socket(target.sin6_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) return 0;
+    const struct sockaddr *name = (const struct sockaddr *)&target;
+    // IPv4 has no route from a foreign source. IPv6 prefers the destination itself (RFC 6724, rule 1).
+    int is_own = target.sin6_family == AF_INET
+                     ? bind(probe, name, length) == 0 && connect(probe, name, length) == 0
+                     : connect(probe, name, length) == 0 &&
+                           getsockname(probe, (struct sockaddr *)&source, &size) == 0 &&
+                           IN6_ARE_ADDR_EQUAL(&source.sin6_addr, &target.sin6_addr);
+    close(probe);
+    return is_own;
+}
+
 int daybook_is_name(int code) { return code == EAI_NONAME; }
 
 const char *daybook_resolver_text(int code) { return gai_strerror(code); }

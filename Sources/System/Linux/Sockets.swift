@@ -125,6 +125,11 @@ package struct StreamSocket: ~Copyable, Sendable {
     /// The peer's certificate; nil in plain bytes, and before the handshake.
     package var certificate: TLSCertificate? { tls?.peerCertificate }
 
+    /// The server's certificates; nil in plain bytes, and before the handshake.
+    package func presentedChain(for name: String, trusts: [TLSContext]) -> PresentedChain? {
+        tls?.presentedChain(for: name, trusts: trusts)
+    }
+
     /// Why TLS ended the connection.
     package var tlsFailure: String? { tls?.failure }
 

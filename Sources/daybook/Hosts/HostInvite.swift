@@ -1,6 +1,7 @@
 import Bytes
 import ClientCommands
 import Crypto
+import Diagnosis
 import Gateway
 import Linux
 import Records
@@ -22,8 +23,7 @@ struct HostInvite {
     private let guests: [String]
     private let identity: DiskIdentity
     private let client: HostClient
-    private let name: String
-    private let sharedName: String?
+    private let names: InviterNames
     private let address: String
     private let port: UInt16
     private let nodePort: UInt16
@@ -33,6 +33,8 @@ struct HostInvite {
         var invite = try HostInvite(arguments)
         if !invite.guests.isEmpty { try invite.checkGuests() }
         let pin = try invite.openHost()
+        let isRenamed = arguments.value("host-name") != nil && invite.names.nodePort != nil
+        if isRenamed || !invite.guests.isEmpty { try invite.moveMember() }
         if !invite.guests.isEmpty { try invite.inviteGuests(pin: pin) }
         return .done
     }
@@ -43,8 +45,7 @@ struct HostInvite {
         guard !guests.isEmpty || arguments.positional.isEmpty && !arguments.isSet("replace") else {
             throw UsageError("HOST is missing")
         }
-        let givenName = try arguments.value("host-name").map(Self.oneName)
-        let givenShared = try arguments.value("name").map(Self.oneName)
+        _ = try ["host-name", "name"].compactMap(arguments.value).map(InviterNames.one)
         let host = try PackagedHost()
         if SmallFile.exists(Self.restartMark) { _ = try Self.restart(host) }
         guard let address = HostClient.published?.address, let identity = try host.identity()
@@ -62,24 +63,31 @@ struct HostInvite {
                 .local, "\(PackagedHost.tokenPath) has no token. \(Self.resetHint)")
         }
         let settings = try ServiceSettings()
-        name = try Self.oneName(
-            givenName ?? settings.value("host-name")
-                ?? HostNetwork.ownName(beside: guests + [givenShared].compactMap(\.self)))
-        sharedName = try givenShared ?? settings.value("shared-name").map(Self.oneName)
-        nodePort = settings.value("node-listen").flatMap(HostNetwork.port) ?? port + 1
         client = try HostClient(token: token.text)
+        // Turning on HTTPS needs no valid token.
+        let status = try? client.status()
+        if let exclusion = status?.view.exclusion, exclusion != .noNodePort {
+            throw CommandFailure(.refused, "\(exclusion.phrase): run this command on a member")
+        }
+        if let view = status?.view, !guests.isEmpty,
+            view.voters.count(where: \.isReachable) < view.majority, status?.nodes.count != 1
+        {
+            throw CommandFailure(
+                .notReady,
+                "\(LinkText.noService(view)). Only a majority can invite: `daybook doctor` says what to do"
+            )
+        }
+        let nodes = status?.nodes ?? []
+        names = try InviterNames(
+            arguments, settings, guests: guests,
+            member: nodes.count > 1 ? nodes.first { $0.id == identity.nodeID } : nil)
+        nodePort = names.nodePort ?? port + 1
         (self.host, self.guests, self.identity) = (host, guests, identity)
         (self.address, self.port, self.settings) = (address, port, settings)
     }
 
     private static let resetHint: String =
         "Get a new token with `daybook token reset --data \(HostFiles.data)`"
-
-    private static func oneName(_ text: String) throws -> String {
-        let names = try SetupHosts.names(in: text)
-        guard names.count == 1 else { throw UsageError("\"\(text)\" is not one host name") }
-        return names[0]
-    }
 
     // MARK: Checks
 
@@ -91,10 +99,10 @@ struct HostInvite {
             throw CommandFailure(
                 .refused, "\(PackagedHost.tokenPath): \(failure). \(Self.resetHint)")
         }
-        guard try client.status().canInvite else {
+        guard try client.status().view.hasRules(.v6) else {
             throw refusal(
                 "the cluster still follows an older release. Install this release on all its hosts, "
-                    + "and run `daybook upgrade finish --token-file \(PackagedHost.tokenPath)`")
+                    + "and run `daybook upgrade finish`")
         }
         guard
             members.count + guests.count(where: { member($0, in: members) == nil })
@@ -116,7 +124,7 @@ struct HostInvite {
         do throws(AddressError) { _ = try SocketAddress.all(address) } catch {
             throw refusal("cannot reach \(address): \(error.reason). Check the name")
         }
-        guard guest != name, !HostNetwork.isLocal(guest) else {
+        guard guest != names.own, !HostNetwork.isLocal(guest) else {
             throw refusal("\(guest) is this host: name only the others")
         }
     }
@@ -129,7 +137,7 @@ struct HostInvite {
             guard replaces, let down else { return }
             throw refusal(
                 "\(guest) is not a member. To put it in the place of \(down.host), run `daybook "
-                    + "member delete \(down.id) --token-file \(PackagedHost.tokenPath)`, and then "
+                    + "member delete \(down.id)`, and then "
                     + "invite it without --replace")
         }
         if replaces, member.isReachable {
@@ -154,6 +162,7 @@ struct HostInvite {
 
     /// Turns on HTTPS, and the node's port if there are guests. Returns the hash of the HTTPS key.
     private mutating func openHost() throws -> [UInt8] {
+        let (name, sharedName) = (names.own, names.shared)
         let certificates = HostCertificates(data: HostFiles.data)
         let warnings = try certificates.prepare(
             names: [name, sharedName].compactMap(\.self) + guests,
@@ -161,7 +170,7 @@ struct HostInvite {
         for warning in warnings { host.say("warning: \(warning)") }
         settings.set("host-name", to: name)
         if let sharedName { settings.set("shared-name", to: sharedName) }
-        try settings.open(gateway: address, nodePort: guests.isEmpty ? nil : nodePort)
+        try settings.open(gateway: address, nodePort: guests.isEmpty ? names.nodePort : nodePort)
         if !settings.addedLines.isEmpty { try applySettings() }
         guard let pin = HostClient.published?.pin else {
             throw CommandFailure(
@@ -171,9 +180,12 @@ struct HostInvite {
         }
         try host.systemctl("enable \(PackagedHost.unit)")
         if let own = settings.value("tls-certificate") {
-            host.say(
-                "This host keeps its certificate \(own), which is not copied. A host without "
-                    + "DAYBOOK_TLS_CERTIFICATE gets one from \(certificates.webAuthority).")
+            let fate =
+                JoinArchive.isShared(own, as: sharedName)
+                ? "Hosts that join get a copy, which you renew on each of them."
+                : "It is not copied, because it is not for \(sharedName ?? "a --name that all hosts share"). "
+                    + "A host without DAYBOOK_TLS_CERTIFICATE gets one from \(certificates.webAuthority)."
+            host.say("This host keeps its certificate \(own). \(fate)")
         } else {
             host.say(
                 "Clients use https://\(SetupHosts.endpoint(sharedName ?? name, port: port)), and "
@@ -209,15 +221,20 @@ struct HostInvite {
 
     // MARK: The other hosts
 
+    /// Records this host's address before its first guests come, and when it is given a name.
+    private func moveMember() throws {
+        let members = try client.members()
+        let own = SetupHosts.endpoint(names.forPeers, port: nodePort)
+        guard members.contains(where: { $0.id == identity.nodeID && $0.address != own }),
+            members.count == 1 || arguments.value("host-name") != nil
+        else { return }
+        try client.post("members/move", node: identity.nodeID, [("address", own)])
+    }
+
     private func inviteGuests(pin: [UInt8]) throws {
         let members = try client.members()
-        let own = SetupHosts.endpoint(name, port: nodePort)
-        if let old = members.first(where: { $0.id == identity.nodeID })?.address, old != own,
-            members.count == 1 || arguments.value("host-name") != nil
-        {
-            try client.post("members/move", node: identity.nodeID, [("address", own)])
-        }
-        var highest = members.map(\.id.value).max() ?? 0
+        // A removed host may still run, and would take the place of a new one with its number.
+        var highest = try members.map(\.id.value).reduce(client.highestRemovedNode(), max)
         var lines: [String] = []
         for guest in guests {
             var present = member(guest, in: members)
@@ -250,7 +267,7 @@ struct HostInvite {
             [("digest", Hex.encode(digest)), ("proof", Hex.encode(proof))])
         return InvitationLine(
             host: guest, node: node, cluster: identity.clusterID, secret: secret, pin: pin,
-            gateway: SetupHosts.endpoint(name, port: port))
+            gateway: SetupHosts.endpoint(names.forPeers, port: port))
     }
 
     private func print(_ lines: [String]) throws {

@@ -12,15 +12,22 @@ enum HostNetwork {
     /// Whether the name resolves to an address of this host.
     static func isLocal(_ host: String) -> Bool {
         let addresses = (try? SocketAddress.all(SetupHosts.endpoint(host, port: 0))) ?? []
-        return addresses.contains { (try? ListeningSocket($0).close()) != nil }
+        return addresses.contains(where: ThisHost.has)
     }
 
-    /// This host's name. A short one gets the domain of one of `others`, if that leads here.
+    static func hasDomain(_ name: String) -> Bool {
+        name.contains(".") && !SetupHosts.isAddress(name)
+    }
+
+    /// This host's name. A short one gets the domain of one of `others` if that leads here, and
+    /// otherwise the resolver's.
     static func ownName(beside others: [String]) -> String {
         let name = ThisHost.name.lowercased()
         guard !name.contains(".") else { return name }
-        return others.filter { !SetupHosts.isAddress($0) }.map { name + $0.drop { $0 != "." } }
-            .first(where: isLocal) ?? name
+        let guesses = others.filter(hasDomain).map { name + $0.drop { $0 != "." } }
+        if let guess = guesses.first(where: isLocal) { return guess }
+        let full = ThisHost.canonicalName.lowercased()
+        return full.hasPrefix(name + ".") && !full.hasSuffix(".localdomain") ? full : name
     }
 
     static func requireFree(_ port: UInt16) throws {

@@ -19,7 +19,11 @@ struct JoinArchive {
     private static let authorities: [String] = HostCertificates.sharedFiles.map { "tls/\($0)" }
 
     /// A group is taken whole or not at all, so that one server never gets another's password.
-    private static let groups: [[Flag]] =
+    private static let groups: [[Flag]] = commonGroups + [webFlags]
+    /// The administrator's certificate is sent only if it is for the shared name.
+    private static let webFlags: [Flag] = ["tls-certificate", "tls-key"].map(ServiceSettings.flag)
+    /// The settings that should be equal on all hosts.
+    private static let commonGroups: [[Flag]] =
         [
             MailFlags.all, SinkFlags.all.filter { $0.name != "target-key" }, HeartbeatFlags.all,
             OutboundFlags.all, WitnessFlags.all,
@@ -39,7 +43,7 @@ struct JoinArchive {
 
     /// `ClusterView.sharedSettings`. Paths and heartbeats may differ, so only their presence counts.
     static func sharedSettings(_ arguments: Arguments) -> [String] {
-        groups.joined().filter { arguments.value($0.name) != nil }.map { flag in
+        commonGroups.joined().filter { arguments.value($0.name) != nil }.map { flag in
             guard flag.placeholder != "FILE", flag.placeholder != "DIR", flag.name != "heartbeat"
             else { return flag.variable }
             let parts = arguments.all(flag.name).flatMap { $0.split(separator: ",") }.sorted()
@@ -55,7 +59,8 @@ struct JoinArchive {
 
     /// `log`: the node's directory. Files are read at each fetch.
     static func secrets(
-        of directory: String, log: String, targetKey: String?, _ arguments: Arguments
+        of directory: String, log: String, targetKey: String?, web: TLSFiles?,
+        _ arguments: Arguments
     ) -> HostSecrets {
         HostSecrets(
             invitationKey: { try invitationKey(in: directory) },
@@ -72,9 +77,23 @@ struct JoinArchive {
                     guard let path else { continue }
                     archive.append(name, try SmallFile.read(path, limit: fileBytes))
                 }
-                for flag in groups.joined() { try append(flag, of: arguments, to: &archive) }
+                for flag in commonGroups.joined() { try append(flag, of: arguments, to: &archive) }
+                if let web, isShared(web.certificate, as: MemberFlags.sharedName(arguments)) {
+                    for (flag, path) in zip(webFlags, [web.certificate, web.key]) {
+                        archive.append(
+                            "settings/\(flag.name)", try SmallFile.read(path, limit: fileBytes))
+                    }
+                }
                 return archive.bytes
             })
+    }
+
+    /// Whether the certificate in this file is for the shared name.
+    static func isShared(_ file: String, as name: String?) -> Bool {
+        guard let name, let bytes = try? SmallFile.read(file, limit: fileBytes) else {
+            return false
+        }
+        return CertificateAuthority.isFor(host: name, bytes)
     }
 
     private static func append(_ flag: Flag, of arguments: Arguments, to archive: inout HostArchive)

@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Gateway
 import Linux
 import Records
@@ -9,6 +10,8 @@ struct JoinProgress {
     private static let linkSeconds: Int64 = 15
     /// The command gives up after this long without any other progress.
     private static let stallSeconds: Int64 = 120
+    /// The time that the hosts get to check each other's web ports.
+    private static let checkSeconds: Int64 = 10
 
     let host: PackagedHost
     let line: InvitationLine
@@ -63,6 +66,25 @@ struct JoinProgress {
                 + "host has no administrator's token and makes no backups")
     }
 
+    private func awaitClientCheck(_ client: HostClient, voters: Int) throws -> String {
+        let waited = Stopwatch()
+        var view = try client.status().view
+        while view.clients?.isSettled != true, waited.microseconds < Self.checkSeconds * 1_000_000 {
+            Thread.sleep(milliseconds: 200)
+            view = try client.status().view
+        }
+        let problems = view.clientProblems()
+        guard problems.isEmpty else {
+            for problem in problems { host.say("warning: \(problem)") }
+            return
+                "The cluster has \(voters) voters, but clients may be unable to post after the loss "
+                + "of a host. `daybook doctor` has the remedy."
+        }
+        let subject = view.uncheckedClients.map { LinkText.sentence($0) + "\nApart from that, the" }
+        return
+            "\(subject ?? "The") cluster has \(voters) voters and survives the loss of any one host."
+    }
+
     /// Returns the last sentence: the cluster survives a loss, or waits for a host that is not there.
     func awaitOutcome(_ client: HostClient) throws -> String {
         let joined = "\(line.host) has joined as node \(line.node).\n"
@@ -75,9 +97,8 @@ struct JoinProgress {
             let invited = status.nodes.filter(\.isInvited).map(\.id)
             let others = members.filter { !$0.isVoter && $0.id != line.node }
             if voters.contains(where: { $0.id == line.node }) {
-                if status.survivesLoss {
-                    return joined
-                        + "The cluster has \(voters.count) voters and survives the loss of any one host."
+                if status.view.survivesNodeLoss == true {
+                    return try joined + awaitClientCheck(client, voters: voters.count)
                 }
             } else if !voters.count.isMultiple(of: 2), invited.contains(line.node),
                 !others.contains(where: { $0.isReachable && invited.contains($0.id) })
@@ -93,6 +114,6 @@ struct JoinProgress {
         throw CommandFailure(
             .notReady,
             "this host has joined, but it has no vote yet or the cluster cannot spare a host. "
-                + "`daybook doctor --token-file \(PackagedHost.tokenPath)` says why")
+                + "`daybook doctor` says why")
     }
 }

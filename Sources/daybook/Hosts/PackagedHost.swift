@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Linux
 import Records
 import SegmentLog
@@ -9,8 +10,8 @@ import SegmentLog
 
 /// This host's packaged service `daybook-serve`, as root manages it.
 final class PackagedHost {
-    static let unit: String = "daybook-serve"
-    static let tokenPath: String = "\(HostFiles.data)/\(StoredFile.tokenName)"
+    static let unit: String = Installation.serve.nodeUnit
+    static let tokenPath: String = ServerToken.path
     static let journalHint: String = "`journalctl -u \(unit) -n 20` shows why"
 
     private let user: SystemUser
@@ -64,11 +65,7 @@ final class PackagedHost {
 
     /// nil if the file is missing or holds no token.
     func token(at path: String = tokenPath) throws -> TokenText? {
-        try asService {
-            guard SmallFile.exists(path), let file = try RegularFile.open(path) else { return nil }
-            let word = Array(try file.read(0..<256).prefix { $0 > 0x20 })
-            return TokenText(parsing: word.span)
-        }
+        try asService { try ServerToken.read(path) }
     }
 
     /// Prints to standard error, which leaves standard output to the result.

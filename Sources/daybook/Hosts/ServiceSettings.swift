@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Linux
 
 /// The settings of `daybook-serve`. A change is a new line at the end, where it counts; no line is edited.
@@ -12,7 +13,7 @@ struct ServiceSettings {
     private let present: Arguments
     private(set) var addedLines: [String] = []
 
-    init(path: String = "\(HostFiles.directory)/serve.conf") throws {
+    init(path: String = Installation.serve.settingsFile) throws {
         self.path = path
         original = SmallFile.exists(path) ? try SmallFile.read(path, limit: Self.byteLimit) : []
         let variables = Self.variables(in: original)

@@ -23,6 +23,11 @@ struct MemberFlags {
     let configuredWeb: TLSFiles?
     let plainClients: GatewayConfiguration.PlainClients
 
+    /// The name that clients are given. A host's certificate may list further ones.
+    static func sharedName(_ arguments: Arguments) -> String? {
+        arguments.value("shared-name").flatMap { try? SetupHosts.names(in: $0).first }
+    }
+
     init(_ arguments: Arguments) throws {
         names = ["host-name", "shared-name"].compactMap(arguments.value)
         nodeListen = arguments.value("node-listen")

@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Linux
 import Records
 import Replica
@@ -18,6 +19,7 @@ struct ServeCommand {
     private let store: (path: String, node: NodeID)
     private let certificates: HostCertificates
     private let renewal: CertificateRenewal
+    private let local: LocalServer = .init()
 
     static func run(_ arguments: Arguments) throws {
         let greeting = ServeGreeting(directory: try ServerCommands.required(arguments, "data"))
@@ -75,9 +77,8 @@ struct ServeCommand {
             try EmbeddedServer.run(node, gateway) { port, stopper, renewer in
                 try signals.stop(stopper)
                 let url = ServerCommands.url(of: gateway, port: port)
-                let local = LocalServer(url: url)
-                local.publish(gateway.web)
-                let reload: @Sendable () -> Void = { [web] in
+                local.publish(url: url, gateway.web)
+                let reload: @Sendable () -> Void = { [web, local] in
                     CertificateReload.web(web, renewer, publishing: local)
                     CertificateReload.peers(peers)
                 }
@@ -112,12 +113,38 @@ struct ServeCommand {
         configuration.renewal = renewal.state
         configuration.targetKey = try TargetKeyCommand.file(arguments, genesis: genesisPath)
         configuration.genesisWord = TargetKeyCommand.word(genesisPath)
+        configuration.installation = UnitChoice.installation(data: directory)
+        configuration.host = host
         if flags.nodeListen != nil {
-            configuration.sharedSettings = JoinArchive.sharedSettings(arguments)
             configuration.hostSecrets = JoinArchive.secrets(
-                of: directory, log: store.path, targetKey: configuration.targetKey?.path, arguments)
+                of: directory, log: store.path, targetKey: configuration.targetKey?.path,
+                web: externalWeb, arguments)
         }
         return configuration
+    }
+
+    /// The certificate for HTTPS, unless the host issues it itself.
+    private var externalWeb: TLSFiles? {
+        web.flatMap { files in
+            renewal.state.withLock { $0.files.contains(files.certificate) } ? nil : files
+        }
+    }
+
+    private var host: HostConfiguration {
+        var host = HostConfiguration()
+        host.isMember = flags.nodeListen != nil
+        host.tokenPath = "\(directory)/\(StoredFile.tokenName)"
+        host.authorityPath = certificates.webAuthority
+        host.setup.sharedName = MemberFlags.sharedName(arguments)
+        host.setup.sharedSettings = JoinArchive.sharedSettings(arguments)
+        host.setup.certificateFile = externalWeb?.certificate ?? ""
+        host.setup.keyFile = externalWeb?.key ?? ""
+        host.reportKey = certificates.reportKey
+        host.onListen = { [local] address in
+            let name = ServerCommands.reachableHost(of: address)
+            local.publish(url: "https://\(name):\(HostNetwork.port(of: address) ?? 0)")
+        }
+        return host
     }
 
     private func security(_ files: TLSFiles) throws(TLSFailure) -> PeerSecurity {

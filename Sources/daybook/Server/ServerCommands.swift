@@ -166,6 +166,7 @@ enum ServerCommands {
             arguments, clusterID: genesis.clusterID, members: given ?? genesis.members,
             web: try webFiles(arguments), flags: try GatewayFlags(arguments))
         configuration.addresses = given ?? []
+        configuration.installation = UnitChoice.installation(data: nil)
         configuration.targetKey = try TargetKeyCommand.file(
             arguments, genesis: try required(arguments, "genesis"))
         configuration.genesisWord = TargetKeyCommand.word(try required(arguments, "genesis"))
@@ -177,9 +178,9 @@ enum ServerCommands {
         configuration.fitToHost(loops: try arguments.number("loops", in: 1...64).map { Int($0) })
         let server = try GatewayServer(configuration)
         try signals.stop(server.stopper)
-        let local = LocalServer(url: url(of: configuration, port: try server.localPort()))
+        let local = LocalServer()
         defer { withExtendedLifetime(local) {} }
-        local.publish(configuration.web)
+        local.publish(url: url(of: configuration, port: try server.localPort()), configuration.web)
         let (web, renewer) = (try webFiles(arguments), server.renewer)
         signals.onHangUp { CertificateReload.web(web, renewer, publishing: local) }
         signals.onHangUp { [security = configuration.security] in
@@ -260,7 +261,7 @@ enum ServerCommands {
     }
 
     /// The host part of a URL at which this machine reaches a server that listens on `address`.
-    private static func reachableHost(of address: String) -> Substring {
+    static func reachableHost(of address: String) -> Substring {
         switch address[..<(address.lastIndex(of: ":") ?? address.endIndex)] {
         case "*", "0.0.0.0": "127.0.0.1"
         case "[::]": "[::1]"

@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Linux
 import Records
 import Restoration
@@ -9,7 +10,14 @@ import SegmentLog
 enum UnitChoice {
     /// The units set it to the genesis of the separate units. Servers without it check nothing.
     static let variable: String = "DAYBOOK_UNITS_GENESIS"
-    private static let unitsData: String = "/var/lib/daybook"
+
+    /// The installation of this server. `data` is the directory of `serve`; nil for a gateway.
+    static func installation(data: String?) -> Installation {
+        var installation = data == nil ? Installation.separate : .serve
+        if let data { installation.dataDirectory = (try? Paths.resolved(data)) ?? data }
+        installation.isPackaged = Environment.value(variable) != nil
+        return installation
+    }
 
     /// `isMember`: the settings make this `serve` one.
     static func checkServe(_ root: String, isMember: Bool) throws {
@@ -26,7 +34,7 @@ enum UnitChoice {
     static func checkNodeOrGateway() throws {
         guard let path = Environment.value(variable),
             LocalServer.isServeUnitRunning
-                || !SmallFile.exists(path) && StoreDirectory.wasMember(unitsData)
+                || !SmallFile.exists(path) && StoreDirectory.wasMember(HostFiles.data)
         else { return }
         throw CommandFailure(
             .wrongUnit,

@@ -1,15 +1,16 @@
 import ClientCommands
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import Server
 
 /// The files that one host needs in `/etc/daybook`, and the archive that carries them there.
 struct HostFiles {
-    static let directory = "/etc/daybook"
-    static let data = "/var/lib/daybook"
+    static let directory = Installation.settingsDirectory
+    static let data = Installation.serve.dataDirectory
     /// The user and the group of the services.
-    static let user = "daybook"
+    static let user = ServerToken.user
     /// Where `daybook-node.service` moves the file that allows the founding.
     private static let founding = "\(data)/\(FirstStart.fileName)"
 

@@ -17,14 +17,10 @@ struct CertificateHolder: Sendable {
         ]
     }
 
-    /// `hosts` begins with the host's own name.
+    /// It has no common name, because clients check one against the authority's constraints for DNS
+    /// names, even if it is an address.
     static func web(_ hosts: [String]) -> CertificateHolder {
-        let first = hosts.first ?? ""
-        // OpenSSL checks a bare address in the common name against the constraints for DNS names.
-        let name = SetupHosts.isAddress(first) ? "host \(first)" : first
-        // A common name has at most 64 characters (RFC 5280, ub-common-name).
-        return CertificateHolder(
-            file: "web", name: name.utf8.count <= 64 ? name : "daybook", hosts: hosts)
+        CertificateHolder(file: "web", name: "", hosts: hosts)
     }
 
     func certify(
@@ -37,6 +33,7 @@ struct CertificateHolder: Sendable {
 
     func matches(_ certificate: TLSCertificate) -> Bool {
         certificate.name == name
+            && certificate.end - certificate.start <= TLSCommand.longestDays * 86_400
             && certificate.hosts.elementsEqual(hosts, by: SetupHosts.isSameHost)
     }
 }

@@ -1,5 +1,7 @@
+import Bytes
 import ClientCommands
 import Crypto
+import Diagnosis
 import Linux
 import Records
 import Server
@@ -15,7 +17,7 @@ struct HostCertificates: Sendable {
     static let lockOutAdvice =
         "The old host keeps the cluster's keys. Unless its disk is wiped, lock it out with "
         + "`daybook tls replace-peer-ca`: see \"A stolen host\" in "
-        + "/usr/share/doc/daybook/docs/guides/runbooks.md."
+        + "\(Installation.guides)/runbooks.md."
 
     let directory: String
 
@@ -40,6 +42,11 @@ struct HostCertificates: Sendable {
     private func files(_ name: String, authority: String?) -> TLSFiles {
         let paths = TLSCommand.paths(directory, name)
         return TLSFiles(certificate: paths.certificate, key: paths.key, authority: authority)
+    }
+
+    /// The key of the hosts' reports to each other; nil without an authority for peers.
+    func reportKey() -> SecretKey? {
+        (try? peerIssuer.read()).map { SecretKey(for: "daybook host report", from: $0.key) }
     }
 
     // MARK: Commands
@@ -109,6 +116,21 @@ struct HostCertificates: Sendable {
         }
     }
 
+    /// Widens the web authority's name constraints. Its key stays, so the new `ca.pem` also verifies
+    /// the certificates that are in use.
+    func permit(_ names: [String]) throws {
+        try asOwner {
+            let authority = try webIssuer.load()
+            guard Self.isOwnAuthority(webAuthority) else {
+                throw CommandFailure(.local, "only its issuer can change \(webAuthority)")
+            }
+            let constraints = NameConstraints.system.covering(
+                names, beside: try CertificateAuthority.webConstraints(of: authority))
+            try webIssuer.write(
+                CertificateAuthority.extended(authority, webConstraints: constraints))
+        }
+    }
+
     /// Runs `body` as the owner of the data directory, so that root leaves files that the service can
     /// read, and follows none of the service's links.
     private func asOwner<Value>(_ body: () throws -> Value) throws -> Value {
@@ -141,7 +163,12 @@ struct HostCertificates: Sendable {
                     || webIssuer.exists && isSigned(web.certificate, by: webIssuer.read())
                 guard isOwn else { return false }
             }
-            try renew(.web(names), by: loadWebAuthority(for: names))
+            let authority = try loadWebAuthority(for: names)
+            // The issuer of an adopted authority may have constraints that are unknown here.
+            let short = try Self.shortName(beside: names).filter {
+                try Self.isOwnAuthority(webAuthority) && Self.permits($0, authority)
+            }
+            try renew(.web(names + short), by: authority)
             return true
         }
     }
@@ -178,6 +205,16 @@ struct HostCertificates: Sendable {
 
     private static let webPrefix = "daybook web authority "
 
+    private static func isOwnAuthority(_ file: String) -> Bool {
+        (try? TLSCertificate(reading: file))?.name.hasPrefix(webPrefix) == true
+    }
+
+    /// This host's name without its domain, if the first of `names` is its full one.
+    private static func shortName(beside names: [String]) -> [String] {
+        let short = ThisHost.name.lowercased()
+        return names.first?.hasPrefix(short + ".") == true && !names.contains(short) ? [short] : []
+    }
+
     private func loadWebAuthority(for names: [String]) throws -> CertifiedKey {
         // An authority that has issued a certificate is lost, and a new one would lock clients out.
         let issuer = (try? TLSCertificate(reading: web.certificate))?.issuer ?? ""
@@ -186,7 +223,9 @@ struct HostCertificates: Sendable {
             let name = Self.webPrefix + String(UInt32.random(in: 0x1000_0000 ... .max), radix: 16)
             try webIssuer.write(
                 CertificateAuthority.make(
-                    name: name, webConstraints: NameConstraints.system.covering(names)))
+                    name: name,
+                    webConstraints: NameConstraints.system.covering(
+                        names + Self.shortName(beside: names))))
         }
         let authority = try Self.load(webIssuer)
         try Self.check(names, against: authority, in: webAuthority)
@@ -223,13 +262,19 @@ struct HostCertificates: Sendable {
     private static func check(_ names: [String], against authority: CertifiedKey, in file: String)
         throws
     {
-        for name in names where try !permits(name, authority) {
-            throw CommandFailure(
-                .local,
-                "\(name) is outside the name constraints of \(file), so clients would refuse "
-                    + "it. Use a name in the domain or network of the other hosts, or see "
-                    + "\"Replace the web authority\" in the guide tls.md")
-        }
+        let refused = try names.filter { try !permits($0, authority) }
+        guard let name = refused.first else { return }
+        let remedy =
+            isOwnAuthority(file)
+            ? "On each present host, run `daybook tls renew --dir "
+                + "\(ShellWord.quoted(SmallFile.parent(of: file))) --permit \(refused.joined(separator: ","))`. "
+                + "Give all clients the new ca.pem, and then try again"
+            : "Use a name in the domain or network of the other hosts, or see "
+                + "\"Replace the web authority\" in the guide tls.md"
+        throw CommandFailure(
+            .local,
+            "\(name) is outside the name constraints of \(file), so clients would refuse it. \(remedy)"
+        )
     }
 
     private static func permits(_ name: String, _ authority: CertifiedKey) throws -> Bool {

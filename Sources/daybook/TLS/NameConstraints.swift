@@ -21,12 +21,16 @@ struct NameConstraints {
         suffixes = Set(lines.map { Substring(decoding: $0, as: UTF8.self) })
     }
 
-    /// The constraints in OpenSSL's notation.
-    func covering(_ names: [String]) -> [String] {
-        let networks = names.filter(SetupHosts.isAddress).map {
-            "permitted;IP:" + Self.network(of: $0)
-        }
-        let domains = names.filter { !SetupHosts.isAddress($0) }.flatMap(constraints)
+    /// The constraints in OpenSSL's notation. They permit all that the `present` ones do.
+    func covering(_ names: [String], beside present: [String] = []) -> [String] {
+        let networks =
+            present.filter { $0.hasPrefix("permitted;IP:") }
+            + names.filter(SetupHosts.isAddress).map {
+                "permitted;IP:" + Self.network(of: $0)
+            }
+        let domains =
+            present.filter { $0.contains(";DNS:") }
+            + names.filter { !SetupHosts.isAddress($0) }.flatMap(constraints)
         // A kind of name that no constraint mentions would be unrestricted.
         let noAddress = ["excluded;IP:0.0.0.0/0.0.0.0", "excluded;IP:::/::"]
         return Set(domains.isEmpty ? ["permitted;DNS:invalid"] : domains)

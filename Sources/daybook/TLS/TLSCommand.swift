@@ -7,7 +7,10 @@ import Server
 /// `daybook tls`: certificates for one cluster, from an authority of its own.
 enum TLSCommand {
     static let limit = 64 * 1_024
-    static let standardDays: UInt64 = 825
+    /// Apple's systems refuse a server's certificate that lasts longer, from its start to its end.
+    static let longestDays: Int64 = 825
+    /// Certificates start a day early, so this stays below `longestDays`.
+    static let standardDays: UInt64 = 820
 
     static func makeAuthority(_ arguments: Arguments) throws -> ExitCode {
         let directory = arguments.value("dir") ?? "."
@@ -32,7 +35,8 @@ enum TLSCommand {
         try refuseExisting(files)
         let days = try arguments.number("days", in: 1...3_650) ?? standardDays
         let made = try CertificateAuthority.issue(
-            by: authority(in: directory), name: name, hosts: arguments.all("host"),
+            by: authority(in: directory), name: arguments.isSet("web") ? "" : name,
+            hosts: arguments.all("host"),
             seconds: Int(days) * 86_400)
         try write(made, files)
         StandardStream.output.write(

@@ -12,8 +12,13 @@ enum TLSRenewal {
         let directory = arguments.value("dir") ?? "."
         let margin = try arguments.number("within", in: 1...3_650) ?? standardMargin
         let days = Int(try arguments.number("days", in: 1...3_650) ?? TLSCommand.standardDays)
+        let names = try SetupHosts.names(in: arguments.all("permit").joined(separator: ","))
         if let host = HostCertificates(existing: directory) {
+            guard names.isEmpty else { return try permit(names, on: host) }
             return try extendAuthority(of: host, withinDays: Int64(margin))
+        }
+        guard names.isEmpty else {
+            throw UsageError("--permit needs the folder tls of `daybook serve` as --dir")
         }
         let authority = try TLSCommand.authority(in: directory)
         let known = try TLSCertificate(reading: "\(directory)/ca.pem")
@@ -79,6 +84,17 @@ enum TLSRenewal {
         return .done
     }
 
+    private static func permit(_ names: [String], on host: HostCertificates) throws -> ExitCode {
+        try host.permit(names)
+        StandardStream.output.write(
+            """
+            \(host.webAuthority) now also permits \(names.joined(separator: ", ")), and clients can use it at once
+            next: give it to all clients. Their old copy fails once a certificate has one of these names
+
+            """)
+        return .done
+    }
+
     static func date(_ seconds: Int64) -> String {
         String(RFC3339.text(Timestamp(microseconds: seconds * 1_000_000)).prefix(10))
     }
@@ -111,7 +127,7 @@ private struct Renewal {
             try TLSCommand.write(made, paths)
             let end = try TLSCertificate(reading: paths.certificate).end
             report.append(
-                "\(present.name): \(paths.certificate) and .key, valid until \(TLSRenewal.date(end))"
+                "\(present.holder): \(paths.certificate) and .key, valid until \(TLSRenewal.date(end))"
             )
         }
         return report
@@ -128,6 +144,9 @@ extension TLSCommand {
             + "`daybook serve`, extends the authority that clients trust.",
         flags: [
             directory,
+            Flag.repeated(
+                "permit", "NAME", "let that authority vouch for NAME and its neighbours too"
+            ).withoutVariable,
             .value("within", "DAYS", "renew certificates that expire within DAYS (default: 60)"),
             .value(
                 "days", "N",

@@ -33,7 +33,9 @@ def story():
 
 
 def step(words):
-    return guide(words, "docs/reference/backups.md")
+    """A block of the page, for a cluster from `daybook setup`."""
+    block = guide(words, "docs/reference/backups.md").replace("/var/lib/daybook/admin-token", "setup/admin-token")
+    return block.replace("http://127.0.0.1:7400", "--cacert setup/ca.pem https://db1.example.com:7400")
 
 
 def set_up_upload(site):

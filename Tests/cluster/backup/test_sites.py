@@ -34,7 +34,7 @@ def step(site, words):
     """A block of the guide, as if it ran on a host of the new cluster."""
     block = guide(words, "sites").replace(":7500", f":{site.port + 5}")
     settings = "export DAYBOOK_TO=https://new1.example.com:7400 DAYBOOK_CA=new-setup/ca.pem\n"
-    return settings + block.replace("/var/lib/daybook/admin-token", "new-setup/admin-token")
+    return settings + "export DAYBOOK_TOKEN_FILE=new-setup/admin-token\n" + block
 
 
 def add_learner(site, host):

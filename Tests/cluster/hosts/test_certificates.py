@@ -116,6 +116,12 @@ def test_curl_accepts_a_host_without_a_domain(start_cluster, name):
     assert curl(host, clients_copy(host), name=name) == 0
 
 
+def test_wget_accepts_a_host_that_has_only_an_address(start_cluster):
+    host = start_cluster(serve=True, flags=("--host-name", "127.0.0.1"))
+    words = [require("wget"), "-qO-", "--no-proxy", "--ca-certificate", clients_copy(host)]
+    assert subprocess.check_output([*words, f"https://127.0.0.1:{host.port}/health/live"], timeout=60) == b"live\n"
+
+
 def follow(hosts, node, block, *copied):
     """Runs a block of the manual on a host, which first gets the `copied` files. Returns its directory."""
     home = hosts.directory / f"home-{node}"

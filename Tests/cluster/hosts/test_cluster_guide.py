@@ -79,7 +79,7 @@ class TestInvitedHosts:
     def test_a_survivor_replaces_it(self, site):
         with site.jobs(), site.load("replacement", DB2, DB3):
             new = site.new_host(DB1)
-            assert SAFE in site.invite(DB3, guide("--replace", "members"), DB1)
+            assert SAFE in site.invite(DB3, guide("invite --replace", "members"), DB1)
             assert site.voters() == list(HOSTS)
             assert_backs_up_by_itself(new)
             site.until_well()
@@ -128,7 +128,7 @@ class TestInvitedHosts:
         assert site.voters() == list(HOSTS)
         events = [row["unique_id"] for row in site.rows("replay")]
         site.lose(*HOSTS)
-        copy.host.run(guide("--replace", "sites"))
+        copy.host.run(guide("daybook restore", "members"))
         copy.until_ready()
         assert [row["unique_id"] for row in site.rows("replay")] == events
         for name in (DB2, DB3):

@@ -138,13 +138,13 @@ def test_servers_and_members_by_hand(terminal, servers):
 
 def test_certificates_by_hand(terminal, servers):
     def lines(words: str) -> list[str]:
-        block = on_loopback(words, "tls", terminal.port).replace("audit.example.com", "localhost")
+        block = on_loopback(words, BY_HAND, terminal.port).replace("audit.example.com", "localhost")
         return block.replace(":7400", f":{terminal.port}").replace("\\\n", "").splitlines()
 
     node, gateway = lines("--peer-ca")
     issue, https, *requests = lines("--web")
     terminal.run(
-        guide("make-ca", "tls")
+        guide("make-ca")
         + f"""{issue}
         cp tls/* .
         daybook init cluster --genesis genesis --admin-token-file admin-token \\

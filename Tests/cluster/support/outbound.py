@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from support.cluster import Cluster
+from support.fake_clock import faketime_library
 from support.harness import accepts, read_text, require, until
 from support.ports import allocate
 from support.program import daybook
@@ -32,7 +33,7 @@ class Certificate:
     key: Path
 
     @classmethod
-    def make(cls, directory: Path, name: str, issuer: Certificate | None = None, hosts: str = "") -> Self:
+    def make(cls, directory: Path, name: str, issuer: Certificate | None = None, hosts: str = "", age_days: int = 0) -> Self:
         """`hosts` are alternative names, such as `IP:127.0.0.1`. Without them it can issue others."""
         made = cls(directory / f"{name}.pem", directory / f"{name}.key")
         command: list[str | Path] = [require("openssl"), "req", "-x509", *NEW_KEY, "-subj", f"/CN={name}"]
@@ -42,6 +43,8 @@ class Certificate:
             command += ["-CA", issuer.pem, "-CAkey", issuer.key]
         if hosts:
             command += ["-addext", f"subjectAltName={hosts}", "-addext", "basicConstraints=CA:FALSE"]
+        if age_days:
+            command = ["env", f"LD_PRELOAD={faketime_library()}", f"FAKETIME=-{age_days}d", *command]
         subprocess.run([*command, "-keyout", made.key, "-out", made.pem], check=True, capture_output=True)
         return made
 

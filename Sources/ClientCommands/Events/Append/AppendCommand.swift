@@ -68,7 +68,7 @@ package enum AppendCommand {
         }
         let saved = try checkpoint?.read() ?? AppendCheckpoint.Place()
         var start = fromLine.map { AppendCheckpoint.Place(nextLine: $0, file: nil) } ?? saved
-        let client = try HTTPClient(arguments)
+        let client = try HTTPClient(arguments, records: true)
         let plan = try ImportPlan(arguments, client: client, waitSeconds: wait)
         if let fromLine, fromLine > 1 {
             // The skipped lines must not count as recorded in another log.

@@ -25,7 +25,7 @@ struct DryRun: ~Copyable {
     init(_ arguments: Arguments, _ options: EventFile.Options, waitSeconds: UInt64) throws {
         let reader = try EventReader(arguments.positional[0], options, from: nil)
         let plan = try ImportPlan(
-            arguments, client: try HTTPClient(arguments), waitSeconds: waitSeconds)
+            arguments, client: try HTTPClient(arguments, records: true), waitSeconds: waitSeconds)
         self.preview = plan.preview
         self.isJSON = arguments.isSet("json")
         self.reader = reader

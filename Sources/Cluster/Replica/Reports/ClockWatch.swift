@@ -1,7 +1,7 @@
 import Records
 
-/// How far this node's wall clock is from those of the others, and from the log. People are told; nothing is
-/// decided by it.
+/// How far this node's wall clock is from those of the others, and from the log. People are told, and the
+/// gateway in the node's process follows `agreedTime`. The node decides nothing by it.
 struct ClockWatch {
     /// How long the clock of a peer counts that says nothing more.
     static let staleNanoseconds: UInt64 = 5_000_000_000
@@ -11,7 +11,7 @@ struct ClockWatch {
 
     private var own: (wall: Timestamp, at: Instant)?
     /// Microseconds that their clocks were ahead of this node's, and when that was.
-    private var peers: [(id: NodeID, ahead: Int64, heard: Instant)] = []
+    private var peers: [(id: NodeID, ahead: Int64, heard: Instant, clock: Timestamp)] = []
 
     private var toldAhead: Instant?
 
@@ -40,7 +40,21 @@ struct ClockWatch {
     mutating func note(_ clock: Timestamp, of peer: NodeID, now: Instant) {
         guard let wall = wall(now: now) else { return }
         peers.removeAll { $0.id == peer }
-        peers.append((peer, clock.microseconds - wall, now))
+        peers.append((peer, clock.microseconds - wall, now, clock))
+    }
+
+    /// The median of three or more clocks, and otherwise the leader's; nil if that is unknown. A jump
+    /// of this node's clock does not move its readings of the others.
+    func agreedTime(on node: NodeID, leader: NodeID?, now: Instant) -> Timestamp? {
+        guard let wall = wall(now: now) else { return nil }
+        var clocks = [node: Timestamp(microseconds: wall)]
+        for peer in peers {
+            let age = now.nanoseconds(since: peer.heard)
+            guard age < Self.staleNanoseconds else { continue }
+            clocks[peer.id] = peer.clock.advanced(byMicroseconds: Int(age / 1_000))
+        }
+        guard clocks.count > 2 else { return leader.flatMap { clocks[$0] } }
+        return clocks.values.sorted()[(clocks.count - 1) / 2]
     }
 
     /// Microseconds that this node's clock is ahead of the middle of all; nil: it knows no other.

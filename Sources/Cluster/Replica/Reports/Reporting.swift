@@ -138,6 +138,21 @@ extension Replica {
         return status
     }
 
+    /// The time on which the members' clocks agree; nil while too few are known.
+    package func agreedTime(now: Instant) -> Timestamp? {
+        clocks.agreedTime(on: log.identity.nodeID, leader: log.consensus.leader, now: now)
+    }
+
+    /// The members of the log's newest entry, which may not be applied, and that entry's index.
+    package var newestMembers: (index: LogIndex, members: [NodeStatus.Member]) {
+        let members = log.memberRows.map { row in
+            var member = NodeStatus.Member(id: row.id, address: row.address, durable: .zero)
+            member.role = row.role
+            return member
+        }
+        return (log.changes.unapplied.last?.index ?? log.ledger.membership.index, members)
+    }
+
     private func addIntegrity(to status: inout NodeStatus) {
         status.differedFrom =
             log.settings.differedFrom

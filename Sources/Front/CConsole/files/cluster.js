@@ -65,7 +65,7 @@ export async function showCluster(signal) {
 /** @param {Row} cluster */
 function summaryParts(cluster) {
   const found = tasks(cluster);
-  return [make("h1", null, sentence(cluster)), make("p", { class: "lead" }, outlook(cluster)),
+  return [make("h1", null, sentence(cluster)), make("p", { class: "lead" }, withCode(outlook(cluster))),
     found.length ? make("section", null, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : "",
     isSingle(cluster) ? "" : make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster)))];
 }
@@ -113,7 +113,9 @@ function outlook(cluster) {
   if (cluster.disks_full) return "What is recorded is safe and can be read. Recording continues as soon as there is free space.";
   if (isSingle(cluster)) return cluster.nodes[0].reachable ? `The disk has ${freeSpace(cluster.nodes[0])}.` : "";
   if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are recorded.`;
-  return cluster.survives_node_loss ? `Daybook runs on ${cluster.nodes.length} servers, called nodes. If any one fails, events are still recorded.`
+  if (cluster.clients?.state === "failing") return "If a server fails, clients may be unable to send events to the others.";
+  const unchecked = cluster.serve && cluster.clients?.state !== "usable" ? ` Whether clients can use each server is unchecked${cluster.clients?.unchecked ? `: ${cluster.clients.unchecked}` : ""}.` : "";
+  return cluster.survives_node_loss ? `Daybook runs on ${cluster.nodes.length} servers, called nodes. If any one fails, events are still recorded.${unchecked}`
     : "Not every node reports its connections, so it is unknown whether recording would continue if one failed.";
 }
 

@@ -40,7 +40,7 @@ export async function showConnect(_, signal) {
     try {
       const address = parseAddress(input.value.trim());
       Object.assign(remark, { textContent: address.warning, className: "warn" });
-      ways.replaceChildren(way("ping", "Ping from any job", "You add a line to your job that tells Daybook each time it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
+      ways.replaceChildren(address.to.startsWith("https:") ? trustNote() : "", way("ping", "Ping from any job", "You add a line to your job that tells Daybook each time it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
         tokenSource(), collectorWay(address), jobWay(address), scriptsWay(templates, address));
     } catch (error) {
       Object.assign(remark, { textContent: errorText(error), className: "bad" });
@@ -51,6 +51,11 @@ export async function showConnect(_, signal) {
   input.oninput = update;
   update();
   show("Connect a server or job", "Choose one of four ways to record runs.", make("div", { class: "connect admin" }, label, remark, ways));
+}
+
+function trustNote() {
+  return make("p", { id: "trust", class: "soft" }, "If Daybook uses its own certificate, each sending computer must first trust the file ", make("code", null, "ca.pem"),
+    ". The steps for Linux, macOS and Windows are under “Trust ca.pem” in ", make("code", null, "/usr/share/doc/daybook/docs/guides/tls.md"), ".");
 }
 
 function tokenSource() {

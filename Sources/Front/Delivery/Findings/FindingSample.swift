@@ -52,7 +52,8 @@ package struct FindingSample: Sendable {
     func wouldShow(_ key: LastingFinding.Key, _ directory: Directory) -> Bool {
         guard hasLeader, !isExplained(key) else { return false }
         guard let kind = FindingKind(rawValue: key.kind) else { return true }
-        let needsAllNodes = [.linkDown, .certificateRunsOut, .logKeysDiffer].contains(kind)
+        let needsAllNodes = [.linkDown, .certificateRunsOut, .logKeysDiffer, .hostUnusable]
+            .contains(kind)
         return !uncertainKinds.contains(kind) && !Self.awaitsDelivery(kind, key.subject, directory)
             && !findings.contains {
                 $0.kind == .nodeSilent && (needsAllNodes || $0.node == key.node)

@@ -28,6 +28,13 @@ package struct ClusterView: StatusObject {
     package var isOneProcess: Bool = false
     /// The gateway is part of a `daybook serve`, alone or as a member.
     package var isServe: Bool = false
+    package var reportedInstallation: Installation?
+    package var exclusion: HostExclusion?
+    package var clients: ClientsView?
+    /// The problems that the other hosts find in their own gateways.
+    package var findingsOfHosts: [Finding] = []
+    /// Problems of single gateways whose message has not been followed by an end.
+    package var openProblems: [Finding] = []
     package var sendsMail: Bool?
     /// Why this gateway cannot use the stored mail settings.
     package var mailProblem: String?
@@ -83,6 +90,11 @@ package struct ClusterView: StatusObject {
         coder.optional("mail", &mail)
         coder.member("one_process", &isOneProcess, unless: false)
         coder.member("serve", &isServe, unless: false)
+        coder.optional("installation", &reportedInstallation)
+        coder.optional("host_excluded", &exclusion)
+        coder.optional("clients", &clients)
+        coder.member("findings_of_hosts", &findingsOfHosts, unless: [])
+        coder.member("open_problems", &openProblems, unless: [])
         coder.optional("gateway_sends_mail", &sendsMail)
         coder.optional("gateway_mail_problem", &mailProblem)
         coder.optional("last_mail_error", &mailError)
@@ -108,6 +120,11 @@ package struct ClusterView: StatusObject {
         coder.member("findings", &findings)
         coder.member("warnings", &warnings)
         coder.member("retention_paused", &isRetentionPaused)
+    }
+
+    /// Older gateways say only which kind they are.
+    package var installation: Installation {
+        reportedInstallation ?? (isServe || isOneProcess ? .serve : .separate)
     }
 
     /// Older gateways do not report this; there the leader's disk decides.

@@ -115,6 +115,17 @@ extension String: StatusValue {
     package func appendJSON(to output: inout [UInt8]) { JSONWriter.append(self, to: &output) }
 }
 
+/// One of a fixed set of words.
+package protocol StatusWord: StatusValue, CaseIterable, RawRepresentable<String> {}
+
+extension StatusWord {
+    package static func read(_ node: Int, in json: JSONAnswer) -> Self? {
+        String.read(node, in: json).flatMap { Self(rawValue: $0) }
+    }
+
+    package func appendJSON(to output: inout [UInt8]) { rawValue.appendJSON(to: &output) }
+}
+
 extension Timestamp: StatusValue {
     package static func read(_ node: Int, in json: JSONAnswer) -> Timestamp? {
         String.read(node, in: json).flatMap(RFC3339.timestamp)

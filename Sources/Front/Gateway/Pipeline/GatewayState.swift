@@ -53,6 +53,8 @@ package struct GatewayState {
     package var targetSite: TargetSite = .init()
     package var mailSite: MailSite = .init()
     package var hostSecrets: HostSecrets?
+    /// The encrypted `HostReport`; empty unless `daybook serve` runs as a member.
+    package var hostReport: [UInt8] = []
 
     /// Whether the log's rules give events owners. Before that, whoever may read sees everything.
     var knowsOwners: Bool { directory?.knowsOwners ?? false }

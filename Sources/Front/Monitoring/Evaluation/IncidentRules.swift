@@ -162,7 +162,9 @@ struct IncidentRules {
 
     func review(_ problem: ScriptProblem, _ incident: IncidentJournal.Entry) -> Verdict {
         // An incident was opened by the clock, which may be ahead of the events that are being read.
-        let now: Timestamp = max(isSettled ? moment.now : moment.time.wall, incident.openedAt)
+        // An opening in the future was made by a wrong clock.
+        let now: Timestamp = max(
+            isSettled ? moment.now : moment.time.wall, min(incident.openedAt, moment.time.wall))
         return switch problem {
         case .failing: reviewFailing(incident)
         case .overdue: reviewOverdue(incident, now: now)

@@ -51,6 +51,7 @@ final class MonitorWorker: BackgroundWork {
         }
         nextLook = now.advanced(byNanoseconds: MonitorWorker.lookNanoseconds)
         version = loop.core.state.directory?.version
+        guard loop.standing?.isUnconfirmed != true else { return }
         let directory: Directory? = loop.core.state.directory
         let time: Moment = loop.moment(now)
         let wasEvaluating: Bool = scheduler.engine != nil

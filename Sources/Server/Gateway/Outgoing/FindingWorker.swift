@@ -24,6 +24,7 @@ final class FindingWorker: BackgroundWork {
             _ = watch.advance(sample(loop, Directory()), Directory(), at: GatewayServer.wall)
             return
         }
+        guard loop.standing?.isUnconfirmed != true else { return }
         if loop.core.state.logRules >= .v6 {
             loop.loops.recordsBackupsSince.withLock { $0 = $0 ?? GatewayServer.wall }
         }
@@ -42,10 +43,15 @@ final class FindingWorker: BackgroundWork {
         var view = loop.status(true, true)
         // A problem that the status has from the log must not confirm itself.
         view.alerting?.monitorProblem = loop.features.monitors.trouble.problem
+        // Each gateway reports its own.
+        view.findingsOfHosts = []
         var sample = FindingSample(
             ClusterExamination(view, now: GatewayServer.wall).findings, hasLeader: view.serves)
         if !loop.features.monitors.isCurrent, !directory.monitors.monitors.isEmpty {
             sample.uncertainKinds.insert(.monitorUnevaluated)
+        }
+        if view.clients?.isPending == true {
+            sample.uncertainKinds.formUnion([.hostUnusable, .sharedNameIncomplete])
         }
         // After a restart, the gateway times the erasures anew.
         if view.erasuresWaitSince != nil { sample.uncertainKinds.insert(.erasuresPending) }

@@ -41,6 +41,10 @@ int daybook_epoll_wait(
 int daybook_eventfd_create(int blocking);
 
 // Sockets. Addresses are the bytes of a sockaddr. All sockets are non-blocking and close-on-exec.
+/// Writes the resolver's canonical name of a host, or an empty text if it has none.
+void daybook_canonical_name(const char *host, char *text, size_t capacity);
+/// Whether an interface of this host has the address.
+int daybook_is_own_address(const uint8_t *address, uint32_t length);
 /// Writes at most `capacity` addresses of a host, each DAYBOOK_ADDRESS_BYTES behind the last, and their
 /// lengths. Returns how many, or a negative code for daybook_resolver_text. With `numeric` nothing is
 /// looked up.

@@ -15,6 +15,9 @@ package struct TLSCertificate: Equatable, Sendable {
     /// When it runs out, in seconds since 1970.
     package let end: Int64
 
+    /// The name to show. Web certificates may have no common name.
+    package var holder: String { name.isEmpty ? hosts.first ?? "" : name }
+
     /// The first certificate in a file in PEM, which is the holder's own.
     package init(reading file: String) throws(TLSFailure) {
         guard let first = try Self.all(in: file).first else {

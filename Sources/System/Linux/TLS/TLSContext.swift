@@ -100,6 +100,9 @@ package struct TLSFiles: Equatable, Sendable {
         return context
     }
 
+    /// A client that accepts any certificate, in order to inspect it. It must send no secret.
+    package static func inspecting() throws(TLSFailure) -> TLSContext { try TLSContext() }
+
     /// A client that accepts only a certificate whose key has this fingerprint, whatever its names and dates.
     package static func client(pinning fingerprint: [UInt8]) throws(TLSFailure) -> TLSContext {
         let context = try TLSContext()

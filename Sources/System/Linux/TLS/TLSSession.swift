@@ -63,6 +63,11 @@ internal import Glibc
         return unsafe TLSCertificate(certificate, file: "")
     }
 
+    func presentedChain(for name: String, trusts: [TLSContext]) -> PresentedChain? {
+        guard isReady, let chain = unsafe SSL_get_peer_cert_chain(pointer) else { return nil }
+        return unsafe PresentedChain(chain, name: name, trusts: trusts)
+    }
+
     /// False while the first byte is awaited. A method begins with a capital, and no TLS record does.
     func detectProtocol() -> Bool {
         guard detectsPlainHTTP else { return true }

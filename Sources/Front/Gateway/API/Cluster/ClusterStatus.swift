@@ -9,7 +9,8 @@ package import Times
 /// Builds the status for `GET /v1/cluster` and `daybook status`.
 package enum ClusterStatus {
     static let schema: Schema = .named(
-        "Cluster", .object(members + ClusterFindings.schemaMembers, isOpen: true))
+        "Cluster",
+        .object(members + ClusterFindings.schemaMembers + HostStatus.schemaMembers, isOpen: true))
 
     private static let members: [Schema.Member] = [
         .required("cluster_id", .text()), .required("version", .text()),

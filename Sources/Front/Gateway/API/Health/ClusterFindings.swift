@@ -4,7 +4,8 @@ package import Diagnosis
 package enum ClusterFindings {
     static let schemaMembers: [Schema.Member] = [
         .optional("findings", .array(findingSchema)), .optional("warnings", .array(.text())),
-        .optional("retention_paused", .flag),
+        .optional("retention_paused", .flag), .optional("findings_of_hosts", .array(findingSchema)),
+        .optional("open_problems", .array(findingSchema)),
     ]
 
     private static let findingSchema: Schema = .object([

@@ -2,7 +2,7 @@ import HTTPWire
 
 /// Routes for probes, scrapers and tools. None needs a token.
 enum HealthRoutes {
-    static let all: [Route] = [live, ready, metrics, openAPI]
+    static let all: [Route] = [live, ready, host, metrics, openAPI]
 
     static let live: Route = .init(
         [.get, .head], "/health/live", summary: "Check that the gateway is running",
@@ -16,6 +16,14 @@ enum HealthRoutes {
         query: [.query("verbose", .text, "list the reasons, even if there are none")],
         options: .unreadyLikeSuccess, response: .media("text/plain"), extraStatuses: [503]
     ) { request, _, _, _ throws(Refusal) in .ready(verbose: request.head.query != nil) }
+
+    static let host: Route = .init(
+        [.get], "/health/host", summary: "Read this host's encrypted report to the other hosts",
+        permission: nil, access: .open, response: .media("application/octet-stream")
+    ) { _, _, state, _ throws(Refusal) in
+        .respond(
+            Response(status: 200, contentType: "application/octet-stream", body: state.hostReport))
+    }
 
     static let metrics: Route = .init(
         [.get, .head], "/metrics", summary: "Read the metrics in the Prometheus text format",

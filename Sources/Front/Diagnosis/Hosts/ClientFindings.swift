@@ -1,0 +1,152 @@
+import Bytes
+import Records
+
+/// Findings about hosts that clients of the shared name cannot use.
+struct ClientFindings {
+    private let examination: ClusterExamination
+    private let clients: ClientsView
+    private var name: String { clients.sharedName ?? "the shared name" }
+    private var installation: Installation { examination.installation }
+
+    init?(_ examination: ClusterExamination) {
+        guard let clients = examination.view.clients else { return nil }
+        (self.examination, self.clients) = (examination, clients)
+    }
+
+    var findings: [Finding] {
+        clients.hosts.compactMap(finding)
+            + [clients.onlyListed.map(singleAddress)].compactMap(\.self)
+    }
+
+    private func label(_ id: UInt64) -> String {
+        examination.view.node(id).map(examination.host) ?? "the host of node \(id)"
+    }
+
+    private func finding(_ host: ClientsView.Host) -> Finding? {
+        let label = label(host.node)
+        let problem: String
+        var (meaning, step) = certificateRemedy(host)
+        switch host.state {
+        case .usable, .unchecked, .down, .unlisted: return nil
+        case .portClosed:
+            problem =
+                "Another host gets no response from port \(clients.port) of \(label)"
+                + (host.error.map { ": \($0)." } ?? ".")
+            meaning =
+                "If clients of \(name) get none either, it cannot stand in for a lost host. Open the "
+                + "port in its firewall, to clients and to the other hosts. The command shows where "
+                + "Daybook listens."
+            step = .init(command: "ss -ltn sport = :\(clients.port)")
+        case .nameMissing:
+            problem = "Clients of \(name) refuse \(label): its certificate lacks that name."
+        case .outOfDate:
+            problem =
+                "Clients of \(name) refuse \(label): its certificate has run out or is not yet valid."
+        case .otherAuthority:
+            let usual = source?.authority.map { "\"\($0)\"" } ?? "another host's authority"
+            problem =
+                "Clients of \(name) that trust only \(usual) refuse \(label): its certificate is from "
+                + "another authority, \"\(host.authority ?? "")\"."
+            meaning +=
+                " If all clients trust both authorities, append the missing one to "
+                + "\(installation.dataDirectory)/tls/ca.pem on each host instead."
+        }
+        return Finding(
+            .hostUnusable, node: "\(host.node)", subject: host.state.rawValue, problem: problem,
+            meaning: meaning, host: label, step: step)
+    }
+
+    /// The usable host whose certificate lasts longest.
+    private var source: ClientsView.Host? {
+        clients.hosts.filter { $0.state == .usable }
+            .max { $0.expiresAt ?? .absent < $1.expiresAt ?? .absent }
+    }
+
+    private func certificateRemedy(_ host: ClientsView.Host) -> (String, Installation.Step) {
+        let effect = "Most clients try no other host after that. "
+        if let copy = copy(to: host) { return (effect + copy.text, copy.step) }
+        if host.state == .otherAuthority {
+            return (
+                effect + "Give all hosts certificates of one authority, each with its whole chain: "
+                    + "see \(Installation.guides)/tls.md.", installation.restart(.gateway)
+            )
+        }
+        guard !isSelfIssued(host) else {
+            return host.state == .nameMissing
+                ? (
+                    effect + "The command adds the name.",
+                    .init(command: "daybook host invite --name \(ShellWord.quoted(name))")
+                )
+                : (effect + "The host issues it by its own clock.", .init(command: "timedatectl"))
+        }
+        let files = host.setup.map { "\($0.certificateFile) and \($0.keyFile)" } ?? "its files"
+        return (
+            effect
+                + "Get a certificate for \(name) from its issuer, put it into \(files), and run the "
+                + "command.", installation.systemctl("reload", .gateway)
+        )
+    }
+
+    private func isSelfIssued(_ host: ClientsView.Host) -> Bool {
+        host.setup.map(\.certificateFile.isEmpty) ?? !host.isExternal
+    }
+
+    /// The advice for this host's certificate near its end, if another host has a later one.
+    var renewal: (text: String, step: Installation.Step)? {
+        guard let own = clients.hosts.first(where: { $0.node == clients.node }),
+            own.expiresAt ?? .absent < source?.expiresAt ?? .absent
+        else { return nil }
+        return copy(to: own)
+    }
+
+    /// The copy gets files of its own, because the host's present key may exist nowhere else.
+    private func copy(to host: ClientsView.Host) -> (text: String, step: Installation.Step)? {
+        guard installation.isPackaged, let source, let files = source.setup, !isSelfIssued(source)
+        else { return nil }
+        let base = "\(Installation.settingsDirectory)/shared"
+        var commands = [(files.certificateFile, "pem"), (files.keyFile, "key")].map {
+            "scp \(ShellWord.quoted("\(label(source.node)):\($0)")) \(base).\($1)"
+        }
+        if host.setup?.certificateFile != "\(base).pem" {
+            commands.append(
+                "printf '\\n%s\\n' DAYBOOK_TLS_CERTIFICATE=\(base).pem DAYBOOK_TLS_KEY=\(base).key >> "
+                    + installation.settingsFile)
+        }
+        commands.append(installation.restart(.gateway).command)
+        return (
+            "The command installs the certificate of \(label(source.node)). Do one host at a time.",
+            .init(command: commands.joined(separator: " && "))
+        )
+    }
+
+    private func singleAddress(_ node: UInt64) -> Finding {
+        Finding(
+            .sharedNameIncomplete, problem: "\(name) leads only to \(label(node)).",
+            meaning: "If that host is lost, clients of this name find no other. In DNS, give the "
+                + "name the addresses of all hosts. The command shows those that it has.",
+            command: "getent ahosts \(ShellWord.quoted(name))")
+    }
+}
+
+extension ClusterView {
+    /// The sentences that say why clients could not post without this node, or without any one.
+    package func clientProblems(without lost: UInt64? = nil) -> [String] {
+        guard let clients else { return [] }
+        guard clients.state != .failing else {
+            return ClientFindings(ClusterExamination(self, now: .absent))?.findings.map(\.problem)
+                ?? []
+        }
+        guard clients.state == .usable,
+            !clients.hosts.contains(where: { $0.node != lost && $0.state == .usable })
+        else { return [] }
+        return ["The shared name leads to no other host that runs."]
+    }
+
+    /// The part of the check of clients that could not be made, as a phrase.
+    package var uncheckedClients: String? {
+        guard isServe, nodes.count > 1, exclusion == nil,
+            let reason = clients == nil ? "this host has not checked that" : clients?.unchecked
+        else { return nil }
+        return "whether clients can use each host is unchecked (\(reason))"
+    }
+}

@@ -1,0 +1,62 @@
+import Crypto
+package import Diagnosis
+package import HTTPWire
+import Ledger
+import Records
+
+/// The parts of the cluster's status that concern single hosts.
+package enum HostStatus {
+    static let schemaMembers: [Schema.Member] = [
+        .optional("host_excluded", .words(HostExclusion.allCases.map(\.rawValue))),
+        .optional("installation", installation), .optional("clients", clients),
+    ]
+
+    private static let installation: Schema = .object([
+        .required("node_unit", .text()), .required("gateway_unit", .text()),
+        .required("settings_file", .text()), .required("data_directory", .text()),
+        .required("packaged", .flag),
+    ])
+
+    private static let clients: Schema = .object(
+        [
+            .required("state", .words(ClientsView.State.allCases.map(\.rawValue))),
+            .optional("shared_name", .text()), .optional("unchecked", .text()),
+            .required("age_ms", .integer()), .required("hosts", .array(host)),
+        ], isOpen: true)
+
+    private static let host: Schema = .object(
+        [
+            .required("node", .integer()),
+            .required("state", .words(ClientsView.Host.State.allCases.map(\.rawValue))),
+        ], isOpen: true)
+
+    /// The value of `ClusterView.openProblems`.
+    package static func openProblems(_ state: GatewayState) -> [Finding] {
+        (state.directory?.findings.open ?? []).map(\.finding).compactMap { open in
+            var finding = Finding(
+                name: open.key.kind, node: open.key.node.isEmpty ? nil : open.key.node,
+                problem: open.problem, meaning: open.meaning, command: open.command)
+            finding.subject = open.key.subject
+            return finding.kind?.isOfOneGateway == true ? finding : nil
+        }
+    }
+
+    /// Whether a host that takes no part still serves the route. A removed one can add itself again.
+    package static func isServed(_ route: Route, despite exclusion: HostExclusion) -> Bool {
+        route === ClusterRoutes.status
+            || exclusion == .removed && MemberRoutes.all.contains { $0 === route }
+    }
+
+    /// Whether the request asks for the status, and has the token that `file` reads.
+    package static func isRequested(
+        by head: HTTPHead, _ bytes: Span<UInt8>, _ state: GatewayState,
+        withTokenIn file: () -> [UInt8]?
+    ) -> Bool {
+        guard case .route(let route) = state.router.match(head.method, path: head.path, in: bytes),
+            route === ClusterRoutes.status, let given = Credential.bearer(head, bytes),
+            let token = file()?.filter({ $0 > 0x20 }), TokenText(parsing: token.span) != nil
+        else { return false }
+        // Hashing both keeps the time of the comparison from revealing the token.
+        return state.hash.hash(given) == state.hash.hash(token)
+    }
+}

@@ -1,0 +1,19 @@
+package import Crypto
+package import Diagnosis
+
+/// The settings that only the gateway of `daybook serve` has.
+package struct HostConfiguration: Sendable {
+    /// Whether the node has a port for other hosts.
+    package var isMember: Bool = false
+    /// The file of this host's administrator token.
+    package var tokenPath: String = ""
+    /// The `ca.pem` that clients are given.
+    package var authorityPath: String = ""
+    package var setup: HostSetup = .init()
+    /// Reads the key of the hosts' reports, which changes with the authority for peers.
+    package var reportKey: @Sendable () -> SecretKey? = { nil }
+    /// Is told the address at which the gateway listens from now on.
+    package var onListen: @Sendable (String) -> Void = { _ in }
+
+    package init() {}
+}

@@ -1,0 +1,132 @@
+import ClusterClient
+import Diagnosis
+import Gateway
+import HTTPWire
+import Linux
+import PeerWire
+import Records
+import Synchronization
+
+// Invariants:
+// - a host is excluded only on the word of another member, never because a lookup or a link fails
+// - an excluded host refuses connections from other machines, because only then do clients of the
+//   shared name go on to its next address. It does no background work
+
+/// Decides whether this host of `daybook serve` takes part in its cluster.
+final class HostStanding {
+    /// The time that a start is given to meet the other hosts.
+    private static let startNanoseconds: UInt64 = 5_000_000_000
+    /// A running node sends each peer a frame every second.
+    private static let heardMilliseconds: UInt32 = 2_000
+
+    private let host: HostConfiguration
+    private let port: InProcessPort
+    private let webPort: UInt16
+    private let startedAt: Instant = GatewayServer.now
+    private var lastSilentAt: Instant = GatewayServer.now
+    /// The disk of this host's node, once that has greeted the gateway.
+    var disk: Identifier?
+    /// Either `removed` or `copy`.
+    private(set) var exclusion: HostExclusion?
+    /// Whether the host may yet turn out to be a copy, or to have a wrong clock.
+    private(set) var isUnconfirmed: Bool
+
+    init?(_ configuration: GatewayConfiguration, webPort: UInt16) {
+        guard let host = configuration.host, let port = configuration.inProcessPort else {
+            return nil
+        }
+        (self.host, self.port, self.webPort) = (host, port, webPort)
+        isUnconfirmed = host.isMember
+    }
+
+    func sweep(_ loop: GatewayServer, now: Instant) {
+        guard host.isMember, !loop.isStopping else { return }
+        let silentSince = port.facts.withLock { $0.silentSince }
+        if silentSince != nil { lastSilentAt = now }
+        if ClusterClock.isAgreed || now.nanoseconds(since: lastSilentAt) > Self.startNanoseconds {
+            isUnconfirmed = false
+        }
+        let isCopy = silentSince.map { hasDouble(loop, silentFor: now.nanoseconds(since: $0)) }
+        let isRemoved = loop.leaderStatus.map(isMissing) ?? (exclusion == .removed)
+        let next: HostExclusion? = isRemoved ? .removed : isCopy == true ? .copy : nil
+        if next != exclusion { change(to: next, loop, now: now) }
+        guard loop.listener == nil else { return }
+        let address = exclusion == nil ? loop.configuration.listen : "127.0.0.1:\(webPort)"
+        // After a failure the next sweep tries again, and the other hosts report the closed port.
+        if (try? loop.listen(on: address)) != nil { host.onListen(address) }
+    }
+
+    private func isMissing(at leader: NodeStatus) -> Bool {
+        guard let own = leader.members.first(where: { $0.id == port.node }) else { return true }
+        return own.incarnation != .unknown && own.incarnation != disk ?? own.incarnation
+    }
+
+    /// Whether a peer hears this node although it is silent. Also ends the silence if a peer that
+    /// needs a leader does not know of this node, and so will never connect.
+    private func hasDouble(_ loop: GatewayServer, silentFor nanoseconds: UInt64) -> Bool {
+        guard exclusion == nil, nanoseconds > Self.startNanoseconds else {
+            return exclusion == .copy
+        }
+        let others = loop.cluster.nodes.filter { $0.id != port.node }.compactMap(\.status)
+        let links = others.map { $0.connectivity?.peers.first { $0.id == port.node } }
+        if links.contains(where: { $0?.silentMilliseconds ?? .max < Self.heardMilliseconds }) {
+            return true
+        }
+        if others.allSatisfy({ $0.leader == nil }), links.contains(where: { $0 == nil }) {
+            port.maySpeak.store(true, ordering: .relaxed)
+        }
+        return false
+    }
+
+    private func change(to next: HostExclusion?, _ loop: GatewayServer, now: Instant) {
+        exclusion = next
+        loop.listener = nil
+        Supervisor.present.report(next?.phrase ?? "listens on \(loop.configuration.listen)")
+        guard let next else {
+            loop.features.schedule.wake()
+            return loop.log.write(.info, "serves clients again", [])
+        }
+        loop.log.write(
+            .error, "serves no clients", [("why", next.phrase), ("see", "daybook doctor")])
+        for case let connection? in loop.slots {
+            connection.http.closesAfterResponse = true
+            if connection.stream != nil || connection.http.isIdle && !connection.peer.isLoopback {
+                loop.close(connection, now: now)
+            }
+        }
+    }
+
+    // MARK: Requests
+
+    /// The response of an excluded host; nil if it serves the request.
+    func refusal(of connection: ClientConnection, _ loop: GatewayServer) -> Response? {
+        guard let exclusion else { return nil }
+        let (head, bytes) = (connection.http.head, connection.http.bytes)
+        let match = loop.core.state.router.match(head.method, path: head.path, in: bytes.span)
+        if case .route(let route) = match, HostStatus.isServed(route, despite: exclusion) {
+            return nil
+        }
+        return loop.core.state.refuse(
+            Refusal(.notReady, LinkText.sentence(exclusion.phrase) + " Use another host."),
+            on: Route.Surface(ofPath: head.path, in: bytes.span), requestID: connection.requestID)
+    }
+
+    /// Whether to send the status although no leader has said which tokens are valid. The node's own
+    /// list can be a day old, so only the token in this host's file counts.
+    func admitsWithoutLeader(_ connection: ClientConnection, _ loop: GatewayServer, now: Instant)
+        -> Bool
+    {
+        guard !loop.links.isOneProcess, now.nanoseconds(since: startedAt) >= Self.startNanoseconds
+        else { return false }
+        let bytes = connection.http.bytes
+        return HostStatus.isRequested(by: connection.http.head, bytes.span, loop.core.state) {
+            try? RegularFile.open(host.tokenPath)?.read(0..<1_024)
+        }
+    }
+
+    func complete(_ view: inout ClusterView) {
+        let lacksPort = !host.isMember && !view.serves && view.voters.count > 1
+        view.exclusion = lacksPort ? .noNodePort : exclusion
+        if view.exclusion != nil { (view.serves, view.clients) = (false, nil) }
+    }
+}
