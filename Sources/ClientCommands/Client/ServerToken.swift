@@ -20,7 +20,7 @@ package enum ServerToken {
     /// nil if the token does not apply to a command with these arguments, or is missing.
     static func text(for arguments: Arguments) -> String? {
         // An empty variable is usually a script's mistake, which must not gain an administrator's rights.
-        let variables = ["DAYBOOK_TOKEN", "DAYBOOK_TOKEN_FILE", "DAYBOOK_AS"]
+        let variables = ["DAYBOOK_TOKEN", "DAYBOOK_TOKEN_FILE", "DAYBOOK_AS", "DAYBOOK_TO"]
         guard SystemUser.isRoot, variables.allSatisfy({ Environment.value($0) == nil }),
             ["token-file", "as", "to"].allSatisfy({ arguments.value($0) == nil }),
             LocalServer.isPackaged

@@ -76,7 +76,10 @@ package struct HostClient {
             target: "/v1/events?resource=administration&unique_id=members/delete")
         guard let rows = try? client.answer(to: request) else {
             // Damage must not prevent a replacement. Each invited number has taken an entry of the log.
-            return UInt32(clamping: try status().view.commit)
+            Warnings.print(
+                "warning: the records of removed members cannot be read, so new ones get high numbers"
+            )
+            return UInt32(min(try status().view.commit, 1 << 31))
         }
         return try rows.split(separator: 0x0A).compactMap { line in
             let row = try JSONAnswer(Array(line))

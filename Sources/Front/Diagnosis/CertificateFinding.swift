@@ -2,6 +2,8 @@ import Bytes
 import Records
 
 extension CertificateView {
+    /// The start of the name of an authority that a host has made for HTTPS.
+    package static let webAuthorityPrefix: String = "daybook web authority "
     /// Every client needs the extended authority, which takes longer than a renewal.
     package static let authorityWarningDays: Int64 = 180
 

@@ -37,6 +37,7 @@ package struct ClusterExamination {
         SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
+            + (ClientFindings(self)?.warnings ?? [])
     }
 
     /// The status with this diagnosis in it.

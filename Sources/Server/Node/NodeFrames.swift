@@ -102,12 +102,12 @@ extension NodeServer: NodeSpeaker {
     }
 
     /// Gives the log's members to the gateway in this process, and returns whether the node may
-    /// connect to them. The only voter always may: its learners wait for it.
+    /// connect to them.
     private func shareMembers(isReached: Bool, now: Instant) -> Bool {
         guard let port = inProcessPort else { return true }
         let newest = replica.newestMembers
         let maySpeak =
-            isReached || !newest.members.contains { $0.role == .voter && $0.id != port.node }
+            isReached || newest.members.allSatisfy { $0.id == port.node }
         if maySpeak { port.maySpeak.store(true, ordering: .relaxed) }
         port.facts.withLock {
             $0 = .init(newest: newest, silentSince: maySpeak ? nil : $0.silentSince ?? now)

@@ -24,6 +24,7 @@ struct HostInvite {
     private let identity: DiskIdentity
     private let client: HostClient
     private let names: InviterNames
+    private let isMember: Bool
     private let address: String
     private let port: UInt16
     private let nodePort: UInt16
@@ -32,8 +33,9 @@ struct HostInvite {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         var invite = try HostInvite(arguments)
         if !invite.guests.isEmpty { try invite.checkGuests() }
+        let isRenamed = arguments.value("host-name") != nil && invite.isMember
+        if isRenamed, invite.guests.isEmpty { try invite.requireAddress(invite.names.own) }
         let pin = try invite.openHost()
-        let isRenamed = arguments.value("host-name") != nil && invite.names.nodePort != nil
         if isRenamed || !invite.guests.isEmpty { try invite.moveMember() }
         if !invite.guests.isEmpty { try invite.inviteGuests(pin: pin) }
         return .done
@@ -81,7 +83,7 @@ struct HostInvite {
         names = try InviterNames(
             arguments, settings, guests: guests,
             member: nodes.count > 1 ? nodes.first { $0.id == identity.nodeID } : nil)
-        nodePort = names.nodePort ?? port + 1
+        (isMember, nodePort) = (nodes.count > 1, names.nodePort ?? port + 1)
         (self.host, self.guests, self.identity) = (host, guests, identity)
         (self.address, self.port, self.settings) = (address, port, settings)
     }
@@ -119,11 +121,15 @@ struct HostInvite {
         for guest in guests { try check(guest, among: later) }
     }
 
-    private func checkName(_ guest: String) throws {
-        let address = SetupHosts.endpoint(guest, port: nodePort)
+    private func requireAddress(_ name: String) throws {
+        let address = SetupHosts.endpoint(name, port: nodePort)
         do throws(AddressError) { _ = try SocketAddress.all(address) } catch {
             throw refusal("cannot reach \(address): \(error.reason). Check the name")
         }
+    }
+
+    private func checkName(_ guest: String) throws {
+        try requireAddress(guest)
         guard guest != names.own, !HostNetwork.isLocal(guest) else {
             throw refusal("\(guest) is this host: name only the others")
         }
@@ -229,6 +235,7 @@ struct HostInvite {
             members.count == 1 || arguments.value("host-name") != nil
         else { return }
         try client.post("members/move", node: identity.nodeID, [("address", own)])
+        host.say("The other hosts reach this one at \(own).")
     }
 
     private func inviteGuests(pin: [UInt8]) throws {

@@ -1,4 +1,5 @@
 import ClientCommands
+import Crypto
 import Gateway
 import Linux
 import Records
@@ -104,6 +105,13 @@ struct HostJoin {
             host.say(
                 "warning: \(settings.path) has its own settings, so the cluster's "
                     + "\(skipped.joined(separator: ", ")) did not replace them.")
+        }
+        if let copy = archive.members["settings/tls-certificate"], webFiles.isEmpty,
+            !CertificateAuthority.isFor(host: line.host, copy)
+        {
+            host.say(
+                "The cluster's certificate lacks the name \(line.host). Clients that list each host, such "
+                    + "as the FileMaker scripts, need one that has it.")
         }
         try host.asService { try store.install(archive) }
         host.say("Installed the cluster's keys, and its settings in \(settings.path).")

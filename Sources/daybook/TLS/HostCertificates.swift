@@ -111,7 +111,7 @@ struct HostCertificates: Sendable {
                     "only its issuer can extend \(webAuthority). Get a new certificate for "
                         + "the same key, and copy ca.pem and ca.key to \(directory) on each host")
             }
-            try webIssuer.write(CertificateAuthority.extended(authority))
+            try webIssuer.replace(authority, by: CertificateAuthority.extended(authority))
             return true
         }
     }
@@ -126,8 +126,9 @@ struct HostCertificates: Sendable {
             }
             let constraints = NameConstraints.system.covering(
                 names, beside: try CertificateAuthority.webConstraints(of: authority))
-            try webIssuer.write(
-                CertificateAuthority.extended(authority, webConstraints: constraints))
+            try webIssuer.replace(
+                authority, by: CertificateAuthority.extended(authority, webConstraints: constraints)
+            )
         }
     }
 
@@ -203,7 +204,7 @@ struct HostCertificates: Sendable {
 
     // MARK: Authorities
 
-    private static let webPrefix = "daybook web authority "
+    private static let webPrefix = CertificateView.webAuthorityPrefix
 
     private static func isOwnAuthority(_ file: String) -> Bool {
         (try? TLSCertificate(reading: file))?.name.hasPrefix(webPrefix) == true

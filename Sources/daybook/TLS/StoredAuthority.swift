@@ -54,6 +54,15 @@ struct StoredAuthority: Sendable {
         try publish(authority)
     }
 
+    /// Keeps the other authorities that an administrator has added to the `.pem` file.
+    func replace(_ old: CertifiedKey, by new: CertifiedKey) throws {
+        let present = try SmallFile.read(certificate, limit: TLSCommand.limit)
+        try write(new)
+        try SmallFile.writeDurably(
+            certificate, present.replacing(old.certificate, with: new.certificate),
+            mode: SmallFile.mode(of: certificate))
+    }
+
     /// True also if an administrator has added other authorities to the file.
     private func isPublished(_ authority: CertifiedKey) -> Bool {
         let present = try? SmallFile.read(certificate, limit: TLSCommand.limit)

@@ -304,5 +304,6 @@ def test_the_commands_for_sinks(terminal, server):
 def test_the_commands_for_revocation(terminal, server):
     use_application_token(terminal, server)
     token_id = terminal.variables["DAYBOOK_TOKEN"].split("_")[2]
-    terminal.run(replaced(guide("0123456789abcdef", "operating"), {"0123456789abcdef": token_id}), token_id)
+    block = replaced(guide("0123456789abcdef", "operating"), {"0123456789abcdef": token_id})
+    terminal.run("export DAYBOOK_TOKEN_FILE=admin-token\n" + block, token_id)
     assert terminal.exit_code("daybook append events.ndjson") == 1, "the exit code with the revoked token"

@@ -47,7 +47,7 @@ def test_root_administers_and_reads_with_the_token_of_the_server(site):
 @pytest.mark.parametrize(
     "command",
     [
-        *(f"DAYBOOK_{name}= daybook replay" for name in ("TOKEN", "TOKEN_FILE", "AS")),
+        *(f"DAYBOOK_{name}= daybook replay" for name in ("TOKEN", "TOKEN_FILE", "AS", "TO")),
         "daybook replay --to http://127.0.0.1:7400",
         "DAYBOOK_TO=http://127.0.0.1:7400 daybook replay",
         "DAYBOOK_ADDRESS_FILE=/tmp/other daybook replay",
@@ -76,7 +76,7 @@ def test_the_token_does_not_go_to_whoever_takes_the_port(site):
 
 def test_the_recipes_send_a_heartbeat_through_a_proxy(site):
     host, other = site.hosts[:2]
-    context = Certificate.make(site.directory, "pulse", site.company, "DNS:localhost").context()
+    context = Certificate.make(site.directory, "pulse", site.company, "IP:127.0.0.1").context()
     before = host.path(SETTINGS).read_text()
     host.path("/etc/daybook/company-ca.pem").write_text(site.company.pem.read_text())
     with (
@@ -84,9 +84,9 @@ def test_the_recipes_send_a_heartbeat_through_a_proxy(site):
         Endpoint(context) as service,
         Tinyproxy(site.directory, [service.port], ("USER", "PASSWORD")) as proxy,
     ):
-        host.run(f"printf 'DAYBOOK_SINK_%s\\n' ALLOW=localhost CA=/etc/daybook/company-ca.pem >> {SETTINGS}")
+        host.run(f"printf 'DAYBOOK_SINK_%s\\n' ALLOW=127.0.0.1 CA=/etc/daybook/company-ca.pem >> {SETTINGS}")
         host.run(guide("daybook config", "operating"))
-        host.until_done(f"echo {service.url('localhost')} | daybook target create pulse --kind json")
+        host.until_done(f"echo {service.url()} | daybook target create pulse --kind json")
         host.run(guide("HEARTBEAT", "monitors"))
         until(lambda: service.requests, DEADLINE_SECONDS, "a heartbeat arrives", 0.2)
         host.run(replaced(guide("OUTBOUND_PROXY", "outbound"), {"http://proxy.example.com:3128": proxy.url}))
@@ -104,6 +104,7 @@ def test_a_member_gets_its_lost_settings_back_and_takes_a_new_name(site):
     host.run(f": > {SETTINGS}; systemctl restart daybook-serve")
     host.run(until_found(host, "host-excluded")["command"])
     site.until_whole("usable")
+    assert "Nothing was changed" in said(host, "daybook host invite --host-name renamed.example.com")
     for each in site.hosts:
         site.write_names(each, SHARED_LINES + "10.0.0.2 renamed.example.com\n")
     for name in ("renamed.example.com", DB2):

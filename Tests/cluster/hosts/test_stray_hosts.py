@@ -49,6 +49,22 @@ def test_a_clone_leaves_its_original_the_vote(hosts, original):
     assert "went back" not in hosts.log(1) + hosts.log(3)
 
 
+def test_a_clone_from_before_the_growth_leaves_the_first_host_its_vote(start_cluster):
+    hosts = start_cluster(ServeHosts)
+    for node in (2, 3):
+        hosts.run("member", "add", str(node), "--address", hosts.address(node))
+    hosts.stop(1)
+    shutil.copytree(hosts.data(1), hosts.data(4))
+    hosts.restart(1)
+    hosts.grow(2, 3)
+    hosts.make_leader(2)
+    hosts.start(4)
+    until(lambda: "a copy of a host that still runs" in hosts.log(4), TIMEOUT, "the clone stands aside")
+    hosts.stop(3)
+    assert hosts.post("needs-the-original").status == 200
+    hosts.close()
+
+
 def test_a_disk_that_was_rolled_back_in_place_is_detected(hosts):
     copy_second_host(hosts)
     hosts.stop(2)

@@ -1,7 +1,8 @@
 package import Records
 
 // Invariants:
-// - the result is `usable` only if every address of the shared name is a host's, and was checked
+// - the result is `usable` only if every address of the shared name is a host's, and each of these
+//   hosts has responded
 // - a host is faulty only if the shared name may lead to it, so a proxy in front raises no alarm
 // - only other hosts can tell whether this host's port is open, and which address is its own
 
@@ -22,7 +23,9 @@ package struct ClientCheck: Sendable {
         package init() {}
 
         /// A server's system may trust Daybook's authority, which says nothing about clients.
-        fileprivate var isExternal: Bool { !authority.hasPrefix("daybook web authority ") }
+        fileprivate var isExternal: Bool {
+            !authority.hasPrefix(CertificateView.webAuthorityPrefix)
+        }
 
         fileprivate func sharesTrust(with other: Certificate) -> Bool {
             let keys = Set([authorityKeyID, other.authorityKeyID]).subtracting([[]])
@@ -41,7 +44,7 @@ package struct ClientCheck: Sendable {
     }
 
     /// Where the shared name leads.
-    package enum Route: Sendable { case hostsOnly, alsoElsewhere, proxy, unresolved }
+    package enum Route: String, StatusWord { case hostsOnly, alsoElsewhere, proxy, unresolved }
 
     package let node: UInt64
     package let port: UInt64
@@ -60,7 +63,8 @@ package struct ClientCheck: Sendable {
         (view.node, view.port, view.sharedName) = (node, port, sharedName)
         let probes = nodes.map { probe(of: $0.id, isAlone: nodes.count == 1) }
         let listed = probes.filter { $0.contact.isListed != false }
-        let route = listed.isEmpty ? .proxy : route
+        let route = listed.isEmpty ? .proxy : agreedRoute
+        view.isAssumed = route == .unresolved
         let reference = reference(among: listed.compactMap(\.certificate), now: now)
         let isDirect = sharedName != nil && route != .proxy
         for (member, probe) in zip(nodes, probes) {
@@ -85,6 +89,15 @@ package struct ClientCheck: Sendable {
         let isFailing = view.onlyListed != nil || view.hosts.contains(where: \.state.isFaulty)
         view.state = isFailing ? .failing : view.unchecked == nil ? .usable : .unchecked
         return view
+    }
+
+    /// A host behind NAT takes its own address for a stranger's.
+    private var agreedRoute: Route {
+        let missesItself = probes.contains {
+            $0.contact.node == node && $0.contact.isListed != true
+        }
+        let isExplained = missesItself && probes.contains { $0.report?.route == .hostsOnly }
+        return route == .alsoElsewhere && isExplained ? .hostsOnly : route
     }
 
     private func probe(of id: UInt64, isAlone: Bool) -> Probe {

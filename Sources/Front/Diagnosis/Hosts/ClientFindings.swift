@@ -3,6 +3,8 @@ import Records
 
 /// Findings about hosts that clients of the shared name cannot use.
 struct ClientFindings {
+    private static let copyBase: String = "\(Installation.settingsDirectory)/shared"
+
     private let examination: ClusterExamination
     private let clients: ClientsView
     private var name: String { clients.sharedName ?? "the shared name" }
@@ -13,7 +15,16 @@ struct ClientFindings {
         (self.examination, self.clients) = (examination, clients)
     }
 
-    var findings: [Finding] {
+    var findings: [Finding] { clients.isAssumed ? [] : all }
+
+    /// Problems that raise no alarm, because clients may not meet the hosts at all.
+    var warnings: [String] {
+        (clients.isAssumed ? all : []).map {
+            "Unless a proxy is in front: \($0.problem) \($0.meaning) Run there: \($0.command)"
+        }
+    }
+
+    fileprivate var all: [Finding] {
         clients.hosts.compactMap(finding)
             + [clients.onlyListed.map(singleAddress)].compactMap(\.self)
     }
@@ -34,9 +45,9 @@ struct ClientFindings {
                 + (host.error.map { ": \($0)." } ?? ".")
             meaning =
                 "If clients of \(name) get none either, it cannot stand in for a lost host. Open the "
-                + "port in its firewall, to clients and to the other hosts. The command shows where "
-                + "Daybook listens."
-            step = .init(command: "ss -ltn sport = :\(clients.port)")
+                + "port in its firewall, to clients and to the other hosts. If it is open, look at "
+                + "\(installation.setting("listen")). The command checks again."
+            step = .init(command: "daybook doctor")
         case .nameMissing:
             problem = "Clients of \(name) refuse \(label): its certificate lacks that name."
         case .outOfDate:
@@ -91,9 +102,13 @@ struct ClientFindings {
         host.setup.map(\.certificateFile.isEmpty) ?? !host.isExternal
     }
 
-    /// The advice for this host's certificate near its end, if another host has a later one.
+    /// The advice for this host's certificate near its end, if it is a copy and another host has a
+    /// later one. Other files may belong to certbot.
     var renewal: (text: String, step: Installation.Step)? {
         guard let own = clients.hosts.first(where: { $0.node == clients.node }),
+            let file = own.setup?.certificateFile,
+            [Self.copyBase, "\(Installation.settingsDirectory)/from-cluster"].contains(
+                where: file.hasPrefix),
             own.expiresAt ?? .absent < source?.expiresAt ?? .absent
         else { return nil }
         return copy(to: own)
@@ -103,7 +118,7 @@ struct ClientFindings {
     private func copy(to host: ClientsView.Host) -> (text: String, step: Installation.Step)? {
         guard installation.isPackaged, let source, let files = source.setup, !isSelfIssued(source)
         else { return nil }
-        let base = "\(Installation.settingsDirectory)/shared"
+        let base = Self.copyBase
         var commands = [(files.certificateFile, "pem"), (files.keyFile, "key")].map {
             "scp \(ShellWord.quoted("\(label(source.node)):\($0)")) \(base).\($1)"
         }
@@ -114,7 +129,8 @@ struct ClientFindings {
         }
         commands.append(installation.restart(.gateway).command)
         return (
-            "The command installs the certificate of \(label(source.node)). Do one host at a time.",
+            "The command installs the certificate of \(label(source.node)), which clients of this "
+                + "host's own name take only if it has that name too. Do one host at a time.",
             .init(command: commands.joined(separator: " && "))
         )
     }
@@ -132,11 +148,16 @@ extension ClusterView {
     /// The sentences that say why clients could not post without this node, or without any one.
     package func clientProblems(without lost: UInt64? = nil) -> [String] {
         guard let clients else { return [] }
-        guard clients.state != .failing else {
-            return ClientFindings(ClusterExamination(self, now: .absent))?.findings.map(\.problem)
-                ?? []
+        // After a wrong certificate it is unknown which authority the clients trust, whichever host stops.
+        let matters =
+            clients.hosts.contains {
+                $0.state.isFaulty && ($0.node != lost || $0.state != .portClosed)
+            }
+            || clients.onlyListed.map { $0 == lost ?? $0 } ?? false
+        if matters {
+            return ClientFindings(ClusterExamination(self, now: .absent))?.all.map(\.problem) ?? []
         }
-        guard clients.state == .usable,
+        guard clients.unchecked == nil,
             !clients.hosts.contains(where: { $0.node != lost && $0.state == .usable })
         else { return [] }
         return ["The shared name leads to no other host that runs."]

@@ -21,6 +21,7 @@ package struct HostReport: StatusObject {
 
     package var node: UInt64 = 0
     package var setup: HostSetup = .init()
+    package var route: ClientCheck.Route = .unresolved
     package var contacts: [Contact] = []
     package var findings: [Finding] = []
 
@@ -29,6 +30,7 @@ package struct HostReport: StatusObject {
     package mutating func code(_ coder: inout some StatusCoder) {
         coder.member("node", &node)
         coder.member("setup", &setup)
+        coder.member("route", &route)
         coder.member("contacts", &contacts)
         coder.member("findings", &findings)
     }

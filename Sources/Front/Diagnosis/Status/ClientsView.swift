@@ -51,6 +51,8 @@ package struct ClientsView: StatusObject {
     package var unchecked: String?
     /// Whether the next check may complete it.
     package var isPending: Bool = false
+    /// Whether the shared name has no address here, and was taken to lead to all voters.
+    package var isAssumed: Bool = false
     /// The only node of several to which the shared name leads.
     package var onlyListed: UInt64?
     package var hosts: [Host] = []
@@ -65,6 +67,7 @@ package struct ClientsView: StatusObject {
         coder.member("age_ms", &ageMilliseconds)
         coder.optional("unchecked", &unchecked)
         coder.member("pending", &isPending, unless: false)
+        coder.member("assumed", &isAssumed, unless: false)
         coder.optional("only_listed", &onlyListed)
         coder.member("hosts", &hosts)
     }

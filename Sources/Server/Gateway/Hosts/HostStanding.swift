@@ -24,6 +24,7 @@ final class HostStanding {
     private let webPort: UInt16
     private let startedAt: Instant = GatewayServer.now
     private var lastSilentAt: Instant = GatewayServer.now
+    private var hasLoggedSilence: Bool = false
     /// The disk of this host's node, once that has greeted the gateway.
     var disk: Identifier?
     /// Either `removed` or `copy`.
@@ -42,7 +43,8 @@ final class HostStanding {
     func sweep(_ loop: GatewayServer, now: Instant) {
         guard host.isMember, !loop.isStopping else { return }
         let silentSince = port.facts.withLock { $0.silentSince }
-        if silentSince != nil { lastSilentAt = now }
+        // Only a single voter can lead in silence.
+        if silentSince != nil, loop.cluster.leader != port.node { lastSilentAt = now }
         if ClusterClock.isAgreed || now.nanoseconds(since: lastSilentAt) > Self.startNanoseconds {
             isUnconfirmed = false
         }
@@ -61,18 +63,23 @@ final class HostStanding {
         return own.incarnation != .unknown && own.incarnation != disk ?? own.incarnation
     }
 
-    /// Whether a peer hears this node although it is silent. Also ends the silence if a peer that
-    /// needs a leader does not know of this node, and so will never connect.
+    /// Whether a peer hears this node although it is silent. Also ends the silence if no peer has a
+    /// leader, and one may never connect: it does not know of this node, or is this leader's new learner.
     private func hasDouble(_ loop: GatewayServer, silentFor nanoseconds: UInt64) -> Bool {
         guard exclusion == nil, nanoseconds > Self.startNanoseconds else {
             return exclusion == .copy
+        }
+        if !exchange(&hasLoggedSilence, with: true) {
+            loop.log.write(.warning, "the node waits for a member to reach it at its address", [])
         }
         let others = loop.cluster.nodes.filter { $0.id != port.node }.compactMap(\.status)
         let links = others.map { $0.connectivity?.peers.first { $0.id == port.node } }
         if links.contains(where: { $0?.silentMilliseconds ?? .max < Self.heardMilliseconds }) {
             return true
         }
-        if others.allSatisfy({ $0.leader == nil }), links.contains(where: { $0 == nil }) {
+        if others.allSatisfy({ $0.heardMilliseconds > Self.heardMilliseconds }),
+            links.contains(where: { $0 == nil || loop.cluster.leader == port.node })
+        {
             port.maySpeak.store(true, ordering: .relaxed)
         }
         return false

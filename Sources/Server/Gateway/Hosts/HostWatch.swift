@@ -62,7 +62,7 @@ final class HostWatch: BackgroundWork {
         }
         last = (check, startedAt)
         let view = loop.status(true, true)
-        report.contacts = check.probes.map(\.contact)
+        (report.route, report.contacts) = (check.route, check.probes.map(\.contact))
         report.findings = ClusterExamination(view, now: GatewayServer.wall).findingsForOtherHosts
         let nonce = RandomBytes.make(count: SecretKey.nonceByteCount)
         loop.core.state.hostReport = key?.encrypt(report.json, label: [], nonce: nonce) ?? []

@@ -50,7 +50,9 @@ final class FindingWorker: BackgroundWork {
         if !loop.features.monitors.isCurrent, !directory.monitors.monitors.isEmpty {
             sample.uncertainKinds.insert(.monitorUnevaluated)
         }
-        if view.clients?.isPending == true {
+        if let clients = view.clients,
+            clients.isPending || clients.isAssumed && clients.state == .failing
+        {
             sample.uncertainKinds.formUnion([.hostUnusable, .sharedNameIncomplete])
         }
         // After a restart, the gateway times the erasures anew.
