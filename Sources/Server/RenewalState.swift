@@ -23,8 +23,8 @@ package struct RenewalState: Equatable, Sendable {
         where row.file.isEmpty ? coversNodes : files.contains(row.file) {
             rows[place].external = nil
             rows[place].renewsItself = true
-            rows[place].renewalError = errors[row.file]
         }
+        for (place, row) in rows.enumerated() { rows[place].renewalError = errors[row.file] }
         if let authority = webAuthority {
             var row = CertificateRow(
                 holder: authority.name, file: authority.file, end: authority.end)

@@ -28,6 +28,7 @@ private struct RandomCoder: StatusCoder {
             var value = object.init()
             value.code(&self)
             return value
+        case let word as any StatusWord.Type: return pickCase(of: word)
         case is Bool.Type: return random.below(2) == 0
         case is UInt64.Type: return pick([0, 1, 2, 3, random.next(), .max] as [UInt64])
         case is Int64.Type: return pick([0, -1, 5_000, .min, .max] as [Int64])
@@ -37,6 +38,10 @@ private struct RandomCoder: StatusCoder {
                 "", "-", "null", "voter", "failing", "1-8 20-30", "expire:9", "\"}\\\n\0é😀",
             ])
         }
+    }
+
+    private mutating func pickCase<Word: StatusWord>(of _: Word.Type) -> Any {
+        pick(Array(Word.allCases))
     }
 
     private mutating func pick<Value>(_ values: [Value]) -> Value {

@@ -83,9 +83,7 @@ struct DoctorTests {
     }
 
     /// The members of the second node, of the others, and of the root that show a kind of trouble.
-    private static func trouble(_ kind: FindingKind) -> (
-        second: String, others: String, root: String
-    ) {
+    private static func trouble(_ kind: FindingKind) -> (String, String, String) {
         let noLeader = #""leader":null,"serves":false,"#
         let key = #""has_log_key":true,"log_key_id":"a","signed_events":5,"#
         return switch kind {
@@ -102,6 +100,11 @@ struct DoctorTests {
         case .voterMissing: node(#""member":"learner""#)
         case .learnerWaiting:
             ("", #""member":"learner","invited":true,"reachable":false,"incarnation":null,"#, "")
+        case .hostUnusable: root(#""clients":{"hosts":[{"node":2,"state":"name-missing"}]}"#)
+        case .sharedNameIncomplete: root(#""clients":{"only_listed":1}"#)
+        case .hostExcluded: root(#""host_excluded":"removed""#)
+        case .settingsDiffer:
+            root(#""shared_settings":["A"],"clients":{"hosts":[{"node":2,"setup":{}}]}"#)
         case .diskWentBack: node(#""disk_went_back":true"#)
         case .damageUnmended: (#""damaged_entries":"5-9","#, #""damaged_entries":"1-6","#, "")
         case .damageUnderRepair: node(#""damaged_entries":"5-9""#)
@@ -219,7 +222,7 @@ struct DoctorTests {
     @Test func `the advice for a stopped node also holds without systemd`() throws {
         let found = try findings(
             others: "\"reachable\":false,", root: "\"leader\":null,", serves: false)
-        let advised = found.filter { $0.meaning.contains("If systemd does not run the node") }
+        let advised = found.filter { $0.meaning.contains("If you started Daybook by hand") }
         #expect(advised.map(\.name) == ["no-majority", "node-silent", "node-silent"])
     }
 

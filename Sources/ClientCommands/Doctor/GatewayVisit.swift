@@ -247,9 +247,12 @@ struct GatewayVisit {
                 Installation.serve.restart(.gateway).command
             )
         }
-        let service: String? = [Installation.separate, .serve].map(\.gatewayUnit).first {
-            SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
-        }
+        let service: String? =
+            [Installation.separate, .serve].map(\.gatewayUnit).first {
+                SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
+            }
+            ?? (SmallFile.exists("/run/\(Installation.serve.gatewayUnit)")
+                ? Installation.serve.gatewayUnit : nil)
         return service.map {
             (
                 " If it does not start, `journalctl -u \($0) -n 20` names the remedy.",

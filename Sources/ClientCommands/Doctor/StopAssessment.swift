@@ -110,7 +110,7 @@ struct StopAssessment {
             (verdict, remaining) = (.yes, group.map(\.id))
             notes = consequences(view, group) + problems.map(\.text)
             notes += view.uncheckedClients.map { [LinkText.sentence($0)] } ?? []
-            warnings = view.clientProblems(without: target)
+            warnings = view.clientProblems(without: target, now: .now)
         } else {
             let possible = others.filter { node in
                 !problems.contains { $0.node == node.id && !$0.isUnknown }

@@ -55,6 +55,13 @@ extension ClusterExamination {
                 "the host that holds it", installation.journal(.gateway, "-g 'cannot renew'")
             )
         }
+        if certificate.renewalError != nil {
+            return (
+                "The server still uses the one that it has loaded, but a restart would fail. Correct "
+                    + "the files, and run the command.", gatewayHost("the"),
+                installation.systemctl("reload", .gateway)
+            )
+        }
         guard let issuer = certificate.externalIssuer else {
             return (
                 "Renew it on the machine that has the CA key.", nil,

@@ -73,7 +73,7 @@ struct JoinProgress {
             Thread.sleep(milliseconds: 200)
             view = try client.status().view
         }
-        let problems = view.clientProblems()
+        let problems = view.clientProblems(now: .now)
         guard problems.isEmpty else {
             for problem in problems { host.say("warning: \(problem)") }
             return

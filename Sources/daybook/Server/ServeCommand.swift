@@ -55,7 +55,8 @@ struct ServeCommand {
         store = try StartCheck.prepareServe(directory, isDemo: isDemo, isMember: isMember)
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
-            certificates, names: certifiedNames, node: isMember ? store.node : nil)
+            certificates, names: certifiedNames, node: isMember ? store.node : nil,
+            external: flags.configuredWeb)
     }
 
     private var web: TLSFiles? {

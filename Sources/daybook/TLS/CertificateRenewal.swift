@@ -13,12 +13,18 @@ final class CertificateRenewal: Sendable {
     private let certificates: HostCertificates
     private let names: [String]
     private let node: NodeID?
+    /// The administrator's certificate, which is only checked.
+    private let external: TLSFiles?
     /// The files as the server has loaded them.
     private let loaded: Locked<[[UInt8]?]> = .init([])
 
     /// Issues what is missing or due: for HTTPS unless `names` is empty, and for peers if there is a
     /// `node`. Fails only if a certificate is still missing, so a full disk does not prevent a start.
-    init(_ certificates: HostCertificates, names: [String], node: NodeID?) throws {
+    init(
+        _ certificates: HostCertificates, names: [String], node: NodeID?, external: TLSFiles? = nil
+    ) throws {
+        // At a terminal, loading a key may ask for its passphrase.
+        self.external = StandardStream.input.isTerminal ? nil : external
         self.certificates = certificates
         self.names = try names.flatMap(SetupHosts.names)
         self.node = node
@@ -31,7 +37,7 @@ final class CertificateRenewal: Sendable {
 
     /// Looks every minute on a thread of its own, and calls `reload` after a change.
     func start(reload: @escaping @Sendable () -> Void) throws(SystemError) {
-        guard !names.isEmpty || node != nil else { return }
+        guard !names.isEmpty || node != nil || external != nil else { return }
         _ = try Thread.start(name: "certificates") { [self] in
             var last: Int64 = 0
             while true {
@@ -48,6 +54,11 @@ final class CertificateRenewal: Sendable {
     @discardableResult func look() -> Bool {
         var next = RenewalState()
         if !names.isEmpty { lookAtWeb(&next) }
+        if let external {
+            do { _ = try TLSContext.web(external) } catch {
+                next.errors[external.certificate] = "\(error)"
+            }
+        }
         if let node {
             // The gateway's certificate is issued last, and its row in the status stands for both.
             let file = certificates.gateway.certificate

@@ -36,8 +36,9 @@ def claimed_hosts(site, said=""):
     questions = [(host, "doctor") for host in site.hosts]
     questions += [(host, f"doctor --can-stop {node}") for host in site.hosts for node in (1, 2, 3)]
     with ThreadPoolExecutor(len(questions)) as pool:
-        replies = pool.map(lambda each: each[0].attempt(f"daybook {each[1]} {ADMINISTRATOR}").stdout, questions)
-        said = " ".join(" ".join([said, *replies]).split())
+        replies = list(pool.map(lambda each: each[0].attempt(f"daybook {each[1]} {ADMINISTRATOR}"), questions))
+    assert {reply.returncode for reply in replies} <= {0, 1, 3}
+    said = " ".join(" ".join([said, *(reply.stdout for reply in replies)]).split())
     return [
         host
         for node, host in enumerate(site.hosts, 1)
@@ -90,6 +91,7 @@ def test_every_claim_holds_and_the_advice_leads_to_one(site, start, order, certi
         for host in site.hosts[1 if order == "at-once" else 2 :]:
             close_web_port(host)
     said = site.join(first.run(invite), *site.hosts[1:])
+    first.run(f"rm -rf backup; daybook backup backup {ADMINISTRATOR}")
     if port == "closed" or certificate == "other-name":
         lose_each(site, claimed := claimed_hosts(site, said))
         assert first not in claimed and "warning: " in said, said
@@ -102,7 +104,7 @@ def test_every_claim_holds_and_the_advice_leads_to_one(site, start, order, certi
     lose_each(site, site.hosts)
 
 
-@pytest.mark.one_in(2)
+@pytest.mark.one_in(3)
 def test_the_addresses_of_the_name_decide_what_is_checked(site):
     def point(lines):
         for host in site.hosts:
@@ -137,6 +139,8 @@ def test_a_certificate_that_was_renewed_on_one_host_is_found_on_the_others(site)
     site.grow()
     site.certify(first, SHARED_NAME)
     first.run("systemctl reload daybook-serve")
-    first.until_done(f"test $(daybook status | grep -Ec 'On ({DB2}|{DB3}): scp {DB1}:') = 2")
+    first.until_done(f"test $(daybook status | grep -Ec 'On ({DB2}|{DB3}): .*scp {DB1}:') = 2")
     follow_advice(site)
     assert len({host["expires_at"] for host in status(first)["clients"]["hosts"]}) == 1
+    first.run("openssl genrsa -out /etc/daybook/company.key; systemctl reload daybook-serve")
+    assert "a restart would fail" in until_found(site.hosts[1], "certificate-runs-out")["meaning"]

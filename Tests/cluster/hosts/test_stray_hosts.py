@@ -95,9 +95,11 @@ def test_one_wrong_clock_makes_no_job_overdue(start_cluster, tmp_path, leader):
     hosts.grow(2, 3)
     hosts.make_leader(leader)
     hosts.run("run", "--script", "Sync", "--spool", tmp_path, "--", "true", token=hosts.token)
-    until(lambda: all("clock_ahead_ms" in row for row in hosts.view().values()), TIMEOUT, "clocks are compared")
+    # With only one other clock, the host would report half of the difference.
+    clock.move(8)
+    until(lambda: hosts.view()[1].get("clock_ahead_ms", 0) > 7_000, TIMEOUT, "it knows both other clocks")
     clock.move(2 * HOUR)
-    until(lambda: "clock-apart" in str(hosts.status("b")["findings"]), TIMEOUT, "the clock is found")
+    until(lambda: hosts.view("b")[1].get("clock_ahead_ms", 0) > HOUR * 1_000, TIMEOUT, "the clock is found")
     date = hosts.ask("GET", "/health/live").header("date")
     assert abs(email.utils.parsedate_to_datetime(date).timestamp() - time.time()) < HOUR
     # A failure is evaluated after the jump, so a false alarm would be there by then.

@@ -5,6 +5,8 @@ import Records
 struct ClockWatch {
     /// How long the clock of a peer counts that says nothing more.
     static let staleNanoseconds: UInt64 = 5_000_000_000
+    /// How long it counts for `agreedTime`, so that a busy or restarting peer keeps its say.
+    private static let votingNanoseconds: UInt64 = 60_000_000_000
     /// A log that is ahead by more is told of in this node's log, and again after the pause.
     static let aheadMicroseconds: UInt64 = 10_000_000
     static let pauseNanoseconds: UInt64 = 3_600_000_000_000
@@ -50,7 +52,7 @@ struct ClockWatch {
         var clocks = [node: Timestamp(microseconds: wall)]
         for peer in peers {
             let age = now.nanoseconds(since: peer.heard)
-            guard age < Self.staleNanoseconds else { continue }
+            guard age < Self.votingNanoseconds else { continue }
             clocks[peer.id] = peer.clock.advanced(byMicroseconds: Int(age / 1_000))
         }
         guard clocks.count > 2 else { return leader.flatMap { clocks[$0] } }

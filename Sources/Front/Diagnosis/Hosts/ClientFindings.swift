@@ -1,10 +1,8 @@
 import Bytes
-import Records
+package import Records
 
 /// Findings about hosts that clients of the shared name cannot use.
 struct ClientFindings {
-    private static let copyBase: String = "\(Installation.settingsDirectory)/shared"
-
     private let examination: ClusterExamination
     private let clients: ClientsView
     private var name: String { clients.sharedName ?? "the shared name" }
@@ -45,7 +43,7 @@ struct ClientFindings {
                 + (host.error.map { ": \($0)." } ?? ".")
             meaning =
                 "If clients of \(name) get none either, it cannot stand in for a lost host. Open the "
-                + "port in its firewall, to clients and to the other hosts. If it is open, look at "
+                + "port in its firewall, to clients and to the other hosts. If it is open, check that all hosts have the same port in "
                 + "\(installation.setting("listen")). The command checks again."
             step = .init(command: "daybook doctor")
         case .nameMissing:
@@ -102,32 +100,35 @@ struct ClientFindings {
         host.setup.map(\.certificateFile.isEmpty) ?? !host.isExternal
     }
 
-    /// The advice for this host's certificate near its end, if it is a copy and another host has a
-    /// later one. Other files may belong to certbot.
+    /// The advice for this host's certificate near its end, if another host has a later one.
     var renewal: (text: String, step: Installation.Step)? {
         guard let own = clients.hosts.first(where: { $0.node == clients.node }),
-            let file = own.setup?.certificateFile,
-            [Self.copyBase, "\(Installation.settingsDirectory)/from-cluster"].contains(
-                where: file.hasPrefix),
             own.expiresAt ?? .absent < source?.expiresAt ?? .absent
         else { return nil }
         return copy(to: own)
     }
 
-    /// The copy gets files of its own, because the host's present key may exist nowhere else.
+    /// The copy goes where later renewals will: into the host's present files, or those of the guide.
     private func copy(to host: ClientsView.Host) -> (text: String, step: Installation.Step)? {
-        guard installation.isPackaged, let source, let files = source.setup, !isSelfIssued(source)
+        guard installation.isPackaged, let source, let from = source.setup, !isSelfIssued(source),
+            let own = host.setup
         else { return nil }
-        let base = Self.copyBase
-        var commands = [(files.certificateFile, "pem"), (files.keyFile, "key")].map {
-            "scp \(ShellWord.quoted("\(label(source.node)):\($0)")) \(base).\($1)"
+        let hasFiles = own.certificateFile != own.keyFile
+        let files =
+            hasFiles
+            ? [own.certificateFile, own.keyFile].map { ShellWord.quoted($0) }
+            : ["pem", "key"].map { "\(Installation.settingsDirectory)/public.\($0)" }
+        // The present key may exist nowhere else.
+        var commands = hasFiles ? files.map { "cp --backup=numbered \($0) \($0).old" } : []
+        commands += zip([from.certificateFile, from.keyFile], files).map {
+            "scp \(ShellWord.quoted("\(label(source.node)):\($0)")) \($1)"
         }
-        if host.setup?.certificateFile != "\(base).pem" {
+        if !hasFiles {
             commands.append(
-                "printf '\\n%s\\n' DAYBOOK_TLS_CERTIFICATE=\(base).pem DAYBOOK_TLS_KEY=\(base).key >> "
+                "printf '\\n%s\\n' DAYBOOK_TLS_CERTIFICATE=\(files[0]) DAYBOOK_TLS_KEY=\(files[1]) >> "
                     + installation.settingsFile)
         }
-        commands.append(installation.restart(.gateway).command)
+        commands.append(installation.systemctl(hasFiles ? "reload" : "restart", .gateway).command)
         return (
             "The command installs the certificate of \(label(source.node)), which clients of this "
                 + "host's own name take only if it has that name too. Do one host at a time.",
@@ -146,7 +147,7 @@ struct ClientFindings {
 
 extension ClusterView {
     /// The sentences that say why clients could not post without this node, or without any one.
-    package func clientProblems(without lost: UInt64? = nil) -> [String] {
+    package func clientProblems(without lost: UInt64? = nil, now: Timestamp) -> [String] {
         guard let clients else { return [] }
         // After a wrong certificate it is unknown which authority the clients trust, whichever host stops.
         let matters =
@@ -155,7 +156,7 @@ extension ClusterView {
             }
             || clients.onlyListed.map { $0 == lost ?? $0 } ?? false
         if matters {
-            return ClientFindings(ClusterExamination(self, now: .absent))?.all.map(\.problem) ?? []
+            return ClientFindings(ClusterExamination(self, now: now))?.all.map(\.problem) ?? []
         }
         guard clients.unchecked == nil,
             !clients.hosts.contains(where: { $0.node != lost && $0.state == .usable })
@@ -165,7 +166,7 @@ extension ClusterView {
 
     /// The part of the check of clients that could not be made, as a phrase.
     package var uncheckedClients: String? {
-        guard isServe, nodes.count > 1, exclusion == nil,
+        guard isServe, nodes.count > 1 || clients?.sharedName != nil, exclusion == nil,
             let reason = clients == nil ? "this host has not checked that" : clients?.unchecked
         else { return nil }
         return "whether clients can use each host is unchecked (\(reason))"

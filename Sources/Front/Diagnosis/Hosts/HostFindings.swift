@@ -59,7 +59,8 @@ extension ClusterExamination {
             case .copy:
                 (
                     "It serves no clients and sends nothing, and the original is unharmed. To make it a "
-                        + "host of its own, stop it, empty \(installation.dataDirectory), and invite it.",
+                        + "host of its own, stop it, empty \(installation.dataDirectory), and invite it. "
+                        + "To move the host here, also switch the original off, and invite with --replace.",
                     stop
                 )
             case .noNodePort:
