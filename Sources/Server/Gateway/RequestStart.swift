@@ -42,7 +42,7 @@ extension GatewayServer {
     }
 
     private static func isProbe(_ head: HTTPHead, _ bytes: Span<UInt8>) -> Bool {
-        let path = WebProbe.path
+        let path = PortProbe.path
         return bytes.equals(path.utf8Span.span, in: head.path)
     }
 

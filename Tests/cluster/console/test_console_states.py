@@ -248,6 +248,11 @@ class TestClusterPage:
             expect(page.get_by_role("heading", level=1)).to_have_text(heading)
             console.take(page, name)
 
+        for state, words in (("failing", "clients may be unable"), ("unchecked", "is unchecked: a proxy")):
+            cluster.update(serve=True, clients={"state": state, "unchecked": "a proxy"})
+            page.reload()
+            expect(page.locator(".lead")).to_contain_text(words)
+
         cluster["findings"] = [{"finding": "link-down", "node": 2, "problem": "A link is down."}]
         cluster.update(leader=1, serves=True, survives_node_loss=False, critical_nodes=[1])
         first.update(role="leader", answers_leader=True, hears=[2, 3], does_not_hear=[])

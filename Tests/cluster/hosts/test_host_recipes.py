@@ -6,7 +6,7 @@ import socket
 
 import pytest
 from support.booted import DEADLINE_SECONDS, Network
-from support.client_site import DATA, SETTINGS, SHARED_LINES, ClientSite, status, until_found
+from support.client_site import DATA, SETTINGS, SHARED_LINES, ClientSite, nft, status, until_found
 from support.guides import guide, replaced
 from support.harness import until
 from support.invited_hosts import COPY, NAMES, SHARED_NAME
@@ -72,6 +72,15 @@ def test_the_token_does_not_go_to_whoever_takes_the_port(site):
             stranger.accept()
     host.run("systemctl start daybook-serve")
     site.until_whole("usable")
+
+
+def test_a_firewall_that_spares_only_the_open_links_is_found(site):
+    rule = "type filter hook input priority 0; tcp dport 7401 tcp flags syn drop;"
+    nft(site.hosts[1], f"table ip wall {{ chain input {{ {rule} }}; }}")
+    assert [until_found(host, "link-down")["host"] for host in site.hosts] == [DB2] * 3
+    nft(site.hosts[1], "flush ruleset")
+    site.hosts[1].until_done("daybook doctor")
+    assert "refused a connection" not in site.hosts[0].journal(1_000)
 
 
 def test_the_recipes_send_a_heartbeat_through_a_proxy(site):

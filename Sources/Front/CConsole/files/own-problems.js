@@ -19,13 +19,14 @@ export function ownProblemsSection() {
   const button = make("button", { onclick: async () => { if (await choose(current)) update(await ask("/v1/cluster")); } }, "Choose who is told");
   const element = make("section", { id: "own-problems", class: "admin" }, make("h2", null, "If Daybook has a problem"), told, make("p", null, button), heartbeat);
   /** @param {Row} cluster */
-  function update({ alerting, gateway_sends_mail: sendsMail }) {
+  function update({ alerting, installation, gateway_sends_mail: sendsMail }) {
     element.hidden = !alerting;
     current = alerting ?? {};
     button.hidden = !current.notify;
     told.replaceChildren(...withCode(recipientsText(current, sendsMail)));
+    const remedy = installation?.packaged ? `add \`DAYBOOK_HEARTBEAT=TARGET\` to \`${installation.settings_file}\`, and restart it` : "start it with `--heartbeat TARGET`";
     heartbeat.replaceChildren(...withCode(`If all of Daybook is down, it cannot tell anybody. Only an outside service that misses its heartbeat can. ${
-      current.heartbeat ? `This server's heartbeat goes to ${current.heartbeat}.` : "This server sends none: start it with `--heartbeat TARGET`."}`));
+      current.heartbeat ? `This server's heartbeat goes to ${current.heartbeat}.` : `This server sends none: ${remedy}.`}`));
   }
   return { element, update };
 }

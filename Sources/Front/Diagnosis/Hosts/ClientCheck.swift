@@ -76,6 +76,7 @@ package struct ClientCheck: Sendable {
             host.isExternal = probe.certificate?.isExternal ?? false
             if isDirect { host.state = state(of: probe, member, reference, now: now) }
             if host.state == .portClosed { host.error = probe.contact.error }
+            host.isNodePortClosed = member.isReachable && probe.contact.isNodePortClosed
             view.hosts.append(host)
         }
         let open = view.hosts.filter { $0.state == .unchecked }.map(\.node)
@@ -108,6 +109,7 @@ package struct ClientCheck: Sendable {
         }
         probe.contact.hasResponded = seen.contains(where: \.hasResponded)
         probe.contact.error = probe.contact.hasResponded ? nil : seen.compactMap(\.error).first
+        probe.contact.isNodePortClosed = seen.contains(where: \.isNodePortClosed)
         let opinions = seen.compactMap(\.isListed)
         if !opinions.isEmpty { probe.contact.isListed = opinions.contains(true) }
         return probe

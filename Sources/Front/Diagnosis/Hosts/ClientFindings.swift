@@ -130,8 +130,9 @@ struct ClientFindings {
         }
         commands.append(installation.systemctl(hasFiles ? "reload" : "restart", .gateway).command)
         return (
-            "The command installs the certificate of \(label(source.node)), which clients of this "
-                + "host's own name take only if it has that name too. Do one host at a time.",
+            "The command installs the certificate of \(label(source.node)). First make sure that all "
+                + "clients trust its authority, and that it has each name that they use for this host. Do "
+                + "one host at a time.",
             .init(command: commands.joined(separator: " && "))
         )
     }

@@ -34,9 +34,20 @@ extension ClusterExamination {
         findings += view.findingsOfHosts.filter { !own.contains(where: $0.isSame) }
         for other in view.clients?.hosts ?? [] {
             guard let node = view.node(other.node) else { continue }
+            if other.isNodePortClosed { findings.append(closedPort(of: node)) }
             findings += view.differences(
                 from: other.setup?.sharedSettings, of: (host(node), host(node)))
         }
+    }
+
+    private func closedPort(of node: NodeView) -> Finding {
+        Finding(
+            .linkDown, node: id(node), subject: "new",
+            problem: "\(title(node)) takes no new connections from another host.",
+            meaning:
+                "Its open links still work, but a restart of either host would cut it off. Check "
+                + "its firewall, its address in DNS, and its log.",
+            host: host(node), step: installation.journal(.node))
     }
 
     /// A gateway that sends no report may still have the problem, or it has just ended.

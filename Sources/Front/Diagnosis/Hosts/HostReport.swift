@@ -1,6 +1,6 @@
 /// The message in which a host tells the others of its own gateway, and of its last check of theirs.
 package struct HostReport: StatusObject {
-    /// One host's attempt to reach the web port of another.
+    /// One host's attempt to reach the ports of another.
     package struct Contact: StatusObject {
         package var node: UInt64 = 0
         /// Whether the shared name has an address of that host; nil if either name is unknown.
@@ -8,6 +8,8 @@ package struct HostReport: StatusObject {
         package var hasResponded: Bool = false
         /// Set only if the host's node was running.
         package var error: String?
+        /// Whether its node is linked, but took no new connection.
+        package var isNodePortClosed: Bool = false
 
         package init() {}
 
@@ -16,6 +18,7 @@ package struct HostReport: StatusObject {
             coder.optional("listed", &isListed)
             coder.member("responded", &hasResponded)
             coder.optional("error", &error)
+            coder.member("node_port_closed", &isNodePortClosed, unless: false)
         }
     }
 

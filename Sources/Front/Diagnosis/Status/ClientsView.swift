@@ -19,6 +19,7 @@ package struct ClientsView: StatusObject {
         package var state: State = .unchecked
         /// The reason why its port gave no response.
         package var error: String?
+        package var isNodePortClosed: Bool = false
         package var authority: String?
         package var expiresAt: Timestamp?
         /// Whether its certificate is from another authority than the cluster's own.
@@ -31,6 +32,7 @@ package struct ClientsView: StatusObject {
             coder.member("node", &node)
             coder.member("state", &state)
             coder.optional("error", &error)
+            coder.member("node_port_closed", &isNodePortClosed, unless: false)
             coder.optional("authority", &authority)
             coder.optional("expires_at", &expiresAt)
             coder.member("external", &isExternal, unless: false)
@@ -73,7 +75,9 @@ package struct ClientsView: StatusObject {
     }
 
     /// False while the result may improve by itself, as after a restart or a repair.
-    package var isSettled: Bool { !isPending && state != .failing }
+    package var isSettled: Bool {
+        !isPending && state != .failing && !hosts.contains(where: \.isNodePortClosed)
+    }
 
     /// The view for a reader who may not see paths and addresses.
     package var redacted: ClientsView {

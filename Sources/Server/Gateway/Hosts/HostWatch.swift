@@ -32,7 +32,7 @@ final class HostWatch: BackgroundWork {
             check: ClientCheck(by: UInt64(node.value), port: UInt64(port), sharedName: name(host)),
             members: loop.status(true).nodes, listen: loop.configuration.listen,
             logName: loop.core.state.settings.logName, authorityPath: host.authorityPath,
-            names: loop.configuration.names)
+            names: loop.configuration.names, security: loop.configuration.security)
         let inbox = loop.inbox
         let task = try? BackgroundTask(name: "host-check") {
             let key = host.reportKey()

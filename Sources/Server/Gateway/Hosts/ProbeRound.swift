@@ -5,7 +5,7 @@ import JSON
 import Linux
 import Records
 
-/// Looks up the shared name, and probes the web port of each member. It blocks, and connects to no
+/// Looks up the shared name, and probes the ports of each member. It blocks, and connects to no
 /// address that is not a member's.
 struct ProbeRound: Sendable {
     private static let system: TLSContext? = try? .client(authority: nil)
@@ -18,6 +18,7 @@ struct ProbeRound: Sendable {
     let logName: String
     let authorityPath: String
     let names: AddressBook
+    let security: PeerSecurity
 
     func run(key: SecretKey?) -> ClientCheck {
         let local = resolve(Self.host(of: listen))
@@ -28,7 +29,7 @@ struct ProbeRound: Sendable {
         // An entry of /etc/hosts for this host's own use does not say where clients go.
         let shared = (check.sharedName.map(resolve) ?? []).filter { !isNetworked || !$0.isLoopback }
         let caFile = try? TLSContext.client(authority: authorityPath)
-        let probe = WebProbe(
+        let probe = PortProbe(
             name: check.sharedName ?? "localhost",
             trusts: [caFile, Self.system].compactMap { $0 ?? (try? .inspecting()) })
         var unclaimed = Set(shared)
@@ -42,6 +43,12 @@ struct ProbeRound: Sendable {
                 var result = ask(
                     member, at: isSelf ? local : listed.isEmpty ? own : listed, probe, key)
                 result.contact.isListed = shared.isEmpty || own.isEmpty ? nil : !listed.isEmpty
+                if !isSelf, member.isReachable, let nodes = try? names.addresses(of: member.address)
+                {
+                    result.contact.isNodePortClosed =
+                        !nodes.isEmpty
+                        && !nodes.contains { probe.isAccepted(byNodeAt: $0, security) }
+                }
                 return result
             }
         }
@@ -67,12 +74,12 @@ struct ProbeRound: Sendable {
         let text = host.contains(":") && !host.hasPrefix("[") ? "[\(host)]" : host
         return
             (try? names.waitForAddresses(
-                of: "\(text):\(check.port)", nanoseconds: WebProbe.timeoutNanoseconds)) ?? []
+                of: "\(text):\(check.port)", nanoseconds: PortProbe.timeoutNanoseconds)) ?? []
     }
 
     /// One address that responds is enough: this host may have no route for the others' family.
     private func ask(
-        _ member: NodeView, at addresses: [SocketAddress], _ probe: WebProbe, _ key: SecretKey?
+        _ member: NodeView, at addresses: [SocketAddress], _ probe: PortProbe, _ key: SecretKey?
     ) -> ClientCheck.Probe {
         var result = ClientCheck.Probe(of: member.id)
         var errors: [String] = []

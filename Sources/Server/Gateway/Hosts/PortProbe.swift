@@ -1,8 +1,9 @@
 import HTTPWire
 import Linux
 
-/// One request for a host's report. It has no secret, so it accepts any certificate. It blocks.
-struct WebProbe: Sendable {
+/// Connects to a host's ports, and blocks. The request for its report has no secret, so any
+/// certificate will do for that.
+struct PortProbe: Sendable {
     struct Reply: Sendable {
         var head: HTTPResponseHead = .init()
         var body: [UInt8] = []
@@ -24,15 +25,35 @@ struct WebProbe: Sendable {
         }
     }
 
-    private func exchange(with address: SocketAddress) throws -> Reply {
+    /// Whether a node takes a new connection. Open links outlast a new firewall rule or authority.
+    func isAccepted(byNodeAt address: SocketAddress, _ security: PeerSecurity) -> Bool {
         let deadline = Clock.monotonicNanoseconds() + Self.timeoutNanoseconds
-        let socket = try StreamSocket.connect(to: address).connecting(by: .inspecting(), to: name)
+        do {
+            let socket = try security.connecting(StreamSocket.connect(to: address))
+            let poller = try awaitConnection(socket, until: deadline)
+            // One byte drives the handshake and is no frame, so the node logs nothing.
+            while try socket.write([0]) == .wouldBlock { try wait(poller, until: deadline) }
+            defer { _ = try? socket.shutdownWrite() }
+            return socket.isReady
+        } catch { return false }
+    }
+
+    private func awaitConnection(_ socket: borrowing StreamSocket, until deadline: UInt64) throws
+        -> Poller
+    {
         let poller = try Poller()
         try poller.register(socket.descriptor, token: 0, interest: .write)
         try wait(poller, until: deadline)
         try socket.connectResult()
         // The request fits into the socket's buffer, so a write only waits for the handshake.
         try poller.modify(socket.descriptor, token: 0, interest: .read)
+        return poller
+    }
+
+    private func exchange(with address: SocketAddress) throws -> Reply {
+        let deadline = Clock.monotonicNanoseconds() + Self.timeoutNanoseconds
+        let socket = try StreamSocket.connect(to: address).connecting(by: .inspecting(), to: name)
+        let poller = try awaitConnection(socket, until: deadline)
         let request = Array(
             "GET \(Self.path) HTTP/1.1\r\nHost: \(address)\r\nConnection: close\r\n\r\n".utf8)
         var (reader, reply, moved) = (HTTPResponseReader(), Reply(), 0)
