@@ -105,7 +105,7 @@ class TestGrowth:
 
     def test_one_host_becomes_three_and_the_other_two_serve_its_events(self, site):
         serve_one_event(site)
-        follow(site, guide("tls make-ca"))
+        follow(site, guide("make-ca --dir setup"))
         follow(site, guide("disable --now daybook-serve"))
         until_voters(site, [1, 2, 3])
         site.stop_servers("127.0.0.1")

@@ -144,7 +144,7 @@ def test_certificates_by_hand(terminal, servers):
     node, gateway = lines("--peer-ca")
     issue, https, *requests = lines("--web")
     terminal.run(
-        guide("make-ca")
+        guide("make-ca --dir tls")
         + f"""{issue}
         cp tls/* .
         daybook init cluster --genesis genesis --admin-token-file admin-token \\
