@@ -42,6 +42,11 @@ extension GatewayServer {
             certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
             targets: core.state.targetSite, zones: core.state.zones, at: Self.wall)
         for index in view.nodes.indices { complete(&view.nodes[index], showsAddresses) }
+        // A host renews and verifies these by its own clock, even while the others outvote it.
+        for (index, row) in view.certificates.enumerated() where row.renewsItself == true {
+            let left = row.expiresAt.microseconds - Clock.wallMicroseconds()
+            view.certificates[index].daysLeft = left / 86_400_000_000
+        }
         view.sendsMail = core.state.sendsMail
         view.mailProblem = showsAddresses ? core.state.mailSite.problem : nil
         view.mailError = showsAddresses ? core.state.lastMailError : nil
