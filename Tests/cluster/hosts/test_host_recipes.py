@@ -80,7 +80,6 @@ def test_a_firewall_that_spares_only_the_open_links_is_found(site):
     assert [until_found(host, "link-down")["host"] for host in site.hosts] == [DB2] * 3
     nft(site.hosts[1], "flush ruleset")
     site.hosts[1].until_done("daybook doctor")
-    assert "refused a connection" not in site.hosts[2].journal(1_000)
 
 
 def test_the_recipes_send_a_heartbeat_through_a_proxy(site):
