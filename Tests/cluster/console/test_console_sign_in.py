@@ -191,7 +191,7 @@ class TestState:
 
             press(page, "Ada")
             press(page, "Log out")
-            log_in(page, "ada")
+            log_in(page, "ada", after="ada")
             expect(page.locator("#switcher")).to_have_text("planox2 ▾")
             server.call("PUT", "/v1/sso", {"mapping": mapping[:1]})
             page.reload()

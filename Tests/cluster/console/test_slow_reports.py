@@ -113,10 +113,11 @@ def without_room(cluster):
 
     def has_no_columns():
         cluster.leave_free(1, WATERMARK * 5 // 4)
-        return slow_reports(cluster).get("percent") == 0 and not any(cluster.data().glob("*.columns"))
+        # Before the node has measured the disk again, the files may merely be unwritten.
+        waiting = {"message": NO_ROOM, "percent": 0, "waits_for": "room"}
+        return slow_reports(cluster) == waiting and not any(cluster.data().glob("*.columns"))
 
     until(has_no_columns, TIMEOUT, "the column files make room")
-    assert slow_reports(cluster) == {"message": NO_ROOM, "percent": 0, "waits_for": "room"}
 
 
 @pytest.mark.usefixtures("without_room")

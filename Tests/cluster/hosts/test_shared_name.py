@@ -8,7 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from support.booted import Network
 from support.client_site import DATA, SHARED_LINES, ClientSite, close_web_port, nft, status, until_found
+from support.harness import until
 from support.invited_hosts import NAMES, SHARED_NAME
+from support.program import HANG_SECONDS
 from support.single_host import ADMINISTRATOR
 from support.three_hosts import DB1, DB2, DB3
 
@@ -56,9 +58,12 @@ def lose_each(site, hosts):
 
 def follow_advice(site):
     """Does what the first finding says, until there is none."""
+
+    def examine():
+        return json.loads(site.hosts[0].attempt("daybook doctor --json").stdout)["findings"]
+
     for _ in range(12):
-        findings = json.loads(site.hosts[0].attempt("daybook doctor --json").stdout)["findings"]
-        if not findings:
+        if not (findings := examine()):
             return
         print(finding := findings[0])
         host = site.hosts[finding["node"] - 1]
@@ -68,6 +73,8 @@ def follow_advice(site):
             site.certify(host, SHARED_NAME)
         host.run(finding["command"].replace("daybook doctor", "daybook doctor || true"))
         site.until_whole()
+        # A change on another host shows after a round of probes on each of the two.
+        until(lambda finding=finding: finding not in examine(), HANG_SECONDS, "the finding ends", 0.5)
     raise AssertionError("the advice leads nowhere")
 
 
