@@ -6,6 +6,7 @@ import json
 import re
 import tarfile
 
+import gaps
 import horizon
 import moments
 import outcome_rules
@@ -101,6 +102,8 @@ def check_export(world, read):
         compare_rows(model, horizon.check_ranges(response.lines, *ranges), required, optional)
     else:
         check_json(model, response, form, required, optional, left_out, ranges)
+        totals = response.lines[-1] if form == "ndjson" else response.json
+        gaps.check_period(totals["export"], query, end is not None)
     count_use(world, "export", query, len(required))
     check_horizon(model, horizon.from_headers(response), query, read.given)
 
@@ -180,6 +183,7 @@ def left_out_bounds(model, read, query, resource, required) -> dict[str, tuple[i
     if given.get("revisions", "all") == "all":
         # Before `from`, an erased revision that would have had a row is not missing.
         matched -= set(select(entries, read.reader, query, resource)[0])
+    matched = within_period(model, matched, query, given)
     visible = [entry for entry in entries if entry.is_visible_to(read.reader)]
     return {
         state: (
@@ -197,7 +201,13 @@ def expired_bounds(model, read, query, resource) -> tuple[tuple[set[int], set[in
     has_rows: bool = bool(given.get("include_removed")) and given.get("revisions") != "history"
     first: int = start if has_rows else min(given.get("count_from", start), start)
     required, allowed = horizon.bounds(model.log[first : given.get("until")], read.reader, query, resource)
-    return ((required, allowed), (0, 0)) if has_rows else ((set(), set()), (len(required), len(allowed)))
+    least = len(within_period(model, required, query, given))
+    return ((required, allowed), (0, 0)) if has_rows else ((set(), set()), (least, len(allowed)))
+
+
+def within_period(model, sequences: set[int], query: Query, given: dict) -> set[int]:
+    earliest = gaps.period_start(query, "as_of" in given)
+    return {sequence for sequence in sequences if model.log[sequence].recorded_at >= earliest}
 
 
 def table_cell(text: str) -> str:

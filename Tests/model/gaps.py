@@ -10,11 +10,15 @@ from model import Credential, Entry, Model
 from violations import expect
 
 
+def period_start(query: Query, is_past: bool) -> int:
+    """A read of the present assumes that no run was recorded more than a day before its start."""
+    since, _ = query.start_bounds()
+    return times.FIRST if is_past or since is None else since - times.DAY
+
+
 def lost_states(entries: Sequence[Entry], reader: Credential, query: Query, is_past: bool) -> set[str]:
     """The states of the compacted and expired revisions that the read would have found."""
-    since, _ = query.start_bounds()
-    # A read of the present assumes that no run was recorded more than a day before its start.
-    earliest = times.FIRST if is_past or since is None else since - times.DAY
+    earliest = period_start(query, is_past)
     return {
         entry.state
         for entry in entries
@@ -42,6 +46,20 @@ def check_search(model: Model, read: Any, query: Query, data: dict[str, Any], en
     }
     required = lost_states(searched, read.reader, query, end is not None)
     compare(data.get("may_lack", []), required, {state for state, applies in causes.items() if applies})
+    check_period(data, query, end is not None)
+
+
+def check_period(data: dict[str, Any], query: Query, is_past: bool) -> None:
+    """The horizon, the reasons and the counts agree on whether an expiry touches the period."""
+    if (told := data.get("expired")) is None:
+        return
+    is_touched = "expired" in data.get("may_lack", [])
+    expect(told.get("in_period", True), is_touched, "the horizon and may_lack disagree")
+    expect(is_touched or "expired" not in data.get("left_out", {}), True, "an export counts outside its period")
+    if times.parse(told["recorded_through"]) >= period_start(query, is_past):
+        expect(is_touched, True, "an expiry within the period goes unmentioned")
+    elif "since" in dict(query.conditions):
+        expect(is_touched, False, "an expiry before the period is a warning")
 
 
 def check_replay(model: Model, read: Any, query: Query, response: Any, start: int) -> None:

@@ -16,7 +16,8 @@ def from_headers(response: Any) -> dict[str, Any] | None:
     """The horizon of a replay or an export, in the form of the member `expired`."""
     if (before := response.header("daybook-expired-before")) is None:
         return None
-    return {"before_sequence": int(before), "recorded_through": response.header("daybook-expired-through")}
+    told = {"before_sequence": int(before), "recorded_through": response.header("daybook-expired-through")}
+    return told | ({"in_period": False} if response.header("daybook-expired-in-period") else {})
 
 
 def check(model: Model, told: Any, query: Query, start: int = 0, until: int | None = None) -> None:

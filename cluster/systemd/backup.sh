@@ -1,5 +1,5 @@
 #!/bin/sh
-# The steps around a backup that need root. The units run them: `enable`, `token`, `directory`.
+# The steps around a backup that need root. The units run them: `enable`, `allowed`, `token`, `directory`.
 # Files of the services are read as their user, and nothing that they say is taken unchecked.
 set -eu
 
@@ -20,6 +20,13 @@ enable_backups() {
         systemctl start --no-block daybook-backup.timer daybook-backup.service
     fi
     rm $mark
+}
+
+# A rehearsal has the real server's settings, which name the real backups.
+refuse_rehearsal() {
+    as_service tail -n 1 $data/genesis 2>/dev/null | grep -aq '^rehearsal of ' || return 0
+    echo "$data is a rehearsal, which is never backed up"
+    return 1
 }
 
 # A revoked token is still listed, and so is not replaced.
@@ -47,8 +54,10 @@ create_token() {
 create_directory() {
     [ -d "$(dirname -- "$1")" ] || return 0
     as_service grep -s ^daybook_backup_last_success "${DAYBOOK_METRICS-}" | grep -qF -- "\"$1\"" && return 0
+    # On a share, root may be unable to change owners.
+    as_service mkdir -m 700 -- "$1" 2>/dev/null && return 0
     mkdir -m 700 -- "$1"
-    chown -h daybook:daybook -- "$1"
+    chown -h daybook:daybook -- "$1" || { rmdir -- "$1"; return 1; }
 }
 
 # Dated backups from another host have another owner. All other directories and files keep theirs.
@@ -68,6 +77,7 @@ adopt_backups() {
 
 case $1 in
 enable) enable_backups ;;
+allowed) refuse_rehearsal ;;
 token) create_token ;;
 directory)
     if [ -e "$BACKUP_DIRECTORY" ]; then adopt_backups "$BACKUP_DIRECTORY"; else create_directory "$BACKUP_DIRECTORY"; fi

@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Linux
 
@@ -37,6 +38,9 @@ package enum BackupCommand {
             ], run: run, collectsProblems: true)
     ]
 
+    /// Leaves no note of a failure, because the directory has the real server's backups.
+    private struct RehearsalRefusal: Error {}
+
     /// How long the cluster gets to record the result, and the disks to take the notes of a failure.
     private static let recordSeconds: UInt64 = 20
     private static let noteSeconds: UInt64 = 5
@@ -72,6 +76,10 @@ package enum BackupCommand {
                         isUploaded: result.isUploaded, isOnServerDisk: result.isOnServerDisk))
             }
             return .done
+        } catch is RehearsalRefusal {
+            throw CommandFailure(
+                .refused,
+                "this server is a rehearsal, which is never backed up. \(path) was not touched")
         } catch {
             hasFailed.withLock { $0 = true }
             let abandoned = error as? BackupWatchdog.Abandoned
@@ -101,11 +109,17 @@ package enum BackupCommand {
         let keeping = try arguments.value("keep").map(Keeping.init)
         let run = BackupRun(
             source: BackupSource(client: try recorder.connect(), patienceSeconds: wait))
+        if try run.source.status().isRehearsal { throw RehearsalRefusal() }
         let command = arguments.value("pipe")
         var result =
             try keeping.map { try run.add(to: path, $0) }
             ?? run.update(path, verifies: arguments.isSet("verify") || command != nil)
+        if let stray = Generations.strayLatest(in: path) {
+            Warnings.print("daybook: warning: \(stray)")
+        }
         if let command {
+            // A killed process could not leave the note afterwards.
+            try? LastFailure.record("its upload was cut off, or is still running", in: path)
             try pipe(result.generation.map { "\(path)/\($0)" } ?? path, to: command)
             result.isUploaded = true
         }

@@ -17,6 +17,8 @@ package struct BackupMarker: Equatable, Sendable {
     /// Its events are those below this sequence.
     package let nextSequence: UInt64
     let series: BackupSeries
+    /// Whether the package's nightly service made it.
+    var isService: Bool = false
 
     init(of manifest: Manifest, createdAt: Timestamp, series: BackupSeries) {
         self.series = series
@@ -47,6 +49,7 @@ package struct BackupMarker: Equatable, Sendable {
             series = BackupSeries(number: number, beganAt: began)
         }
         clusterID = cluster
+        isService = answer.isTrue("service", root)
         createdAt = answer.text("created_at", root)
         lastIndex = last
         nextSequence = next
@@ -64,6 +67,7 @@ package struct BackupMarker: Equatable, Sendable {
             object.member("series", UInt64(series.number), to: &bytes)
             object.member("series_began_at", RFC3339.text(began), to: &bytes)
         }
+        if isService { object.member("service", true, to: &bytes) }
         object.close(to: &bytes)
         return bytes + [0x0A]
     }

@@ -21,13 +21,19 @@ struct BackupRecorder: Sendable {
 
     init(_ arguments: Arguments, directory: String) {
         self.arguments = arguments
+        trigger = Self.isService ? .service : StandardStream.error.isTerminal ? .terminal : .script
+        destination = Self.line("\(Self.host):\(Self.recordedPath(directory))")
+    }
+
+    static var isService: Bool {
         let groups = (try? SmallFile.read("/proc/self/cgroup", limit: 65_536)) ?? []
-        let isService = groups.split { $0 == 0x0A || $0 == UInt8(ascii: "/") }
+        return groups.split { $0 == 0x0A || $0 == UInt8(ascii: "/") }
             .contains { $0.elementsEqual("daybook-backup.service".utf8) }
-        trigger = isService ? .service : StandardStream.error.isTerminal ? .terminal : .script
+    }
+
+    static func recordedPath(_ directory: String) -> String {
         let names = ((try? Paths.absolute(directory)) ?? directory).split(separator: "/")
-        destination = Self.line(
-            "\(Self.host):/\(names.filter { $0 != "." }.joined(separator: "/"))")
+        return "/" + names.filter { $0 != "." }.joined(separator: "/")
     }
 
     /// A container gets a new host name each time that it is created, and is the same destination.
@@ -54,8 +60,9 @@ struct BackupRecorder: Sendable {
             let template = try known.withLock { $0 } ?? connect().template
             let client = try HTTPClient(template, cancellation: Wakeup())
             let head = try client.send(request(outcome), idleNanoseconds: Self.waitNanoseconds)
+            if head.status == 200 { return printWarning(from: client) }
             // Older gateways, and clusters whose upgrade is unfinished, keep no record.
-            guard head.status != 200, head.status != 404 else { return }
+            guard head.status != 404 else { return }
             if head.status == 401, trigger == .service {
                 Warnings.print(
                     "daybook: to get a new token on the server's host, remove "
@@ -72,6 +79,13 @@ struct BackupRecorder: Sendable {
                 "daybook: warning: the backup is good, but may be missing from Daybook's status: \(error)"
             )
         }
+    }
+
+    private func printWarning(from client: HTTPClient) {
+        guard let response = try? JSONAnswer(try client.collectBody(limit: HTTPClient.answerLimit)),
+            let warning = response.optionalText("warning", response.document.root)
+        else { return }
+        Warnings.print("daybook: warning: \(warning)")
     }
 
     private func request(_ outcome: Outcome) -> HTTPRequest {

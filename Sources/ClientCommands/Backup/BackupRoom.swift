@@ -20,7 +20,6 @@ struct BackupRoom {
 
     /// Bytes that stay free for a node on the same disk; 0 on any other disk.
     let reservedBytes: UInt64
-    /// Whether a node's disk agrees with this one in both size and free bytes.
     let isOnServerDisk: Bool
     private let disk: DirectoryDisk
     private let nodes: [StorageView]
@@ -35,7 +34,14 @@ struct BackupRoom {
             max(node.freeBytes, free) - min(node.freeBytes, free) < free / 100
         }
         let shared = nodes.filter { $0.totalBytes == total || hasSameFree($0) }
-        isOnServerDisk = nodes.contains { $0.totalBytes == total && hasSameFree($0) }
+        // Subvolumes of one disk have identities of their own, and a separate gateway knows none.
+        let hasSubvolumes = (try? FileSystemType(of: path))?.isCopyOnWrite == true
+        isOnServerDisk =
+            if let server = cluster.fileSystem, !hasSubvolumes {
+                !shared.isEmpty && server == FileSystemType.identity(of: path)
+            } else {
+                nodes.contains { $0.totalBytes == total && hasSameFree($0) }
+            }
         // A node exactly at its watermark would refuse the next event.
         reservedBytes = min(shared.map(\.watermarkBytes).max() ?? 0, Self.byteLimit) * 6 / 5
     }

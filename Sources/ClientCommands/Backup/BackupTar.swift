@@ -21,6 +21,8 @@ struct BackupTar: ~Copyable {
     }
 
     private static let bufferBytes = 1 << 20
+    private static let salvage: String =
+        "If no copy is intact, unpack it with `tar -xif`, and run `daybook doctor` on that directory"
 
     private let path: String
     private var input: InputFile
@@ -100,7 +102,7 @@ struct BackupTar: ~Copyable {
             throw CommandFailure(
                 malformed,
                 "\(path) is neither a backup directory nor a complete tar file. If it is compressed or "
-                    + "encrypted, undo that first")
+                    + "encrypted, undo that first. \(Self.salvage)")
         }
         let parts: [Substring] = parsed.path.split(separator: "/")
         return Member(
@@ -120,7 +122,8 @@ struct BackupTar: ~Copyable {
         while remaining > 0 {
             buffer.removeAll(keepingCapacity: true)
             guard try input.read(into: &buffer, limit: min(remaining, Self.bufferBytes)) else {
-                throw CommandFailure(.refused, "\(path) is cut off: the copy is not complete")
+                throw CommandFailure(
+                    .refused, "\(path) is cut off: the copy is not complete. \(Self.salvage)")
             }
             remaining -= buffer.count
             try consume(buffer)

@@ -204,7 +204,8 @@ final class BackupTarget {
     func finish(series: BackupSeries) throws -> BackupMarker {
         guard let manifest else { preconditionFailure("a backup without its manifest") }
         try makeTree(of: manifest)
-        let marker = BackupMarker(of: manifest, createdAt: Timestamp.now, series: series)
+        var marker = BackupMarker(of: manifest, createdAt: Timestamp.now, series: series)
+        marker.isService = BackupRecorder.isService
         do throws(DiskError) {
             if let checkpoint {
                 try disk.replace(TreeCheck.keyName, with: checkpoint.key)

@@ -138,6 +138,17 @@ struct Generations: ~Copyable {
         return broken ?? whole.last
     }
 
+    /// A warning if `latest` is a copy instead of a link, as after `scp -r`.
+    static func strayLatest(in path: String) -> String? {
+        let (link, dated) = ("\(path)/\(latest)", list(path))
+        guard !dated.isEmpty, let folder = try? Paths.resolved(path),
+            (try? Paths.resolved(link)) == "\(folder)/\(latest)"
+        else { return nil }
+        return
+            "\(link) is a copy, and no link to the newest backup. It is never updated or removed, "
+            + "and keeps erased events. Unless you need its old state, run `rm -r \(ShellWord.quoted(link))`."
+    }
+
     /// `2026-12-21T020000Z`
     private static func isDated(_ name: String) -> Bool {
         name.utf8.count == 18 && name.hasPrefix("2") && name.hasSuffix("Z")

@@ -1,6 +1,7 @@
 import Bytes
 import Crypto
 import Diagnosis
+import JSON
 import Linux
 import Records
 import Restoration
@@ -25,6 +26,8 @@ struct StoreAudit {
     private(set) var unreadable: Finding?
     private(set) var nextSequence: UInt64 = 0
     private(set) var stubs: StubAccount
+    /// The sequence of the newest record that a backup of all earlier events has finished.
+    private(set) var backupRecord: UInt64?
     /// Events whose UTC times depend on their application's settings.
     private(set) var unzonedCount: UInt64 = 0
     private(set) var implausibleTimes: SequenceList = .init()
@@ -276,6 +279,13 @@ struct StoreAudit {
     ) {
         if record.resource == .administration {
             stubs.add(record, in: bytes, at: sequence, recordedAt: recordedAt)
+            if bytes.copy(record.uniqueID).elementsEqual("backups/finish".utf8),
+                let notes = record.notes,
+                let details = try? JSONAnswer(bytes.copy(notes)),
+                UInt64(details.text("last_sequence", details.document.root)) == sequence.value &- 1
+            {
+                backupRecord = sequence.value
+            }
         }
         switch times.check(record, in: bytes) {
         case .exact: break

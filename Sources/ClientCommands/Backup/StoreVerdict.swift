@@ -9,6 +9,8 @@ struct StoreVerdict {
         /// The backup's checkpoint, checked with the backup's own copy of the key.
         case ownKey(size: UInt64)
         case trusted(size: UInt64)
+        /// A backup's trusted checkpoint, for the node that has since recorded the end of that backup.
+        case ofBackup(size: UInt64)
         /// The checkpoint's size lies inside a pruned subtree.
         case expired(size: UInt64)
     }
@@ -52,7 +54,10 @@ struct StoreVerdict {
         unsigned.append("users, tokens, holds, settings, indexes, and the owners of revised events")
         unsigned.append("the kinds of the log's entries, and what its orders to erase contain")
         unsigned.append("when this copy was made, and that the log has no later events")
-        if case .trusted = signature { addRemovals(audit.stubs.provenCounts) }
+        switch signature {
+        case .trusted, .ofBackup: addRemovals(audit.stubs.provenCounts)
+        case .missing, .ownKey, .expired: break
+        }
     }
 
     var text: String {
@@ -79,7 +84,12 @@ struct StoreVerdict {
         case .ownKey(let signed):
             gaps.append("any event: the checkpoint fits only the backup's own key. Give --key")
             size = signed
-        case .trusted(let signed): size = signed
+        case .ofBackup(let signed)
+        where audit.backupRecord == signed && audit.nextSequence - 1 == signed:
+            return unsigned.append(
+                "event \(signed), the backup's own record (backups/finish), which follows its checkpoint"
+            )
+        case .trusted(let signed), .ofBackup(let signed): size = signed
         }
         guard size < audit.nextSequence else { return }
         let later = SequenceList([size..<audit.nextSequence])

@@ -73,7 +73,7 @@ package enum VerifyCommand {
         }
         if let change { StandardStream.output.write("\(change)\n") }
         guard change == nil, !inspection.fails else { return .refused }
-        return conclude(validation, verified, foreignCount: backup.foreignCount, arguments)
+        return conclude(validation, verified, of: backup, arguments)
     }
 
     /// A tar that is no backup is a wrong file, and no error of the caller's machine.
@@ -83,7 +83,7 @@ package enum VerifyCommand {
 
     /// Prints what is proven about a store without damage.
     private static func conclude(
-        _ validation: EventValidation, _ verified: TrustedKeys.Verified?, foreignCount: Int,
+        _ validation: EventValidation, _ verified: TrustedKeys.Verified?, of store: OpenedBackup,
         _ arguments: Arguments
     ) -> ExitCode {
         var signature: StoreVerdict.Signature =
@@ -94,7 +94,7 @@ package enum VerifyCommand {
             signature = .expired(size: root.size)
         } else if let verified {
             let size = verified.checkpoint.root.size
-            signature = .trusted(size: size)
+            signature = store.directory.isBackup ? .trusted(size: size) : .ofBackup(size: size)
             StandardStream.output.write(
                 "The first \(Counted.text(Int(clamping: size), "event")) are those that "
                     + "\(verified.checkpoint.origin) signed.\n"
@@ -102,7 +102,7 @@ package enum VerifyCommand {
         }
         let verdict = StoreVerdict(
             validation.audit, signature, otherSignatureCount: verified?.otherSignatureCount ?? 0,
-            foreignCount: foreignCount)
+            foreignCount: store.foreignCount)
         let isStrict = arguments.isSet("strict")
         let fails = isStrict && !verdict.gaps.isEmpty
         let text = verdict.text + (fails ? "It fails --strict: not all of it is proven.\n" : "")

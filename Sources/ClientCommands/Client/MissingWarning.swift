@@ -11,13 +11,9 @@ struct MissingWarning {
     init() {}
 
     init(_ response: JSONAnswer, _ object: Int) {
-        reasons = MissingEvents(names: response.texts("may_lack", object))
-        guard let expired = response.member("expired", object) else { return }
         var leftOut = LeftOut()
-        leftOut.noteExpiry(
-            before: response.text("before_sequence", expired),
-            recordedThrough: response.text("recorded_through", expired))
-        expiry = leftOut.expiryWarning
+        leftOut.noteMissing(response, object)
+        (reasons, expiry) = (leftOut.missing, leftOut.expiryWarning)
     }
 
     /// Adds the warnings of a later page.

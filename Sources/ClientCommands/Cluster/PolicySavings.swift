@@ -11,7 +11,7 @@ struct PolicySavings {
     private static let olderEventBytes: UInt64 = 94
 
     private var rows: [(policy: String, sum: EstimateSum)] = []
-    /// Explanations of the rows that grow, each once.
+    /// Explanations of the rows, each once.
     private var advice: [String] = []
 
     /// Validates `--days`.
@@ -37,6 +37,7 @@ struct PolicySavings {
             let sentences = CompactionAdvice(for: try CompactCommand.parse(policy: policy), status)
             let known = advice
             advice += EffectText.advice(sum.effect, sentences).filter { !known.contains($0) }
+            if let note = sum.backupNote(status) { advice.append("\(policy): \(note)") }
         }
         // The dry runs may have been the first to find the damage.
         let latest = (try? ClusterView(asking: client)) ?? status
@@ -50,11 +51,11 @@ struct PolicySavings {
         var table = Table([
             ("POLICY", .left), ("REVISIONS", .right), ("WHOLE EVENTS", .right),
             ("SEGMENTS", .right),
-            ("DATA DIRECTORY", .left),
+            ("ALL DATA", .left),
         ])
         for (policy, sum) in rows {
             let directory = sum.effect.map {
-                "\($0.directoryBytes > 0 ? "grows" : "shrinks") by about \(EffectText.size($0.directoryBytes))"
+                "\($0.dataBytes > 0 ? "grows" : "shrinks") by about \(EffectText.size($0.dataBytes))"
             }
             table.append([
                 policy, "\(sum.gone)", sum.effect.map { "\($0.wholeEvents)" } ?? "-",

@@ -140,7 +140,7 @@ package enum StatusCommand {
         var lines = examination.findings.flatMap {
             [
                 "\($0.severity): \($0.problem)",
-                "  " + ($0.host.map { "On \($0): " } ?? "") + $0.command,
+                "  " + ($0.commandLine ?? $0.meaning),
             ]
         }
         if !lines.isEmpty {

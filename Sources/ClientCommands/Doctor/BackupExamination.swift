@@ -3,13 +3,11 @@ import Crypto
 import Diagnosis
 import Linux
 import Records
+import Restoration
 import SegmentLog
 
 /// Whether the runs into a backup, or into a directory of dated ones, are on time and succeed.
 struct BackupExamination {
-    /// Age at which the newest backup is late: a night was missed.
-    private static let lateMicroseconds = 36 * 3_600 * 1_000_000
-
     private let path: String
     private let generations: [Generation]
     private let marker: BackupMarker
@@ -34,7 +32,7 @@ struct BackupExamination {
                     command: "journalctl -u daybook-backup -n 50"))
         }
         if !generations.isEmpty, BackupMarker(in: path) != nil { findings.append(mixedBackups) }
-        if marker.createdAt < RFC3339.text(now.advanced(byMicroseconds: -Self.lateMicroseconds)) {
+        if let lateAt, lateAt < now {
             findings.append(
                 Finding(
                     name: "backup-late",
@@ -47,7 +45,17 @@ struct BackupExamination {
             lookedAt: [
                 "\(path): \(count), the newest of \(marker.createdAt) with \(marker.events); its age, and "
                     + depth
-            ], findings: findings, warnings: roomWarnings)
+            ], findings: findings,
+            warnings: roomWarnings + [Generations.strayLatest(in: path)].compactMap(\.self))
+    }
+
+    private var lateAt: Timestamp? {
+        let state = (try? StoreDirectory(path)).flatMap { StoredSetup(readingStateOn: $0.disk) }
+        let markers = generations.isEmpty ? [marker] : generations.map(\.marker)
+        return (state?.backups ?? StoredBackups()).lateAt(
+            in: BackupRecorder.recordedPath(path),
+            madeAt: markers.compactMap { RFC3339.timestamp($0.createdAt) },
+            isService: marker.isService)
     }
 
     /// A full disk may not even take the note of a failure.
@@ -98,7 +106,7 @@ struct BackupExamination {
             meaning:
                 "Events may be missing, and erased events and revoked tokens may be back. Backups "
                 + "into this directory fail. Stop the server and restore the backup; DIR stands for "
-                + "its data directory. Clients must then post again what they sent after the backup.",
+                + "its data directory. It says how to get back the server's newer events.",
             command: "daybook restore \(ShellWord.quoted(path)) --data DIR --replace --keep-tokens")
     }
 

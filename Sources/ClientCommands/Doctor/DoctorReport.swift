@@ -42,7 +42,7 @@ struct DoctorReport: Sendable {
     var terminalText: String {
         let verdict: String =
             if !findings.isEmpty {
-                "Found \(Counted.text(findings.count, "problem")). Below each is a command that helps."
+                "Found \(Counted.text(findings.count, "problem")). Below each is what helps."
             } else if !warnings.isEmpty {
                 "Found no problem, but \(Counted.text(warnings.count, "warning"))."
             } else {
@@ -62,8 +62,8 @@ struct DoctorReport: Sendable {
             let indent = String(repeating: " ", count: number.count)
             // The command is in one piece, to be copied.
             return number + Self.wrapped(finding.problem, indent) + indent
-                + Self.wrapped(finding.meaning, indent) + indent
-                + (finding.host.map { "On \($0): " } ?? "") + "\(finding.command)\n"
+                + Self.wrapped(finding.meaning, indent)
+                + (finding.commandLine.map { indent + $0 + "\n" } ?? "")
         }
     }
 

@@ -53,6 +53,7 @@ package enum HistoryCommand {
     private static func changes(_ rows: [UInt8]) throws(CommandFailure) -> Table {
         var table = Table([
             ("REVISION", .left), ("RECORDED AT", .left), ("OUTCOME", .left), ("WRITTEN BY", .left),
+            ("SEQUENCE", .left),
         ])
         var earlier: (revision: UInt64, values: EventValues) = (0, EventValues())
         for line in rows.split(separator: 0x0A) {
@@ -78,6 +79,7 @@ package enum HistoryCommand {
                     row.text("revision", root), EventTimes.short(row.text("recorded_at", root)),
                     row.text("outcome", root),
                     row.optionalText("written_by_name", root) ?? row.text("written_by", root),
+                    row.text("sequence", root),
                 ], remarks: remarks)
         }
         return table

@@ -122,8 +122,10 @@ package enum ExportCommand {
             path, format, ofAdministration: query.resource == "administration",
             includesRemoved: query.includesRemoved, includesOutcome: includesOutcome,
             hasClosingRow: hasClosingRow)
+        let client = try HTTPClient(arguments)
+        TypedTimeNote.print(arguments, client)
         var run = ReplayRun(
-            client: try HTTPClient(arguments), query: query, output: files,
+            client: client, query: query, output: files,
             patience: Patience(seconds: wait, now: Clock.monotonicNanoseconds()))
         try run.carryOut()
         HistoryHints(arguments).printMomentHints(isResultEmpty: !run.hasRows)

@@ -72,7 +72,8 @@ struct DamageAdvice {
             let peers = PeerAdvice(directory: directory, members: members)
             advice = own.isEmpty && !isEdited ? peers.fetch(isAtStart: !opens) : peers.rejoin
         } else {
-            advice = withoutPeers(shared, canRun: own.isEmpty && genesis == nil, members.first)
+            advice = preferringRepair(
+                to: withoutPeers(shared, canRun: own.isEmpty && genesis == nil, members.first))
         }
         // Index and tree help to salvage damaged segments, so nobody is told to remove them now.
         return [
@@ -220,6 +221,30 @@ struct DamageAdvice {
         return ("\(loss.summary).", " --drop-damaged")
     }
 
+    /// No command gives events up while a backup has them, or may.
+    private func preferringRepair(
+        to last: (meaning: String, command: String)
+    ) -> (meaning: String, command: String) {
+        guard !isEdited, let repair = try? BackupRepair(directory, damaged: checks.damaged, setup)
+        else { return last }
+        if repair.canHelp {
+            return (
+                (loss?.text ?? "The file may have been edited, so keep a copy as evidence.")
+                    + " The command repairs it from a backup, and gives nothing up"
+                    + (loss?.flag.isEmpty == false ? ", unlike drop-damaged." : "."), repairCommand
+            )
+        }
+        guard !repair.elsewhere.isEmpty, loss?.flag != "" else { return last }
+        return (
+            "Mount or fetch \(repair.elsewhere.joined(separator: " or ")), which may have the file. "
+                + "\(last.meaning) That last resort is `\(last.command)`.", ""
+        )
+    }
+
+    private var repairCommand: String {
+        RepairCommand.text(for: directory.serveRoot ?? directory.disk.path)
+    }
+
     private func withoutPeers(
         _ segments: [FileReport], canRun: Bool, _ member: Member?
     ) -> (meaning: String, command: String) {
@@ -286,7 +311,10 @@ struct DamageAdvice {
         guard !names.isEmpty else { return nil }
         return "First look for \(names.prefix(5).joined(separator: ", "))"
             + "\(names.count > 5 ? " and the others" : "") in your backups: an intact file of that name "
-            + "brings its content back. Copy it here while Daybook is stopped, and check again."
+            + "brings its content back. "
+            + (directory.isBackup
+                ? "Copy it here, and check again."
+                : "`\(repairCommand) --from BACKUP` takes it from there.")
     }
 
     /// A compressed segment has its header and its table of chunks twice.

@@ -106,7 +106,7 @@ struct HostChecks {
                 .note, "\(path) is a store that a restore or a repair left behind.",
                 meaning:
                     "Erasures do not reach it, and it may have events that the log lacks: `daybook "
-                    + "restore` copies them to a new directory. Delete it once you no longer need it.",
+                    + "recover` brings them back. Delete it once you no longer need it.",
                 command: ""))
     }
 

@@ -138,6 +138,11 @@ package struct StoreDirectory {
         SmallFile.exists("\(root)/\(StoredFile.tlsFolder)/node.pem")
     }
 
+    package var isRehearsal: Bool {
+        (try? GenesisFile(reading: "\(serveRoot ?? home)/\(StoredFile.genesisName)"))?.isRehearsal
+            == true
+    }
+
     package func has(_ name: String) -> Bool { SmallFile.exists(file(name)) }
 
     /// The path of one of the log's files.

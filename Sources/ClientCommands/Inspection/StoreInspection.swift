@@ -28,6 +28,7 @@ package struct StoreInspection {
     package private(set) var problems: [StoreProblem] = []
     /// nil if the log's files were not read.
     private(set) var files: FileChecks?
+    private(set) var setup: StoredSetup?
     /// The parts of the store that were not checked.
     private(set) var unchecked: [String] = []
     /// The command that reads what a quick inspection left out; nil if that read everything.
@@ -95,7 +96,7 @@ package struct StoreInspection {
         let readsLog =
             !files.damaged.isEmpty || keys.genesisFault != nil
             || directory.serveRoot != nil && byteCount <= Self.quickBytes
-        let setup =
+        setup =
             (readsLog
                 ? StoredSetup(readingLogOn: directory.disk, isNode: !directory.isBackup) : nil)
             ?? StoredSetup(readingStateOn: directory.disk)

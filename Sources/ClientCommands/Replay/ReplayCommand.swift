@@ -65,6 +65,7 @@ package enum ReplayCommand {
             return name
         }
         let client = try HTTPClient(arguments)
+        TypedTimeNote.print(arguments, client)
         client.log = log
         let output =
             try arguments.value("out").map { path throws(SystemError) in
@@ -402,12 +403,7 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         let countsErasures: Bool = end.member("erasures_counted", totals) == nil
         var leftOut = LeftOut(
             compacted: compacted, erased: erased, expired: UInt64(end.text("expired", counts)) ?? 0)
-        leftOut.missing = MissingEvents(names: end.texts("may_lack", totals))
-        if let expired = end.member("expired", totals) {
-            leftOut.noteExpiry(
-                before: end.text("before_sequence", expired),
-                recordedThrough: end.text("recorded_through", expired))
-        }
+        leftOut.noteMissing(end, totals)
         return (leftOut, countsErasures)
     }
 
@@ -415,7 +411,8 @@ struct ReplayRun<Output: RowOutput & ~Copyable>: ~Copyable {
         var leftOut = LeftOut()
         leftOut.noteExpiry(
             before: head.value("daybook-expired-before") ?? "",
-            recordedThrough: head.value("daybook-expired-through") ?? "")
+            recordedThrough: head.value("daybook-expired-through") ?? "",
+            inPeriod: head.value("daybook-expired-in-period") ?? "")
         if let warning = leftOut.expiryWarning { warnings.printOnce(warning) }
         let missing = output.report(MissingEvents(header: head.value("daybook-may-lack") ?? ""))
         for warning in missing.subtracting(.expired).warnings { warnings.printOnce(warning) }

@@ -72,6 +72,7 @@ package enum ReportCommand {
             throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
         }
         let client = try HTTPClient(arguments)
+        TypedTimeNote.print(arguments, client)
         let answer: JSONAnswer = try client.report(try request(kind, arguments))
         guard !arguments.isSet("json") else {
             try printJSON(answer, arguments)

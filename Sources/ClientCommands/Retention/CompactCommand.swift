@@ -15,7 +15,7 @@ package enum CompactCommand {
                 stub, so a repeated post is still recognized as a duplicate. expire:DAYS removes
                 the stubs too and frees their space; a repeated post is then recorded as new.
                 drop-damaged gives up the damaged entries of which no node has a good copy.
-                At a terminal, a policy with DAYS first shows what it would remove, and asks.
+                At a terminal, each policy but latest first shows what it would remove, and asks.
                 Requires an administrator token.
                 """,
             flags: Flag.connection + [
@@ -48,7 +48,7 @@ package enum CompactCommand {
         }
         if kind == .dropDamaged { try requireAllNodes(client) }
         var warnings = ""
-        if kind == .expire || kind == .newerThan, isInteractive(arguments) {
+        if kind != .latest, isInteractive(arguments) {
             try confirm(policy, client)
         } else {
             warnings = CompactionPreview.warnings(policy: policy, isDryRun: false, client)
@@ -88,7 +88,8 @@ package enum CompactCommand {
     private static func confirm(_ policy: String, _ client: HTTPClient) throws {
         do {
             let total = try CompactionPreview.fetch(policy: policy, client)
-            StandardStream.output.write(CompactionPreview.summary(total, policy: policy, client))
+            StandardStream.output.write(
+                total.drop.text + CompactionPreview.summary(total, policy: policy, client))
         } catch let failure as CommandFailure {
             throw CommandFailure(
                 failure.code,

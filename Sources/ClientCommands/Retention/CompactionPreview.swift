@@ -39,15 +39,13 @@ enum CompactionPreview {
         return total
     }
 
-    /// The totals of a preview, and the reason if nothing would go or the directory would grow.
+    /// The totals of a preview, and the reason if nothing would go or the data would grow.
     static func summary(_ sum: EstimateSum, policy: String, _ client: HTTPClient) -> String {
-        var advice = CompactionAdvice()
-        if let order = CompactionOrder(byHand: policy),
+        guard let order = CompactionOrder(byHand: policy),
             let status = try? ClusterView(asking: client)
-        {
-            advice = CompactionAdvice(for: order.policy, status)
-        }
-        return sum.summary(policy: policy, advice)
+        else { return sum.summary(policy: policy, CompactionAdvice()) }
+        return sum.summary(policy: policy, CompactionAdvice(for: order.policy, status))
+            + EffectText.lines([sum.backupNote(status) ?? ""])
     }
 
     /// Writes to standard error what the figures do not show.
@@ -85,8 +83,11 @@ enum CompactionPreview {
 
 /// The totals over all pages of a compaction estimate.
 struct EstimateSum {
+    /// A terminal gets no table of more segments.
+    private static let shownRows: Int = 20
+
     private var rows: [String] = []
-    private var drop: DropSum = .init()
+    private(set) var drop: DropSum = .init()
     private(set) var kept: UInt64 = 0
     private(set) var gone: UInt64 = 0
     /// The revisions among `gone` that expire.
@@ -95,6 +96,8 @@ struct EstimateSum {
     private(set) var effect: CompactionEffectView?
     private(set) var before: UInt64 = 0
     private(set) var after: UInt64 = 0
+    /// The part of `after` in segments that change.
+    private var rewritten: UInt64 = 0
     private var table = Table([
         ("SEGMENT", .right), ("GENERATION", .right), ("STAY", .right), ("GO", .right),
         ("BYTES", .right),
@@ -121,6 +124,7 @@ struct EstimateSum {
             expired = expired.saturatingAdd(number("events_expired"))
             before = before.saturatingAdd(number("bytes_before"))
             after = after.saturatingAdd(number("bytes_after"))
+            if goes > 0 { rewritten = rewritten.saturatingAdd(number("bytes_after")) }
             table.append([
                 answer.text("first_index", segment), answer.text("generation", segment),
                 answer.text("events_kept", segment), "\(goes)",
@@ -129,7 +133,15 @@ struct EstimateSum {
         }
     }
 
-    var details: String { table.text() + drop.text }
+    var details: String {
+        (StandardStream.output.isTerminal && rows.count > Self.shownRows ? "" : table.text())
+            + drop.text
+    }
+
+    func backupNote(_ status: ClusterView) -> String? {
+        status.leaderDisk?.backupNote(
+            rewritten: rewritten, freed: min(effect?.dataBytes ?? 0, 0).magnitude)
+    }
 
     /// The change of the rewritten segments alone, which is all that an older server tells.
     var segmentChange: Int64 { Int64(clamping: after) - Int64(clamping: before) }

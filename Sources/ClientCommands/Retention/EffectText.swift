@@ -18,17 +18,18 @@ enum EffectText {
     static func directory(_ effect: CompactionEffectView, isPreview: Bool) -> String {
         let verbs =
             isPreview ? ("would grow by about", "would shrink by about") : ("grew by", "shrank by")
-        return "the data directory \(effect.directoryBytes > 0 ? verbs.0 : verbs.1) "
-            + "\(size(effect.directoryBytes)): segments \(signed(effect.segmentBytes)), "
-            + "index and tree \(signed(effect.derivedBytes)), "
-            + "preallocated \(signed(effect.preallocatedBytes))\n"
+        return "the data \(effect.dataBytes > 0 ? verbs.0 : verbs.1) "
+            + "\(size(effect.dataBytes)): segments \(signed(effect.segmentBytes)), "
+            + "index and tree \(signed(effect.derivedBytes))\n"
+            + (effect.preallocatedBytes == 0
+                ? ""
+                : "apart from that, the unused part of the fixed reserve for new events: "
+                    + "\(signed(effect.preallocatedBytes))\n")
     }
 
     /// Explains a growth; empty without one.
     static func advice(_ effect: CompactionEffectView?, _ advice: CompactionAdvice) -> [String] {
-        guard let effect, effect.directoryBytes > 0 else { return [] }
-        let isReserve = effect.preallocatedBytes > 0
-        return (isReserve ? [advice.ifPreallocated] : []) + [advice.ifLarger]
+        effect?.dataBytes ?? 0 > 0 ? [advice.ifLarger] : []
     }
 
     static func lines(_ sentences: [String]) -> String {

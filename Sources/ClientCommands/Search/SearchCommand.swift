@@ -56,6 +56,7 @@ package enum SearchCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         let query = try SearchQuery(arguments)
         let client = try HTTPClient(arguments)
+        TypedTimeNote.print(arguments, client)
         guard arguments.isSet("count") else { return try list(query, client, arguments) }
         return try SlowReportNotice.during(client, mayDraw: false) {
             try count(query, client, arguments)

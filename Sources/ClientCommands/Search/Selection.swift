@@ -22,7 +22,8 @@ extension Flag {
 
     static let asOf: Flag = .value(
         "as-of", "TIME",
-        "events as Daybook knew them at TIME. A date means its end; a number is a sequence"
+        "events as Daybook knew them at TIME, in the zone of --before. A date means its end; a number "
+            + "is a sequence, as in `daybook history`"
     ).withoutVariable
 
     static let writtenBy: Flag = .value(

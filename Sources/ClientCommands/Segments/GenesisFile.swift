@@ -9,7 +9,6 @@ package import SegmentLog
 /// can be founded empty.
 package struct GenesisFile {
     private static let limit: Int = 1_024 * 1_024
-    private static let prefix: String = "\nrestore "
     /// Stands in the file while the restore runs.
     package static let unfinishedRestore: String = "that did not finish"
 
@@ -17,6 +16,12 @@ package struct GenesisFile {
     package let genesis: Genesis
     /// The text after the word "restore"; nil for a cluster that may begin empty.
     package let restore: String?
+    /// The line then begins with "rehearsal". Earlier releases would send, and refuse such a file.
+    package var isRehearsal: Bool = false
+
+    private static func prefix(isRehearsal: Bool) -> String {
+        isRehearsal ? "\nrehearsal " : "\nrestore "
+    }
 
     package init(_ entry: Entry, restore: String?) throws(ByteDefect) {
         self.entry = entry
@@ -32,19 +37,23 @@ package struct GenesisFile {
             let entry = try? Entry(verifying: Array(bytes.prefix(header.byteCount)))
         else { throw invalid }
         let rest: ArraySlice<UInt8> = bytes.dropFirst(header.byteCount)
-        let line: ArraySlice<UInt8> = rest.dropFirst(Self.prefix.utf8.count).dropLast()
+        let isRehearsal = rest.starts(with: Self.prefix(isRehearsal: true).utf8)
+        let prefix = Self.prefix(isRehearsal: isRehearsal)
+        let line: ArraySlice<UInt8> = rest.dropFirst(prefix.utf8.count).dropLast()
         let isLine: Bool =
-            rest.starts(with: Self.prefix.utf8) && rest.last == 0x0A
+            rest.starts(with: prefix.utf8) && rest.last == 0x0A
             && line.allSatisfy { (0x20..<0x7F).contains($0) }
         let restore: String? = isLine ? String(decoding: line, as: UTF8.self) : nil
         guard rest.isEmpty || isLine, let file = try? GenesisFile(entry, restore: restore) else {
             throw invalid
         }
         self = file
+        self.isRehearsal = isRehearsal
     }
 
     package var bytes: [UInt8] {
-        entry.bytes + (restore.map { Array("\(Self.prefix)\($0)\n".utf8) } ?? [])
+        entry.bytes
+            + (restore.map { Array("\(Self.prefix(isRehearsal: isRehearsal))\($0)\n".utf8) } ?? [])
     }
 
     /// Durable on return.

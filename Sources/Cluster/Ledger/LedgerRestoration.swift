@@ -89,9 +89,8 @@ extension Directory {
             row.reader = Identifier(high: 0, low: 0)
             row.readUntil = .absent
             row.copyBeganAt = nil
-            // The receiver may have refilled its copy since the backup, and needs a new restart row.
-            // Only an administrator's pause, which has no reason, stays.
-            if row.wantsRemovals, row.sink?.pause != "" { row.sink?.pause = nil }
+            // An administrator's pause, which has no reason, stays.
+            if row.wantsRemovals, row.sink?.pause != "" { row.sink?.pause = SinkPause.restored }
         }
     }
 }

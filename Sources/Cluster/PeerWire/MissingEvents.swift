@@ -41,6 +41,11 @@ package struct MissingCheck: Equatable, Sendable {
             filter.recordedSince ?? .absent)
     }
 
+    /// Whether a removal of events that were recorded through `time` may touch the read's period.
+    package func isTouched(through time: Timestamp, _ filter: EventFilter) -> Bool {
+        earliestRecording(for: filter) ?? .absent <= time
+    }
+
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         let end = try cursor.integer(bytes, as: UInt64.self)
         asOf = end == .max ? nil : Sequence(end)

@@ -49,12 +49,6 @@ package struct StorageStatus: Equatable, Sendable {
 
     package init() {}
 
-    /// Days until events are not taken any more; nil while nothing grows or nothing is known.
-    package var daysLeft: UInt64? {
-        guard disk.total > 0, bytesPerDay > 0 else { return nil }
-        return (disk.free - min(disk.free, disk.watermark)) / bytesPerDay
-    }
-
     init(_ cursor: inout ByteCursor, _ bytes: Span<UInt8>) throws(ByteDefect) {
         disk = try DiskSpace(&cursor, bytes)
         bytesPerDay = try cursor.integer(bytes)

@@ -42,6 +42,7 @@ extension SliceReading {
         guard filter.reach.acceptsErased else { return }
         // A history is put together from single sequences.
         guard options.includesRemoved, !options.listsRevisions, job.request.named.isEmpty else {
+            guard mayLieInPeriod(lastRecordedAt) else { return }
             let joined: Range<Sequence> = join(sequences, as: .leftOutExpired)
             return keep(joined, rowFrom: found.rows.count, as: .leftOutExpired)
         }

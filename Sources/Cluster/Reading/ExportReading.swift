@@ -20,13 +20,19 @@ extension SliceReading {
             || range.upperBound > matchesFrom && summary.mayMatch(filter)
     }
 
+    /// Whether a removed revision without a row is counted.
+    func mayLieInPeriod(_ recordedAt: Timestamp) -> Bool {
+        job.request.check?.isTouched(through: recordedAt, filter) ?? true
+    }
+
     mutating func exportErased(
         _ sequence: Sequence, _ recordedAt: Timestamp, _ leafHash: Digest, isNamed: Bool
     ) {
         guard filter.reach.acceptsErased else { return }
         let start: Int = found.rows.count
         guard options.includesRemoved || filter.acceptsErased(isNamed: isNamed) else {
-            return keep(sequence, rowFrom: start, as: .leftOutErased)
+            if mayLieInPeriod(recordedAt) { keep(sequence, rowFrom: start, as: .leftOutErased) }
+            return
         }
         guard sequence >= options.rowsFrom else { return }
         if !options.listsRevisions {
@@ -38,7 +44,8 @@ extension SliceReading {
 
     mutating func exportCompacted(_ stub: RecordStub, _ sequence: Sequence, _ leaf: inout Leaf) {
         guard case .compacted(_, _, _, _, let uniqueID, let authorship) = stub,
-            filter.resources != .administration, filter.uniqueID.map({ $0 == uniqueID }) ?? true
+            filter.resources != .administration, filter.uniqueID.map({ $0 == uniqueID }) ?? true,
+            options.includesRemoved || mayLieInPeriod(stub.recordedAt)
         else { return }
         let start: Int = found.rows.count
         guard filter.reach.accepts(stub) else {

@@ -125,7 +125,9 @@ package struct Replica {
         case .tree(let report):
             tree.grew(report, log, &turn)
             if !report.repaired.isEmpty { integrity.noteRepair(of: report.repaired, &log, &turn) }
-        case .audited(let result): integrity.take(result, isUrgent: true, &tree, &log, &turn)
+        case .audited(let result):
+            archive.note(result, &turn)
+            integrity.take(result, isUrgent: true, &tree, &log, &turn)
         case .refusedFetched(let alteration):
             archive.maintained(report, &log, &turn)
             integrity.noteRefusal(alteration, log, &turn)

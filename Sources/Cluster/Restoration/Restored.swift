@@ -89,7 +89,9 @@ package struct Restored: Equatable, Sendable {
         package let rewound: [SubscriptionRow]
         /// The names of the sinks whose secrets are not in the log.
         package let sinks: [String]
-        /// The names of the chat targets of alert rules and monitors, likewise.
+        /// The names of the sinks that get removals.
+        package let pausedSinks: [String]
+        /// The names of the chat targets of alert rules and monitors whose secrets are not in the log.
         package let targets: [String]
         /// The targets whose secrets are in the log, without their key.
         package let storedTargets: [TargetRow]
@@ -127,6 +129,7 @@ package struct Restored: Equatable, Sendable {
             suspendedPolicy = ledger.retentionSetting?.setting.order.policyText
             self.compacted = compacted
             rewound = directory.subscriptions.filter { $0.position > end }
+            pausedSinks = directory.sinks.filter(\.wantsRemovals).map(\.name)
             storedTargets = directory.targets.rows
             provider = directory.provider
             mailServer = directory.mailServer

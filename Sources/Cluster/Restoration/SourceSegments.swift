@@ -243,7 +243,7 @@ struct SourceSegments {
         return isOwn && header.firstIndex == file.firstIndex ? bytes : []
     }
 
-    private static func digest(of bytes: [UInt8]) -> Digest {
+    static func digest(of bytes: [UInt8]) -> Digest {
         var hasher = ChunkHasher()
         hasher.update(bytes.span, in: 0..<bytes.count)
         return hasher.finish().root(SHA256())

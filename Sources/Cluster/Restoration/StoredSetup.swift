@@ -11,6 +11,7 @@ package struct StoredSetup {
     package let targets: [TargetRow]
     package let provider: IdentityProvider?
     package let mailServer: MailServer?
+    package private(set) var backups: StoredBackups = .init()
     /// The loss that a restore would have; nil if it would fail, or the segments were not read.
     package private(set) var loss: LogLoss?
 
@@ -37,5 +38,6 @@ package struct StoredSetup {
         targets = ledger.directory.targets.rows
         provider = ledger.directory.provider
         mailServer = ledger.directory.mailServer
+        backups.book = ledger.directory.backups
     }
 }

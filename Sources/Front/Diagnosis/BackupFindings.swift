@@ -11,9 +11,11 @@ package struct BackupFindings {
     private let examination: ClusterExamination
     private let backups: BackupsView
 
-    /// Returns nil if the status does not show backups.
+    /// Returns nil if the status does not show backups, or none are due.
     package init?(_ examination: ClusterExamination) {
-        guard let backups = examination.view.backups else { return nil }
+        guard let backups = examination.view.backups, !examination.view.isRehearsal else {
+            return nil
+        }
         (self.examination, self.backups) = (examination, backups)
     }
 
@@ -128,7 +130,8 @@ package struct BackupFindings {
         return finding(
             .backupFailed, place,
             "The backup to \(place.name) failed: \(reason)\(reason.hasSuffix(".") ? "" : ".")",
-            (last ?? "No good one is on record there.") + " Remove the cause, and run it again.")
+            (last ?? "No good one is on record there.")
+                + " Remove the cause, and run your backup job again.")
     }
 
     private func lateness(of place: BackupsView.Destination) -> Finding? {
@@ -147,8 +150,10 @@ package struct BackupFindings {
             : "Check that a job runs it regularly and reaches Daybook."
         return finding(
             .backupLate, place,
-            "The backup to \(place.name) is late: the last one is from \(Self.text(last)).",
-            "Later events are not in it. \(cause)")
+            "The backup to \(place.name) is late: the last \(place.isUploaded ? "upload" : "one") "
+                + "is from \(Self.text(last)).",
+            "Later events are not in it. \(cause)"
+                + (place.isUploaded ? " Backups without --pipe (DAYBOOK_PIPE) do not count." : ""))
     }
 
     private func finding(
@@ -159,27 +164,19 @@ package struct BackupFindings {
             place.isService && $0.isService
                 && ($0.host == place.host || examination.view.isOneProcess)
         }
-        guard successor == nil, let command = repetition(of: place, kind) else {
+        if let successor {
             return Finding(
                 kind, subject: place.name, problem: problem,
-                meaning: (successor.map { "The service has since run for \($0.name)." } ?? meaning)
+                meaning: "The service has since run for \(successor.name)."
                     + " If you no longer back up to \(place.name), this command retires it.",
                 command: examination.daybook(retire))
         }
+        // The flags of another job are unknown.
+        let service = kind == .backupLate ? Self.startTimer : "sudo systemctl start daybook-backup"
         return Finding(
             kind, subject: place.name, problem: problem,
             meaning: "\(meaning) If you no longer back up there, run `daybook \(retire)` instead.",
-            host: place.host, command: command)
-    }
-
-    /// The command that runs the backup again; nil if its flags are unknown.
-    private func repetition(of place: BackupsView.Destination, _ kind: FindingKind) -> String? {
-        if place.isService {
-            return kind == .backupLate ? Self.startTimer : "sudo systemctl start daybook-backup"
-        }
-        guard place.succeededAt != nil, !place.isUploaded else { return nil }
-        let keep = place.keep.map { " --keep \(ShellWord.quoted($0))" } ?? ""
-        return examination.daybook("backup \(ShellWord.quoted(place.directory))\(keep)")
+            host: place.host, command: place.isService ? service : "")
     }
 
     private static func text(_ time: Timestamp) -> String {

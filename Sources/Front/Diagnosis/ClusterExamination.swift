@@ -18,6 +18,10 @@ package struct ClusterExamination {
     /// Days that a certificate has left when warnings begin, unless the gateway says otherwise.
     static let certificateDays: Int64 = 30
 
+    package static let rehearsalWarning: String =
+        "This is a rehearsal of a restore. It sends no messages or events, watches no jobs, and is not "
+        + "backed up. For a real server, restore again without --rehearsal."
+
     package let view: ClusterView
     /// ` --to … --token-file …` for the commands that help.
     let flags: String
@@ -34,7 +38,7 @@ package struct ClusterExamination {
 
     /// Risks that may be intended, as sentences.
     package var warnings: [String] {
-        SigningFindings(self).warnings
+        (view.isRehearsal ? [Self.rehearsalWarning] : []) + SigningFindings(self).warnings
             + CompactionObstacles(status: view).scheduleWarnings.map(LinkText.sentence)
             + LimitWarnings(view).warnings + setAsideWarnings + openProblemWarnings
             + (ClientFindings(self)?.warnings ?? [])
@@ -98,6 +102,9 @@ package struct ClusterExamination {
         lookAtReleases()
         lookAtSettings()
         lookAtOtherHosts()
+        if view.isRehearsal {
+            findings.removeAll { FindingKind(rawValue: $0.name)?.isUsualInRehearsal == true }
+        }
         findings.sort { $0.severity == "critical" && $1.severity != "critical" }
     }
 

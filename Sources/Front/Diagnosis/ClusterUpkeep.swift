@@ -12,19 +12,19 @@ extension ClusterExamination {
         let reachable = nodes.filter(\.isReachable)
         for node in reachable where !node.damage.isEmpty {
             let isLost = view.lostEntries.overlaps(node.damage)
-            let isWhole = reachable.count == nodes.count
             let meaning =
                 if !isLost {
                     "It is copying them from other nodes. No event is lost."
-                } else if isWhole {
+                } else if reachable.count < nodes.count {
+                    "Start the other nodes: one of them may have a copy."
+                } else {
                     "No other node has an intact copy. Reading these events fails; all others are "
                         + "readable. Backups fail, searches and erasures that reach them wait, and expiry skips them. "
-                        + "List the damaged files, then copy them from a backup. Without one, "
-                        + "`daybook compact --policy drop-damaged --dry-run` shows how many events "
-                        + "have to be given up."
-                } else {
-                    "Start the other nodes: one of them may have a copy."
+                        + "Daybook may not start again, so run the command first. It repairs what a backup "
+                        + "has, gives nothing up, and says what is left. The last resort is "
+                        + "`daybook compact --policy drop-damaged --dry-run`."
                 }
+            let directory = ShellWord.quoted(installation.dataDirectory)
             findings.append(
                 Finding(
                     isLost ? .damageUnmended : .damageUnderRepair, node: id(node),
@@ -35,9 +35,7 @@ extension ClusterExamination {
                         + (installation.isPackaged
                             ? "" : " Give the command the --data that Daybook was started with."),
                     host: host(node),
-                    command:
-                        "daybook segment verify --data \(ShellWord.quoted(installation.dataDirectory))"
-                ))
+                    command: "daybook \(isLost ? "repair" : "segment verify") --data \(directory)"))
         }
         findings += reachable.compactMap(alteration)
         for node in reachable {
@@ -101,16 +99,12 @@ extension ClusterExamination {
             } else {
                 "Events are refused once a majority of the nodes is low on space."
             }
-        let remedy =
-            expiry == nil
-            ? "Remove other files or enlarge the disk: no event is old enough to expire."
-            : "Remove other files, enlarge the disk, or let old events expire. The command removes "
-                + "nothing, and shows what that would free."
         findings.append(
             Finding(
                 isLow ? .diskFull : .roomNeeded, node: id(node),
                 problem: "\(title(node)) has \(free) free, and \(need).",
-                meaning: "\(effect) Nothing is lost, and reads still work. \(remedy)",
+                meaning: "\(effect) Nothing is lost, and reads still work. "
+                    + roomRemedy(for: node, expiry),
                 host: expiry == nil ? host(node) : nil,
                 command: expiry.map(daybook) ?? Self.freeSpace))
     }
@@ -119,19 +113,26 @@ extension ClusterExamination {
     mutating func lookAtGrowth(of node: NodeView) {
         guard node.hasDiskRoom == true, let space = node.storage.space,
             space.growthSeconds ?? 0 >= Self.historySeconds,
-            let bytesPerDay = space.bytesPerDay, bytesPerDay > 0
+            let days = node.storage.daysLeft, days <= Self.daysLeft
         else { return }
-        let free = node.storage.freeBytes
-        let days = (free - min(free, node.storage.watermarkBytes)) / bytesPerDay
-        guard days <= Self.daysLeft else { return }
+        let expiry = RoomAdvice.expiry(in: view, now: now)
         findings.append(
             Finding(
                 .diskFills, node: id(node),
                 problem: "The disk of \(name(node)) will be full in "
                     + "\(Counted.text(days, "day")) at its recent rate.",
-                meaning: "It will then accept no more events. Enlarge the disk, or check "
-                    + "how much a clean-up would free.",
-                command: daybook("status --space")))
+                meaning: "It will then accept no more events. " + roomRemedy(for: node, expiry),
+                host: expiry == nil ? host(node) : nil,
+                command: expiry.map(daybook) ?? Self.freeSpace))
+    }
+
+    /// The other policies free little, and make backups copy the whole log again.
+    private func roomRemedy(for node: NodeView, _ expiry: String?) -> String {
+        (expiry == nil
+            ? "Remove other files or enlarge the disk: no event is old enough to expire."
+            : "Remove other files, enlarge the disk, or let old events expire. The command removes "
+                + "nothing, and shows what that would free.")
+            + DiskAccount(node, view.backups).backupRemedy
     }
 
     mutating func lookAtCertificates() {
@@ -418,7 +419,7 @@ extension ClusterExamination {
                     command: daybook("sink skipped \(ShellWord.quoted(name))")))
         }
         guard state == "failing" || (state != "delivering" && behind > 0) else { return }
-        let help = help(forSink: ShellWord.quoted(name), state)
+        let help = help(for: sink)
         findings.append(
             Finding(
                 state == "paused" ? .sinkPaused : state == "failing" ? .sinkFailing : .sinkWaiting,
@@ -428,10 +429,15 @@ extension ClusterExamination {
                 meaning: help.meaning, host: help.host, command: help.command))
     }
 
-    private func help(
-        forSink name: String, _ state: String
-    ) -> (meaning: String, host: String?, command: String) {
-        switch state {
+    private func help(for sink: SinkView) -> (meaning: String, host: String?, command: String) {
+        let name = ShellWord.quoted(sink.name)
+        switch sink.state {
+        case "paused" where sink.reason == SinkPause.restored:
+            return (
+                "Resume it only if this server has replaced the original one. The receiver's copy may "
+                    + "have events that the backup lacked: save those first.",
+                nil, daybook("sink resume \(name)")
+            )
         case "paused":
             return (
                 "Nothing is forwarded to it. Events that are removed before you resume it "

@@ -4,10 +4,11 @@ package import Records
 /// those that apply to the sum.
 package struct CompactionAdvice: StatusObject {
     package var ifNothingGoes: String = ""
-    /// Applies if the directory grows.
+    /// Applies if the data grow.
     package var ifLarger: String = ""
-    /// Applies if some of that growth is preallocated space.
-    package var ifPreallocated: String = ""
+    /// For programs that report the growth of the whole directory.
+    private var ifPreallocated: String =
+        "a run renews the preallocated space, which new events fill"
 
     package init() {}
 
@@ -23,10 +24,6 @@ package struct CompactionAdvice: StatusObject {
             ? "nothing to remove: \(reason)"
             : "nothing to remove from the readable segments; damaged ones may hold more: "
                 + "run `daybook doctor`"
-        ifPreallocated =
-            "new events are written in a preallocated segment, where removing them frees nothing: "
-            + "a run archives that segment and preallocates the next; "
-            + "a server with a smaller --segment-bytes preallocates less"
         ifLarger =
             policy == .expire
             ? "deleting old events (the policy expire) frees space once enough archived ones are older than the period"

@@ -11,7 +11,7 @@ package struct CompactionObstacles {
         "if you import or send a deleted event again, it is recorded as new"
     private static let priceOfDropping: String =
         "dropped events are gone for good, held ones too, and readers see them as expired. If a "
-        + "backup has the damaged segment, copy it from there instead"
+        + "backup has the damaged segment, `daybook repair` brings it back instead"
     private static let logAheadText: String =
         "the log's time is more than 5 minutes ahead of the clock, so no compaction by age "
         + "completes until the clock has reached it"

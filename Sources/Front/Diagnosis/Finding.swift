@@ -12,7 +12,13 @@ package struct Finding: Equatable, Sendable {
     package private(set) var meaning: String
     /// Where the command runs; nil: where this one does.
     package var host: String?
+    /// Empty if no command is known to help without harm.
     package private(set) var command: String
+
+    /// The command with its host; nil without one.
+    package var commandLine: String? {
+        command.isEmpty ? nil : (host.map { "On \($0): " } ?? "") + command
+    }
 
     package var severity: String {
         FindingKind(rawValue: name)?.isCritical == true ? "critical" : "warning"

@@ -70,6 +70,15 @@ package enum FindingKind: String, CaseIterable, Sendable {
         ].contains(self)
     }
 
+    /// Whether it only follows from the work that a rehearsal leaves out.
+    var isUsualInRehearsal: Bool {
+        [
+            .sinkPaused, .sinkFailing, .sinkWaiting, .mailStuck, .monitorUnevaluated,
+            .witnessFailing,
+            .retentionSuspended, .targetFailing, .mailFailing,
+        ].contains(self)
+    }
+
     /// Its section of docs/guides/runbooks.md.
     var runbook: String? {
         switch self {

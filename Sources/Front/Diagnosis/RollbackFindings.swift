@@ -1,3 +1,5 @@
+import Bytes
+
 // Disks that have lost acknowledged entries. Nodes refuse them, which looks like a cut link.
 
 extension ClusterExamination {
@@ -25,10 +27,13 @@ extension ClusterExamination {
         return Finding(
             .logDiverged, node: id(node),
             problem: "\(title(node)) has committed entries that \(cause)",
-            meaning: "Its directory may be the only copy of some acknowledged events, so do not "
-                + "wipe it. Stop the node, restart the other nodes and the gateways, and give the "
-                + "command the stopped node's directory. \(Self.recoverySteps) Then delete the separate "
-                + "store, \(rejoining).",
-            host: host(node), command: Self.recoveryCommand(installation.dataDirectory))
+            meaning: "A rollback also undoes erasures. "
+                + "This node's directory may be the only copy of some acknowledged events, so do not "
+                + "wipe it. Stop the node, restart the other nodes and the gateways, and copy the "
+                + "stopped node's directory to old-node on another member's host. \(Self.recoverySteps) "
+                + "Then delete the copy, \(rejoining).",
+            host: "that other host",
+            command: Self.recoveryCommand("old-node")
+                + " --data \(ShellWord.quoted(installation.dataDirectory))")
     }
 }

@@ -23,7 +23,8 @@ extension ClusterExamination {
     var setAsideWarnings: [String] {
         ReportedStore.all(in: view).filter { !$0.isFromRepair && !$0.mayHoldErased }.map {
             "A restore moved the previous store to \($0.path) on \(host($0.node)). Erasures and "
-                + "retention do not reach it. Delete it when you no longer need it."
+                + "retention do not reach it. Before you delete it, `\(Self.recoveryCommand($0.path))` "
+                + "lists what only it has."
         }
     }
 
@@ -40,7 +41,7 @@ extension ClusterExamination {
             problem: "\(title(store.node)) had a log that differed from the majority's, or was "
                 + "damaged. It is set aside in \(store.path).",
             meaning: "If the other nodes' disks were rolled back, that is the only copy of some "
-                + "acknowledged events. \(Self.recoverySteps) Then delete both directories.",
+                + "acknowledged events. \(Self.recoverySteps) Then delete the old store.",
             host: host(store.node), command: Self.recoveryCommand(store.path))
     }
 
@@ -48,19 +49,18 @@ extension ClusterExamination {
         Finding(
             .erasureUnfinished, node: id(store.node), subject: store.path,
             problem: "Erasures are not finished: \(store.path) may still have erased events.",
-            meaning: "Daybook never changes a store that was set aside. Recover what you need "
-                + "from it first, because it may have events that exist nowhere else. Then delete it.",
-            host: host(store.node), command: "rm -r \(ShellWord.quoted(store.path))")
+            meaning:
+                "Daybook never changes a store that was set aside, and it may have events that "
+                + "exist nowhere else. \(Self.recoverySteps) Then delete it: "
+                + "`rm -r \(ShellWord.quoted(store.path))`.",
+            host: host(store.node), command: Self.recoveryCommand(store.path))
     }
 
     static let recoverySteps: String =
-        "The command makes a separate store of it. Start that with `daybook serve --data recovered "
-        + "--listen 127.0.0.1:7500`, read it with `daybook replay --to http://127.0.0.1:7500 "
-        + "--token-file recovered/admin-token`, and append the events that the cluster lacks. "
-        + "A rollback also undoes erasures, holds and revocations, so erased events may be readable "
-        + "again. Replay with --resource administration to see them, and repeat each."
+        "The command lists the events, erasures, holds and revocations that the cluster lacks. To bring "
+        + "them back, give it an administrator's --token-file in place of --dry-run."
 
     static func recoveryCommand(_ directory: String) -> String {
-        "daybook restore \(ShellWord.quoted(directory)) --data recovered"
+        "daybook recover \(ShellWord.quoted(directory)) --dry-run"
     }
 }

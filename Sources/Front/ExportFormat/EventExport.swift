@@ -184,7 +184,7 @@ package struct EventExport: Sendable {
             object.name("left_out", to: &output)
             leftOut.append(to: &output)
             if !countsErasures { object.member("erasures_counted", false, to: &output) }
-            leftOut.horizon?.append(in: &object, to: &output)
+            leftOut.horizon?.append(leftOut.missing, in: &object, to: &output)
             leftOut.missing.append(in: &object, to: &output)
         }
         if let query, !query.text.isEmpty {

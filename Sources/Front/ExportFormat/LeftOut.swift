@@ -31,15 +31,27 @@ package struct LeftOut: Equatable, Sendable {
             + (expired > 0 ? ", \(expired) expired" : "")
     }
 
-    /// A human-readable warning; nil unless events may have expired.
-    package var expiryWarning: String? { horizon?.warning }
+    /// A human-readable warning; nil unless events of the period may have expired.
+    package var expiryWarning: String? { missing.contains(.expired) ? horizon?.warning : nil }
 
     /// Takes the horizon from the texts of a response's headers or members, if they are valid.
-    package mutating func noteExpiry(before: String, recordedThrough: String) {
+    /// Older gateways send no `inPeriod`, and the oldest no `may_lack`.
+    package mutating func noteExpiry(before: String, recordedThrough: String, inPeriod: String) {
         guard let sequence = UInt64(before), let time = RFC3339.timestamp(recordedThrough) else {
             return
         }
         horizon = ExpiryHorizon(before: Sequence(sequence), recordedThrough: time)
+        if inPeriod != "false" { missing.insert(.expired) }
+    }
+
+    /// Reads the members `may_lack` and `expired` of `object`.
+    package mutating func noteMissing(_ response: JSONAnswer, _ object: Int) {
+        missing = MissingEvents(names: response.texts("may_lack", object))
+        guard let expired = response.member("expired", object) else { return }
+        noteExpiry(
+            before: response.text("before_sequence", expired),
+            recordedThrough: response.text("recorded_through", expired),
+            inPeriod: response.text("in_period", expired))
     }
 
     package func append(to output: inout [UInt8]) {
@@ -58,16 +70,20 @@ extension ExpiryHorizon {
             + "may have expired or been dropped as damaged"
     }
 
-    /// Appends the member `expired`.
-    package func append(in object: inout JSONObjectWriter, to output: inout [UInt8]) {
+    /// Appends the member `expired`. `missing`: the read's reasons.
+    package func append(
+        _ missing: MissingEvents = .expired, in object: inout JSONObjectWriter,
+        to output: inout [UInt8]
+    ) {
         object.name("expired", to: &output)
-        append(to: &output)
+        append(missing, to: &output)
     }
 
-    package func append(to output: inout [UInt8]) {
+    package func append(_ missing: MissingEvents = .expired, to output: inout [UInt8]) {
         var object = JSONObjectWriter(to: &output)
         object.member("before_sequence", before.value, to: &output)
         object.member("recorded_through", RFC3339.text(recordedThrough), to: &output)
+        if !missing.contains(.expired) { object.member("in_period", false, to: &output) }
         object.close(to: &output)
     }
 }

@@ -30,8 +30,9 @@ extension MissingEvents {
     package init(_ slice: Slice, _ filter: EventFilter, asOf: Sequence?) {
         self = slice.head.missing
         if slice.isGap { insert(.damaged) }
-        let earliest = MissingCheck(asOf: asOf).earliestRecording(for: filter) ?? .absent
-        if let horizon = slice.head.horizon, earliest <= horizon.recordedThrough {
+        if let horizon = slice.head.horizon,
+            MissingCheck(asOf: asOf).isTouched(through: horizon.recordedThrough, filter)
+        {
             insert(.expired)
         }
     }

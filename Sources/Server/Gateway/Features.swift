@@ -54,10 +54,16 @@ final class Features {
         let statuses = witnesses.statuses
         if place == 0 { loops.cosignatures.withLock { $0.witnesses = statuses } }
         heartbeat = HeartbeatWorker(place == 0 ? configuration.heartbeat : nil, gateway: gateway)
-        all = [
-            targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat, warnings,
-            refusals, findings, trials, hosts,
-        ]
+        if configuration.isRehearsal {
+            OutboundSettings.ban.withLock { $0 = "this server is a rehearsal, which sends nothing" }
+            all = [targets, tails, warnings, refusals, trials]
+        } else {
+            all = [
+                targets, tails, monitors, notices, mail, chat, sinks, witnesses, heartbeat,
+                warnings,
+                refusals, findings, trials, hosts,
+            ]
+        }
         schedule = WorkSchedule(all)
     }
 }

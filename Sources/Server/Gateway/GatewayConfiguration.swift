@@ -48,6 +48,10 @@ package struct GatewayConfiguration: Sendable {
     package var accessLog: AccessLog?
     /// Whether the events are generated samples. The console then says so.
     package var isDemo: Bool = false
+    /// Whether `restore --rehearsal` made the store, which therefore sends nothing.
+    package var isRehearsal: Bool = false
+    /// `FileSystemType.identity` of the node in this process.
+    package var fileSystem: String?
     /// Set under `serve`.
     var inProcessPort: InProcessPort?
     /// Event loops, each on a thread of its own.

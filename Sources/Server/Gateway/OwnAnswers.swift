@@ -40,7 +40,9 @@ extension GatewayServer {
             heldMail: loops.heldMail.withLock { Set($0.values.joined()) },
             access: tellsAccess ? core.state.directory : nil, warnings: warnings,
             certificates: certificates, witnesses: loops.cosignatures.withLock { $0.witnesses },
-            targets: core.state.targetSite, zones: core.state.zones, at: Self.wall)
+            targets: core.state.targetSite, zones: core.state.zones,
+            backups: core.state.directory.map { BackupStatus.view($0.backups, now: Self.wall) },
+            at: Self.wall)
         for index in view.nodes.indices { complete(&view.nodes[index], showsAddresses) }
         // A host renews and verifies these by its own clock, even while the others outvote it.
         for (index, row) in view.certificates.enumerated() where row.renewsItself == true {
@@ -55,6 +57,7 @@ extension GatewayServer {
         view.erasuresWaitSince = features.warnings.erasure?.since
         view.isOneProcess = links.isOneProcess
         view.isServe = configuration.inProcessPort != nil
+        (view.isRehearsal, view.fileSystem) = (configuration.isRehearsal, configuration.fileSystem)
         view.reportedInstallation = showsAddresses ? configuration.installation : nil
         features.hosts.complete(&view, showsDetails: showsAddresses && tellsAccess)
         standing?.complete(&view)

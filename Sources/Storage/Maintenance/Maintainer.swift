@@ -63,9 +63,7 @@ package struct Maintainer<D: Disk> {
         _ task: MaintenanceTask
     ) throws(ReadFailure) -> MaintenanceReport {
         switch task {
-        case .archive(let segment):
-            let table = try archive(segment)
-            return .archived(manifest, table)
+        case .archive(let segment): return try archiveUnlessDamaged(segment)
         case .storeState(let state):
             try onDisk { disk throws(DiskError) in try state.store(on: disk) }
             return .done
@@ -134,6 +132,22 @@ package struct Maintainer<D: Disk> {
         try removeRefused(
             fetched.filter { ($0.firstSequence..<$0.nextSequence).contains(found.sequence) })
         return .refusedFetched(found)
+    }
+
+    private mutating func archiveUnlessDamaged(
+        _ segment: SealedSegment
+    ) throws(ReadFailure) -> MaintenanceReport {
+        let first = segment.header.firstIndex
+        guard first <= manifest.lastIndex.next else {
+            return .notArchived(segment, isDamaged: false)
+        }
+        do {
+            let table = try archive(segment)
+            return .archived(manifest, table)
+        } catch {
+            guard error.isDamage(of: FileName.segment(first)) else { throw error }
+            return .notArchived(segment, isDamaged: true)
+        }
     }
 
     /// The manifest comes last: until it is there the segment is tail, and all of this is done again.

@@ -91,6 +91,8 @@ package enum MaintenanceReport: Equatable, Sendable {
     /// A segment was archived. Carries the new manifest and the segment's index table, which is nil
     /// if the segment has no events.
     case archived(Manifest, IndexTable?)
+    /// The segment is damaged, or follows one that is. Nothing was written.
+    case notArchived(SealedSegment, isDamaged: Bool)
     case surveyed(file: String, bad: [Int])
     /// The sizes of the files that already exist for the segments to fetch, keyed by name.
     case foundFetched([String: Int])

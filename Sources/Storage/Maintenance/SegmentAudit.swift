@@ -52,10 +52,10 @@ extension Maintainer {
         return .audited(SegmentAudit(segment, file, []))
     }
 
-    /// Skips a segment that is intact, or fails its checksums.
+    /// Skips a segment that only fails its checksums.
     func findEdit(in segment: SegmentDescriptor) throws(ReadFailure) -> AuditResult {
         let result: AuditResult = try audit(segment, isSuspect: true)
-        guard case .audited(let found) = result else { return result }
+        guard case .audited(let found) = result, !found.matchesManifest else { return result }
         return found.alterations.listed.contains { $0.kind != .damaged } ? result : .skipped
     }
 

@@ -1,4 +1,5 @@
 internal import CLinux
+internal import Glibc
 
 /// The type of a mounted file system.
 package struct FileSystemType: Sendable, CustomStringConvertible {
@@ -16,6 +17,15 @@ package struct FileSystemType: Sendable, CustomStringConvertible {
     package init(of path: String) throws(SystemError) {
         let magic = try checked(unsafe daybook_file_system_type(path), "statfs \(path)")
         description = Self.names[magic] ?? "0x" + String(magic, radix: 16)
+    }
+
+    /// Tells the file system of `path` from the others of this host, also inside a container.
+    package static func identity(of path: String) -> String? {
+        var status = statvfs()
+        guard unsafe statvfs(path, &status) == 0, let device = PathStatus(path)?.device else {
+            return nil
+        }
+        return "\(device)-\(String(status.f_fsid, radix: 16))"
     }
 
     /// Whether overwriting needs new blocks, so that writing zeros ahead reserves nothing.

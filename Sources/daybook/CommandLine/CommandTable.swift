@@ -26,6 +26,7 @@ enum CommandTable {
             EraseCommand.commands),
         group(
             "Backups, files and proofs", BackupCommand.commands, RestoreCommand.commands,
+            RecoverCommand.commands, RepairCommand.commands,
             RetireBackupCommand.commands,
             VerifyCommand.commands, SegmentListCommand.commands, SegmentInspectCommand.commands,
             SegmentVerifyCommand.commands, LogKeyFile.commands),

@@ -3,7 +3,6 @@ import Gateway
 import Linux
 import Records
 import Restoration
-import SegmentInspection
 import SegmentLog
 
 // Invariants:
@@ -49,7 +48,7 @@ struct JoiningStore {
             guard identity.nodeID == Founding.singleMember.id, identity.clusterID != line.cluster
             else { throw refusal("node \(identity.nodeID) of a cluster") }
             let disk = try DirectoryDisk(path: log, isReadOnly: true)
-            guard let hasEvents = try? Self.hasEvents(disk) else {
+            guard let hasEvents = try? StoredLog(on: disk).hasEvents() else {
                 throw refusal("a store that cannot be read")
             }
             guard !hasEvents else { throw refusal("a store with events") }
@@ -67,28 +66,6 @@ struct JoiningStore {
             }
             return nil
         }
-    }
-
-    /// Administrative events, such as those of the default backup, do not count.
-    private static func hasEvents(_ disk: DirectoryDisk) throws -> Bool {
-        let log = try ClosedLog(on: disk, isNode: true)
-        for file in log.segments {
-            let bytes = try log.bytes(of: file, on: disk)
-            var entries = SegmentEntries(bytes.span, file: file)
-            while let step = entries.next(bytes.span) {
-                guard case .entry(let entry, let start) = step, entry.kind != .pruned else {
-                    return true
-                }
-                var offset = start + entry.bodyRange.lowerBound
-                let end = start + entry.bodyRange.upperBound
-                while entry.kind == .events, offset < end {
-                    let record = try RecordView(decoding: bytes.span, at: offset, end: end)
-                    if record.resource != .administration { return true }
-                    offset = record.range.upperBound
-                }
-            }
-        }
-        return false
     }
 
     private func refusal(_ contents: String) -> CommandFailure {

@@ -17,7 +17,7 @@ enum DamagedSource {
     }
 
     static func refusal(_ loss: LogLoss, in source: String) -> String {
-        "in \(source), \(loss.summary). Nothing was restored. Use an intact copy, or add "
+        "in \(source), \(loss.summary). Nothing was restored. Use an intact copy, `daybook repair` a server's directory first, or add "
             + "--drop-damaged to restore everything else"
     }
 }

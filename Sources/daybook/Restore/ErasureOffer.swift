@@ -4,10 +4,10 @@ import Linux
 import Records
 import Restoration
 
-/// The erasures of newer dated backups and of the replaced store, and whether a restore repeats them.
+/// The erasures of newer dated backups and of replaced stores, and whether a restore repeats them.
 struct ErasureOffer {
     static let flag: Flag = Flag.toggle(
-        "apply-erasures", "repeat the erasures of newer dated backups, and of a replaced store"
+        "apply-erasures", "repeat the erasures of newer dated backups, and of replaced stores"
     ).withoutVariable
     /// Further days are not listed.
     private static let shownDays: Int = 14
@@ -20,25 +20,34 @@ struct ErasureOffer {
     private(set) var hasReadStore: Bool = false
 
     /// Asks at a terminal, unless the command line decides.
-    init(_ backup: OpenedBackup, replacing oldLog: String?, _ arguments: Arguments) throws {
-        let newer = (oldLog.map { [$0] } ?? []) + backup.newerBackups
+    init(_ backup: OpenedBackup, oldLogs: [String], _ arguments: Arguments) throws {
+        let newer = oldLogs + backup.newerBackups
         guard !newer.isEmpty, var erasures = LaterErasures(after: backup.directory.disk) else {
             if arguments.isSet(Self.flag.name) {
-                checklist = ["--\(Self.flag.name) found no newer dated backup beside the source."]
+                checklist = [
+                    "--\(Self.flag.name) found no newer dated backup beside the source, and applied 0 erasures."
+                ]
             }
             return
         }
         for path in newer {
             if let disk = try? DirectoryDisk(path: path, isReadOnly: true),
-                erasures.add(disk, isNode: path == oldLog)
+                erasures.add(disk, isNode: oldLogs.contains(path))
             {
-                if path == oldLog { hasReadStore = erasures.retention != nil }
+                if oldLogs.contains(path) { hasReadStore = erasures.retention != nil }
                 continue
             }
             checklist.append("The erasures in \(path), which cannot be read.")
         }
         laterRetention = erasures.retention
-        guard case let times = erasures.times, !times.isEmpty else { return }
+        guard case let times = erasures.times, !times.isEmpty else {
+            if arguments.isSet(Self.flag.name) {
+                checklist.append(
+                    "--\(Self.flag.name) applied 0 erasures: it found none in the stores and backups that it could read."
+                )
+            }
+            return
+        }
         let found =
             "The backup was followed by \(Counted.text(times.count, "erasure")) (\(Self.days(times)))"
         let isAccepted =

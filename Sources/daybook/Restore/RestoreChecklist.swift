@@ -1,6 +1,7 @@
 import Bytes
 import ClientCommands
 import Crypto
+import Diagnosis
 import Records
 import Restoration
 
@@ -13,13 +14,23 @@ struct RestoreChecklist {
     private static let shownHolds: Int = 100
 
     private(set) var items: [String] = []
+    let oldStores: [DifferenceSummary]
 
     /// `hasNewTLS`: the command has made a new certificate authority.
     init(
         _ restored: Restored, from source: RestoreSource, hasNewTLS: Bool, targetKey: SecretKey?,
-        keyPlace: String
+        keyPlace: String, isRehearsal: Bool = false, oldStores: [DifferenceSummary] = []
     ) {
+        self.oldStores = oldStores
         addDamage(of: restored)
+        guard !isRehearsal else {
+            items += source.erasures.checklist + [ClusterExamination.rehearsalWarning]
+            items.append(
+                "Erasures do not reach this copy, so delete it afterwards. On a spare host with the real "
+                    + "settings, first run `systemctl disable --now daybook-serve daybook-backup.timer`."
+            )
+            return
+        }
         addHistory(of: restored, source.lostNode, source.erasures)
         if let later = source.erasures.laterRetention { add(later) }
         addReaders(of: restored)
@@ -27,7 +38,12 @@ struct RestoreChecklist {
         addSettings(of: restored, hasNewTLS: hasNewTLS)
     }
 
-    var text: String { "\nNot restored:\n" + items.map(Self.wrapped).joined() }
+    var text: String {
+        "\nNot restored:\n" + items.map(Self.wrapped).joined()
+            + oldStores.map { "\n" + $0.text }.joined()
+    }
+
+    private var canRecover: Bool { oldStores.contains(where: \.hasRecoverable) }
 
     private mutating func addDamage(of restored: Restored) {
         let loss = restored.parent.loss
@@ -78,7 +94,11 @@ struct RestoreChecklist {
         if lostNode == nil || isCut {
             let kept: String? = isCut ? restored.lastKeptAt.map(RFC3339.text) : end
             let events: String = kept.map { "Events recorded after \($0)" } ?? "All events"
-            items.append("\(events). Have clients post again; duplicates are detected.")
+            items.append(
+                "\(events). "
+                    + (canRecover
+                        ? "Recover those below, and have clients post any others again."
+                        : "Have clients post again; duplicates are detected."))
         }
         if case let dropped = restored.parent.droppedEvents, dropped > 0 {
             items.append(
@@ -104,7 +124,8 @@ struct RestoreChecklist {
         items.append(
             "Erasures after \(offer.accepted == nil ? end : known): those events are "
                 + "readable again. Erase them again. Also repeat the legal holds, token revocations, "
-                + "and changes or deletions of users since the restored state.")
+                + "and changes or deletions of users since the restored state"
+                + (canRecover ? ". `daybook recover` does what is listed below." : "."))
     }
 
     private mutating func add(_ later: LaterRetention) {
@@ -141,7 +162,13 @@ struct RestoreChecklist {
         }
         items.append(
             "Sequences from \(restored.size) on will belong to new events. Readers and receivers "
-                + "that remember sequences have to continue from there.")
+                + "that remember sequences have to continue from there, or from 0 if they keep a copy."
+        )
+        for sink in restored.losses.pausedSinks {
+            items.append(
+                "The sink \(sink) is paused. If this server replaces the original, `daybook sink resume "
+                    + "\(sink)` has its receiver empty its copy, and refills it.")
+        }
     }
 
     private mutating func addSecrets(

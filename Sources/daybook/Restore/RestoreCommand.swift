@@ -19,7 +19,8 @@ enum RestoreCommand {
                 There is a new administrator's token, and old tokens stop working without --keep-tokens.
 
                 With --replace, NEW is the directory of a stopped `serve`, and may be DIR itself. The store
-                that is there is set aside. Its target key and certificates stay.
+                that is there is set aside. Its target key and certificates stay. The command lists what
+                that store has beyond the backup, and how to get it back.
 
                 If a cluster has lost most of its nodes for good, DIR can also be the data directory of
                 a surviving node, which must be stopped. --genesis, --node and --members are for
@@ -32,6 +33,11 @@ enum RestoreCommand {
                     isRequired: true),
                 Flag.toggle("replace", "put the result in place of the store in NEW")
                     .withoutVariable,
+                Flag.toggle(
+                    "rehearsal",
+                    "only practise: the new store sends nothing, and is never backed up"
+                )
+                .withoutVariable,
                 .value("until", "SEQ", "leave out the events from this sequence number on"),
                 .toggle("keep-tokens", "keep the tokens in the backup valid"),
                 DamagedSource.flag,
@@ -46,6 +52,7 @@ enum RestoreCommand {
             ],
             examples: [
                 "daybook restore /backup/daybook --data ./restored",
+                "daybook restore /backup/daybook --data ./trial --rehearsal",
                 "daybook restore /backup/daybook --data /var/lib/daybook --replace --keep-tokens",
                 "daybook restore /backup/daybook --data ./part --until 46120",
                 "daybook restore /backup/daybook --data /var/lib/daybook/2 --genesis genesis "
@@ -56,13 +63,7 @@ enum RestoreCommand {
     static func run(_ arguments: Arguments) throws -> ExitCode {
         guard let given = arguments.value("data") else { throw UsageError("--data is missing") }
         let node = NodeID(UInt32(try arguments.number("node", in: 1...UInt64(UInt32.max)) ?? 1))
-        if arguments.isSet("replace"), arguments.value("genesis") != nil {
-            throw UsageError(
-                "--replace makes a store for `serve`, with its own genesis: leave out --genesis")
-        }
-        let replacement =
-            arguments.isSet("replace")
-            ? try StoreReplacement(given, hasMembers: arguments.value("members") != nil) : nil
+        let replacement = try replacement(of: given, arguments)
         let root = replacement?.root ?? given
         let genesisPath = arguments.value("genesis") ?? root + "/genesis"
         let keyFile =
@@ -74,20 +75,26 @@ enum RestoreCommand {
             arguments, file: keyFile, former: replacement?.oldTargetKey)
         let data = replacement?.staging ?? root
         let source = try RestoreSource(
-            arguments.positional[0], arguments, output: data, replacing: replacement?.oldLog)
+            arguments.positional[0], arguments, output: data, replacing: replacement)
         defer { source.close() }
         defer { replacement?.discard() }
         try replacement?.begin(from: source)
-        if replacement != nil { try source.askAboutTokens(arguments) }
+        let isSalvage = replacement?.isOwn(source.directory) == true
+        let isRehearsal = arguments.isSet("rehearsal") || isSalvage && source.directory.isRehearsal
+        if isRehearsal { try replacement?.requireSpare() }
+        if replacement != nil, !isRehearsal { try source.askAboutTokens(arguments) }
         let handover = try Handover(of: data, like: replacement?.oldLog)
-        let (restored, genesis) = try build(data, as: node, from: source, arguments)
+        let (restored, genesis) = try build(
+            data, as: node, from: source, isRehearsal: isRehearsal, arguments)
         try targets.install(for: restored, from: source, owner: handover?.owner)
         try handover?.perform()
         let aside = try replacement?.install(owner: handover?.owner)
         let keyPath = TargetKeyPath.standard(genesis: genesisPath)
         let checklist = RestoreChecklist(
             restored, from: source, hasNewTLS: false,
-            targetKey: targets.installed, keyPlace: "to \(keyPath)")
+            targetKey: targets.installed, keyPlace: "to \(keyPath)", isRehearsal: isRehearsal,
+            oldStores: replacement == nil || isRehearsal || isSalvage
+                ? [] : OldStores.summaries(in: root))
         if arguments.isSet("json") {
             StandardStream.output.write(json(restored, genesis, checklist, aside: aside))
             return .done
@@ -97,7 +104,7 @@ enum RestoreCommand {
         let lines = [
             targets.installed.map { _ in "target key: \(keyPath)\n" }, handover?.text,
             aside.map {
-                "the old store is in \($0). Erasures do not reach it: remove it once you no longer need it\n"
+                "the old store is in \($0). Erasures do not reach it: remove it once you have what you need from it\n"
             },
             replacement.map { _ in "next: start Daybook\n" },
         ]
@@ -107,9 +114,28 @@ enum RestoreCommand {
         return .done
     }
 
+    /// nil for a restore into a new directory.
+    private static func replacement(of data: String, _ arguments: Arguments) throws
+        -> StoreReplacement?
+    {
+        guard let flag = ["replace", "rehearsal"].first(where: { arguments.isSet($0) }) else {
+            return nil
+        }
+        guard arguments.value("genesis") == nil else {
+            throw UsageError(
+                "--\(flag) makes a store for `serve`, with its own genesis: leave out --genesis")
+        }
+        let hasMembers = arguments.value("members") != nil
+        guard !hasMembers || !arguments.isSet("rehearsal") else {
+            throw UsageError("a rehearsal is a single server: leave out --members")
+        }
+        return try StoreReplacement(data, hasMembers: hasMembers)
+    }
+
     /// Makes `data` the directory of a node of the new cluster.
     private static func build(
-        _ data: String, as node: NodeID, from source: RestoreSource, _ arguments: Arguments
+        _ data: String, as node: NodeID, from source: RestoreSource, isRehearsal: Bool,
+        _ arguments: Arguments
     ) throws -> (Restored, Genesis) {
         let genesisPath = arguments.value("genesis") ?? data + "/genesis"
         let target = try create(data)
@@ -124,8 +150,9 @@ enum RestoreCommand {
         if arguments.value("genesis") != nil {
             try requireMatch(file, at: genesisPath, restored, data)
         } else {
-            try GenesisFile(file.entry, restore: restored.name)
-                .write(to: genesisPath)
+            var named = try GenesisFile(file.entry, restore: restored.name)
+            named.isRehearsal = isRehearsal
+            try named.write(to: genesisPath)
         }
         try LogKeyFile.copy(beside: genesisPath, to: data)
         do throws(DiskError) {
@@ -262,6 +289,13 @@ enum RestoreCommand {
         restored.parent.loss.addMembers(to: &object, &output)
         object.member("dropped_events", restored.parent.droppedEvents, to: &output)
         object.member("checklist", checklist.items, to: &output)
+        object.name("old_stores", to: &output)
+        var stores = JSONArrayWriter(to: &output)
+        for store in checklist.oldStores {
+            stores.element(to: &output)
+            store.appendJSON(to: &output)
+        }
+        stores.close(to: &output)
         if let aside { object.member("set_aside", aside, to: &output) }
         object.close(to: &output)
         return output + [0x0A]

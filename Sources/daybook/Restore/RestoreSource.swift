@@ -26,7 +26,10 @@ final class RestoreSource {
     private let lock: FileLock?
 
     /// Opens and validates the source, before anything is written. Call `close` afterwards.
-    init(_ path: String, _ arguments: Arguments, output: String, replacing oldLog: String? = nil)
+    init(
+        _ path: String, _ arguments: Arguments, output: String,
+        replacing replacement: StoreReplacement? = nil
+    )
         throws
     {
         let until: UInt64? = try arguments.number("until", in: 0...(.max >> 2))
@@ -45,7 +48,8 @@ final class RestoreSource {
             if !dropsDamaged { try DamagedSource.refuse(disk, isNode: node != nil, until: until) }
         } catch { throw Self.failure(error, path, "", output: "") }
         self.dropsDamaged = dropsDamaged
-        erasures = try ErasureOffer(backup, replacing: node == nil ? oldLog : nil, arguments)
+        erasures = try ErasureOffer(
+            backup, oldLogs: replacement?.oldLogs(beside: backup.directory) ?? [], arguments)
         isOpen = true
         self.path = path
         self.output = output

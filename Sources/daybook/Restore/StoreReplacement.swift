@@ -32,6 +32,30 @@ final class StoreReplacement {
 
     var oldLog: String? { old?.disk.path }
 
+    /// Whether `source` is the store that is replaced, as in a salvage.
+    func isOwn(_ source: StoreDirectory) -> Bool {
+        oldLog.map { Links.areSame($0, source.disk.path) } ?? false
+    }
+
+    /// The logs that may know more than `source`, the newest first.
+    func oldLogs(beside source: StoreDirectory) -> [String] {
+        guard !isOwn(source) else { return [] }
+        let own = old?.isRehearsal == false ? oldLog : nil
+        return [own].compactMap(\.self) + OldStores.list(in: root).map(\.disk.path)
+    }
+
+    /// Throws unless a rehearsal may take the old store's place.
+    func requireSpare() throws(CommandFailure) {
+        guard let old, !old.isRehearsal, (try? StoredLog(on: old.disk).hasEvents()) != false else {
+            return
+        }
+        throw CommandFailure(
+            .refused,
+            "\(root) may have real events, and a rehearsal replaces only an unused store or another "
+                + "rehearsal. Nothing was changed. Start Daybook again if you stopped it, and give --data a new directory"
+        )
+    }
+
     /// `hasMembers`: the command names the new cluster's nodes.
     init(_ data: String, hasMembers: Bool) throws {
         switch try StoreLayout(data) {
@@ -69,7 +93,7 @@ final class StoreReplacement {
         guard !Links.areSame(staging, source.directory.disk.path) else {
             throw CommandFailure(.local, "\(staging) is an unfinished restore: use its source")
         }
-        if let old, !Links.areSame(old.disk.path, source.directory.disk.path) {
+        if let old, !isOwn(source.directory) {
             lock = try RestoreSource.lock(old)
         }
         if SmallFile.exists(staging) { try Links.removeTree(staging) }

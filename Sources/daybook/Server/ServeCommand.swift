@@ -100,7 +100,8 @@ struct ServeCommand {
 
     private func gateway() throws -> GatewayConfiguration {
         let genesisPath = "\(directory)/\(StoredFile.genesisName)"
-        let (_, genesis) = try Founding.readGenesis(genesisPath)
+        let file = try GenesisFile(reading: genesisPath)
+        let genesis = file.genesis
         // The node tells the gateway all members and their present addresses.
         let own =
             genesis.members.first { $0.id == store.node } ?? Member(id: store.node, address: "")
@@ -108,7 +109,8 @@ struct ServeCommand {
             arguments, clusterID: genesis.clusterID, members: [own], web: web, flags: gatewayFlags)
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
         configuration.fitToHost(loops: 1)
-        configuration.isDemo = isDemo
+        (configuration.isDemo, configuration.isRehearsal) = (isDemo, file.isRehearsal)
+        configuration.fileSystem = FileSystemType.identity(of: store.path)
         configuration.plainClients = flags.plainClients
         configuration.security = try security(certificates.gateway)
         configuration.renewal = renewal.state

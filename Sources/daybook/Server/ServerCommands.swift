@@ -160,12 +160,14 @@ enum ServerCommands {
         // In front of all else: the access log has a thread.
         let signals = try Signals.Watch()
         try UnitChoice.checkNodeOrGateway()
-        let (_, genesis) = try Founding.readGenesis(try required(arguments, "genesis"))
+        let file = try GenesisFile(reading: try required(arguments, "genesis"))
+        let genesis = file.genesis
         let given = try arguments.value("nodes").map { try nodes($0, of: genesis) }
         var configuration = try gatewayConfiguration(
             arguments, clusterID: genesis.clusterID, members: given ?? genesis.members,
             web: try webFiles(arguments), flags: try GatewayFlags(arguments))
         configuration.addresses = given ?? []
+        configuration.isRehearsal = file.isRehearsal
         configuration.installation = UnitChoice.installation(data: nil)
         configuration.targetKey = try TargetKeyCommand.file(
             arguments, genesis: try required(arguments, "genesis"))

@@ -12,7 +12,6 @@ from support.amounts import ROUND
 from support.forged_store import AUDIT, COMPACTED, ERASED, ForgedStore
 from support.harness import until
 from support.known_forgeries import Signer
-from support.signed_backups import proxy
 from support.wire import ask, bearer, event, json_lines
 
 UNCHANGED = "All of it is as it was written"
@@ -62,9 +61,7 @@ class Stores:
             return response.status == 200 and int(response.body.split(b"\n")[1]) >= end
 
         until(is_signed, 120, "a checkpoint has all events")
-        # The proxy drops the backup's record, so the node has no event beyond the backup's checkpoint.
-        with proxy(self, lambda: None) as address:
-            self.box.run("backup", path, "--verify", "--to", address).expect(0)
+        self.box.run("backup", path, "--verify").expect(0)
 
     def verify(self, path, *flags):
         tree = () if (path / "backup").exists() or path.is_file() else ("--tree", self.backup)
@@ -146,6 +143,12 @@ class TestHonestStoresAndKnownForgeries:
             1, "fails --strict"
         )
         box.run("verify", stores.backup, "--recorded-since", "2026-01-01").expect(2, "only to exports")
+
+    def test_strict_passes_no_unsigned_event_but_the_backups_own_record(self, box, stores):
+        stores.verify(stores.node, "--strict").expect(0, "the backup's own record (backups/finish)")
+        with box.serving(later := box.fresh("later", stores.node)):
+            stores.post(["unsigned"])
+        stores.verify(later, "--strict").expect(1, "2 events after the checkpoint")
 
     def test_an_older_copy_fails_and_is_not_called_changed(self, box, stores):
         for flags, text in (

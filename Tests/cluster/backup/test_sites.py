@@ -1,7 +1,6 @@
 """docs/guides/sites.md for a cluster of `daybook setup`: a remote copy, and the loss of a minority and a majority."""
 
 import contextlib
-import datetime
 import json
 
 import pytest
@@ -24,15 +23,9 @@ def site(scratch):
         yield site
 
 
-@pytest.fixture(scope="module")
-def since():
-    """A time before all events."""
-    return datetime.datetime.now(datetime.UTC)
-
-
 def step(site, words):
     """A block of the guide, as if it ran on a host of the new cluster."""
-    block = guide(words, "sites").replace(":7500", f":{site.port + 5}")
+    block = guide(words, "sites")
     settings = "export DAYBOOK_TO=https://new1.example.com:7400 DAYBOOK_CA=new-setup/ca.pem\n"
     return settings + "export DAYBOOK_TOKEN_FILE=new-setup/admin-token\n" + block
 
@@ -70,11 +63,11 @@ def append(site, host, name, setup="setup"):
     site.run(f"daybook append events.ndjson {client(host, setup, 'token')}")
 
 
-def expect_events(site, host, names, setup="setup"):
+def expect_events(site, host, names, setup="setup", erased=None):
     site.run(f"daybook replay {client(host, setup)} > rows")
     rows = [json.loads(line) for line in (site.desk / "rows").read_text().splitlines()]
-    expected = [(unique_id, [unique_id]) for name in names for unique_id in batch(name)]
-    assert [(row["unique_id"], row["notes"]) for row in rows] == expected, f"the events at {host}"
+    expected = [(unique_id, [unique_id]) for name in names for unique_id in batch(name) if unique_id != erased]
+    assert [(row["unique_id"], row["notes"]) for row in rows if not row.get("erased")] == expected, f"the events at {host}"
 
 
 def status(site):
@@ -117,7 +110,6 @@ def test_a_lost_node_is_replaced_and_does_no_harm_when_it_returns(site):
     expect_events(site, "db2", ["first", "without", "replaced"])
 
 
-@pytest.mark.usefixtures("since")
 class TestLossOfTheMainSite:
     def test_a_learner_at_a_second_site_has_the_log_and_no_vote(self, site):
         found(site)
@@ -159,29 +151,10 @@ class TestLossOfTheMainSite:
         site.run(step(site, "for host in db1"))
         assert not status(site)
 
-    def test_events_that_only_the_old_site_has_are_recovered_once(self, site, since):
-        script = f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\ntrap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n"
+    def test_what_only_the_old_site_has_is_recovered_once(self, site):
+        data = site.host(ADDRESSES["new1"]) / "var/lib/daybook"
+        (site.desk / "new-data").symlink_to(data)
+        block = replaced(step(site, "daybook recover"), {"/var/lib/daybook --token-file /var/lib/daybook/": "new-data --token-file new-setup/"})
         for host in ("db1", "db2"):
-            site.run("rm -rf old-node old-log missing.ndjson administration.ndjson")
-            site.run(script + step(site, "append missing.ndjson").replace("db1", host) + "wait")
-        expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup")
-
-    def test_an_event_that_the_old_site_erased_is_found_in_the_new_cluster(self, site):
-        rows = [json.loads(line) for line in (site.desk / "administration.ndjson").read_text().splitlines()]
-        [sequence] = next(row["details"]["sequences"] for row in rows if row["action"].endswith("/erase"))
-        output = site.run(step(site, "S=5").replace("S=5", f"S={sequence}"))
-        assert '"unique_id":"first-7"' in output, output
-
-    def test_dates_keep_their_order_and_a_time_of_another_zone_is_listed(self, site, since):
-        lines = (site.desk / "missing.ndjson").read_text()
-        for unique_id, written, utc in (
-            ("us", "03/04/2026 10:00Z", "03-04T10"),
-            ("eu", "24/11/2026 10:00Z", "11-24T10"),
-            ("zone", "2026-11-24 10:00", "11-24T09"),
-        ):
-            row = event(unique_id, start_time=written, start_time_utc=f"2026-{utc}:00:00.000000Z")
-            lines += json.dumps(row) + "\n"
-        (site.desk / "missing.ndjson").write_text(lines)
-        site.run(f"daybook append missing.ndjson {client('new1', 'new-setup', 'token')}")
-        output = site.run(f"SINCE={since:%Y-%m-%dT%H:%M:%SZ}\n" + step(site, "utc()"))
-        assert [json.loads(line)[0] for line in output.splitlines() if line.startswith("[")] == ["zone"]
+            site.run("rm -rf old-node\n" + block.replace("db1", host))
+        expect_events(site, "new1", ["first", "copied", "later", "stranded", "astray"], "new-setup", erased="first-7")

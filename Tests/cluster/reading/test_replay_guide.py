@@ -215,12 +215,13 @@ class TestCopies:
         copies.call("POST", body=COPY)
 
         until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
-        assert "daybook sink resume copy --from 0" in server.run("sink", "list").stdout
-        assert copies.receiver.taken[-1]["type"] == "dev.daybook.restart.v1"
+        assert "daybook sink resume copy" in server.run("doctor", code=1).stdout
+        assert "lost-1" in table_of(copies.delivered())
         server.run("backup", server.directory / "backup-while-paused")
         server.run("sink", "resume", "copy", "--from", "0")
         found = copies.assert_right()
         assert "c-1" in found and "lost-1" not in found
+        assert copies.consumer.select("SELECT 1 FROM set_aside WHERE json ->> 'unique_id' = 'lost-1'")
 
     def test_the_program_obeys_a_restart_row_after_its_position(self, copies):
         copies.consumer.kill()
@@ -292,8 +293,8 @@ class TestCopies:
         copies.consumer.kill()
         restore(server, server.directory / "backup-while-paused")
         until(lambda: server.call("GET", "/v1/sinks")["sinks"][0]["state"] == "paused", TIMEOUT, "a pause", 0.1)
-        assert table_of(copies.delivered()) == {}
-        server.run("sink", "resume", "copy", "--from", "0")
+        assert "e-899" in table_of(copies.delivered())
+        server.run("sink", "resume", "copy")
         assert_becomes(lambda: table_of(copies.delivered()), copies.search(), "the webhook")
 
 

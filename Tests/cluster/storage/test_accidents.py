@@ -11,6 +11,7 @@ from support.accident_site import ERASED, open_site, printed_commands
 from support.accidents import FAULTS, FILES, choose, harm
 from support.amounts import ROUND
 from support.harness import until
+from support.stored_files import holding
 from support.wire import event
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="only root can change owners")]
@@ -52,7 +53,7 @@ def consult(site, directory):
     doctor, verify = site.offline("doctor", directory, "--json"), site.offline("verify", directory)
     print(verify.output.partition("not proven")[0])
     assert doctor.returncode == verify.returncode in (0, 1), doctor.output
-    commands = [row["command"] for row in doctor.json["findings"]]
+    commands = [row["command"] for row in doctor.json["findings"] if row["command"]]
     commands += printed_commands(" ".join(doctor.json["warnings"]))
     assert commands == printed_commands(verify.stdout)
     return doctor.returncode == 1, commands, verify.stdout
@@ -78,10 +79,13 @@ def follow_advice(site, data):
     """Runs the first remedy until none is left, and leaves `serve` running."""
     for _ in range(4):
         site.cluster.stop()
-        fails, commands, _ = consult(site, data)
+        fails, commands, advice = consult(site, data)
+        if last := re.findall("That last resort is `(.*?)`", advice):
+            assert not site.backup.exists() and not commands
+            commands = last
         refusal = site.start_serve()
         if refusal:
-            assert fails and commands[0] in printed_commands(refusal), refusal
+            assert fails and f"`{commands[0]}`" in refusal, refusal
         if not commands:
             return
         if commands[0].startswith("daybook serve"):
@@ -90,7 +94,7 @@ def follow_advice(site, data):
             continue
         if not commands[0].startswith(ONLINE):
             site.cluster.stop()
-        site.shell(commands[0])
+        site.shell(commands[0] + " || test $? = 1" * commands[0].startswith("daybook repair"))
     pytest.fail(f"the advice does not end: {commands}")
 
 
@@ -110,9 +114,64 @@ def assert_restore_agrees(site, source, advice, touched):
 def test_serve(host, rng, kind, fault):
     data = host.cluster.data()
     touched = strike(host, data, "serve", kind, fault, rng)
+    shutil.rmtree(host.backup)
     assert_restore_agrees(host, data, host.offline("verify", data).stdout, touched)
     follow_advice(host, data)
     assert_serves(host, host.stored, touched)
+
+
+@pytest.mark.one_in(7)
+@pytest.mark.parametrize("copy", ["intact", "harmed"])
+@pytest.mark.parametrize("server", ["stopped", "running"])
+@pytest.mark.parametrize("fault", FAULTS[:-1])
+@pytest.mark.parametrize("kind", ["first segment", "compacted segment", "sealed segment", "open segment"])
+def test_beside_a_backup(host, rng, kind, fault, server, copy):
+    cluster, data = host.cluster, host.cluster.data()
+    host.reset()
+    rng = random.Random(f"{rng.random()} {ROUND} {kind} {fault} {server} {copy}")
+    if server == "running":
+        assert host.start_serve() is None
+    path = choose(data, "serve", kind, rng)
+    touched = lost = harm(path, kind, fault, rng)
+    if (saved := host.backup / path.name).exists():
+        lost = touched & (harm(saved, kind, rng.choice(FAULTS[:-1]), rng) if copy == "harmed" else set())
+    # A server ends if the file to which it writes is gone.
+    if server == "running" and touched and (kind, fault) != ("open segment", "deleted"):
+        follow_finding(host, is_repairable=saved.exists() and copy == "intact")
+    follow_advice(host, data)
+    assert_serves(host, host.stored, lost)
+    assert not any(holding(cluster.files(), name.encode()) for name in ERASED)
+
+
+def follow_finding(site, is_repairable):
+    """A failed read is a finding, no request ends the server, and a repair needs no restart."""
+    cluster = site.cluster
+
+    def commands():
+        return [row["command"] for row in cluster.status()["findings"] if row["finding"] == "damage-unmended"]
+
+    if cluster.run("replay", "--resource", "all", "--wait", "0", code=None).returncode == 0:
+        return
+    (command,) = until(commands, 60, "the damage is a finding")
+    shutil.rmtree(site.root / "night", ignore_errors=True)
+    cluster.run("compact", "--dry-run", code=None)
+    assert cluster.run("backup", site.root / "night", "--wait", "1", code=None).returncode
+    cluster.append([event("meanwhile")], site.client_token)
+    site.shell(command + " || test $? = 1" * (not is_repairable))
+    if is_repairable:
+        assert site.events() == site.stored
+        until(lambda: not commands(), 60, "the finding ends", 0.2)
+
+
+def test_a_backup_that_is_elsewhere_repairs_as_a_tar(host, rng):
+    data, tar = host.cluster.data(), host.root / "backup.tar"
+    assert strike(host, data, "serve", "first segment", "deleted", rng)
+    host.shell(f"tar -C {host.backup} -cf {tar} . && rm -r {host.backup}")
+    assert consult(host, data)[:2] == (True, [])
+    assert str(host.backup) in host.offline("repair", "--data", data, code=1).stdout
+    host.offline("repair", "--data", data, "--from", tar, code=0)
+    assert host.start_serve() is None
+    assert_serves(host, host.stored, set())
 
 
 @accidents("backup", step=10)

@@ -7,9 +7,9 @@ import subprocess
 import time
 
 import pytest
-from support import bad_blocks, ports
+from support import bad_blocks
 from support.cluster import TIMEOUT
-from support.harness import accepts, until
+from support.harness import until
 from support.stored_files import flip_stored, holding
 from support.wire import event
 
@@ -66,25 +66,12 @@ def roll_back_majority(cluster, scratch, is_archived=False):
     return lost
 
 
-def recover(cluster, scratch, finding, is_damaged=False):
-    """Runs the commands of the finding, and appends what the cluster lacks."""
-    port = ports.allocate(1)
-
-    def words(command):
-        command = command.replace(":7500", f":{port}").replace(" recovered", f" {scratch}/recovered")
-        return shlex.split(command.replace("/var/lib/daybook/node", str(cluster.data(1))))[1:]
-
-    serve, replay = re.findall("`(.*?)`", finding["meaning"])
-    restore = words(finding["command"])
-    if is_damaged:
-        assert "add --drop-damaged" in cluster.offline(*restore, code=1).output
-        restore.append("--drop-damaged")
-    cluster.offline(*restore)
-    with cluster.spawn(*words(serve)):
-        until(lambda: accepts(port), TIMEOUT, "the recovered store serves")
-        rows = cluster.offline(*words(replay)).rows
-    known = stored(cluster)
-    cluster.append(row for row in rows if row["unique_id"] not in known)
+def recover(cluster, finding, is_damaged=False):
+    """Runs the finding's command, and then the same without --dry-run."""
+    command = finding["command"].replace("old-node", str(cluster.data(1)))
+    words = shlex.split(command.replace("/var/lib/daybook/node", str(cluster.data(2))))[1:]
+    assert ("its damaged entries" in cluster.offline(*words).stdout) == is_damaged
+    cluster.run(*(word for word in words if word != "--dry-run"))
 
 
 @pytest.mark.parametrize(
@@ -114,7 +101,7 @@ def test_the_only_copy_is_set_aside_and_the_advice_brings_it_back(
     cluster.until_equal()
     assert finding["node"] == 1 and not lost & stored(cluster)
     assert "edited" not in cluster.run("doctor", code=1).output
-    recover(cluster, scratch, finding)
+    recover(cluster, finding)
     cluster.make_leader(1)
     assert lost | new <= stored(cluster)
     assert [len(list(cluster.data(node).glob("set-aside*"))) for node in (1, 2, 3)] == [1, 0, 0]
@@ -130,7 +117,7 @@ def test_a_follower_that_refuses_both_disks_says_so(cluster, scratch):
     assert "restart the other nodes" in finding["meaning"] and "undoes erasures" in finding["meaning"]
     cluster.stop(1)
     start_majority(cluster)
-    recover(cluster, scratch, finding)
+    recover(cluster, finding)
     assert lost <= stored(cluster)
 
 
@@ -140,7 +127,7 @@ def test_the_repair_of_a_damaged_tail_keeps_committed_entries(cluster, scratch):
     segment = max(cluster.data(1).glob("0*.segment"))
     flip_stored(segment, segment.read_bytes().index(b"lost-11"))
     cluster.start(1)
-    recover(cluster, scratch, until_found(cluster, "log-set-aside"), is_damaged=True)
+    recover(cluster, until_found(cluster, "log-set-aside"), is_damaged=True)
     assert lost - stored(cluster) == {"lost-11"}
 
 
@@ -167,7 +154,7 @@ def test_an_erasure_names_the_store_until_it_is_deleted(cluster, scratch):
     done = cluster.run(*erase).json
     assert (done["checked_nodes"], done["unchecked_nodes"], done["set_aside"]) == ([2, 3], [1], [str(store)])
     assert holding(store, b"common-1")
-    subprocess.run(shlex.split(until_found(cluster, "erasure-unfinished")["command"]), check=True)
+    subprocess.run(shlex.split(re.findall("`(.*?)`", until_found(cluster, "erasure-unfinished")["meaning"])[-1]), check=True)
     until(lambda: cluster.run(*erase).json["unchecked_nodes"] == [], TIMEOUT, "the erasure is finished", 0.3)
     assert holding(cluster.data(1), b"common-1") == []
     assert not {"log-set-aside", "erasure-unfinished"} & set(findings(cluster))

@@ -57,7 +57,7 @@ struct TimeComparison {
     let preview: EventPreview
 
     /// The rows that the gateway would refuse or read as other times, by position, with their times in UTC.
-    func misread(_ events: [FileEvent], order: DateOrder?) throws -> [Int: [UInt8]] {
+    func misread(_ events: [[UInt8]], order: DateOrder?) throws -> [Int: [UInt8]] {
         var members = EventMembers()
         var rows: [(position: Int, content: [UInt8], times: ExportedTimes)] = []
         for (position, event) in events.enumerated() {

@@ -33,6 +33,7 @@ struct ImportPlan {
     /// Whether any row so far came from an export of Daybook.
     private(set) var hasExportedRows: Bool = false
     private var hasConvertedTimes: Bool = false
+    private var hasUnreadableTimes: Bool = false
     /// Empty without `--copy`.
     private(set) var lateStarts: LateStarts = .init()
     let application: String?
@@ -205,7 +206,10 @@ struct ImportPlan {
         guard hasExportedRows else { return [] }
         let comparison = TimeComparison(preview: preview)
         do {
-            let misread = try comparison.misread(events, order: requestOrder)
+            let contents = events.map {
+                if case .event(let bytes) = $0.content { bytes } else { [UInt8]() }
+            }
+            let misread = try comparison.misread(contents, order: requestOrder)
             guard isCopy else { return misread.keys.sorted() }
             if !misread.isEmpty, !hasConvertedTimes {
                 hasConvertedTimes = true
@@ -226,6 +230,15 @@ struct ImportPlan {
         eventOrder = requestOrder
         guard members.read(event) else { return event }
         hasExportedRows = hasExportedRows || members.isExported
+        if isCopy, members.isExported, !hasUnreadableTimes, members.lacksOffset,
+            members.recordedTimes.isEmpty
+        {
+            hasUnreadableTimes = true
+            Warnings.print(
+                "warning: start_time_utc in line \(event.line) does not begin with the year, as after a "
+                    + "spreadsheet saved it. Such rows are read in the time zone here, and may move"
+            )
+        }
         if isCopy { lateStarts.add(members, line: event.line) }
         guard let name = nameForEvent else {
             return members.event(event, application: application ?? "")

@@ -36,6 +36,10 @@ struct Archive {
     var repairedChunks: UInt64 = 0
     /// Segments that could not be read while the node had no peers to repair them from.
     var unreadable: [SegmentDescriptor] = []
+    /// When one of them is next read again, because `daybook repair` may have replaced it.
+    var recheckAt: Instant = .zero
+    /// A damaged segment is not archived before this time.
+    private var archiveRetryAt: Instant = .zero
     /// When a segment that no peer can repair may be searched for edits again.
     var editSearchDue: [LogIndex: Instant] = [:]
     /// Until then no archive is fetched: the last one contradicted the tree.
@@ -103,7 +107,7 @@ struct Archive {
     /// None while an archive that was taken over replaces this one: it may end after them, and what
     /// is left of the tail is archived when everything was opened anew.
     mutating func takeSealed(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        guard !isSwapping else { return }
+        guard !isSwapping, turn.now >= archiveRetryAt else { return }
         var needed = RoomNeeds.bytes(toStore: log.catalogue.archive)
         needs.archiving = 0
         while let segment = log.sealed.first,
@@ -132,7 +136,13 @@ struct Archive {
             log.ledger.releaseIndex(through: manifest.nextSequence)
             mergeIndex(log, &turn)
             log.adopt(manifest)
+            log.damagedTail.removeAll { $0.upperBound <= manifest.lastIndex }
             turn.notices.append(.archived(through: manifest.lastIndex))
+        case .notArchived(let segment, let isDamaged):
+            let seal = segment.state.seal
+            log.sealed.insert(segment, at: log.sealed.count { $0.state.seal < seal })
+            archiveRetryAt = turn.now.advanced(byNanoseconds: Self.recheckNanoseconds)
+            if isDamaged { log.note(damagedTail: segment.header.firstIndex...seal, &turn) }
         case .surveyed, .stored, .notStored: fetched(report, &log, &turn)
         case .foundFetched(let sizes):
             pendingResumes -= 1
@@ -142,9 +152,7 @@ struct Archive {
                 through: chunk, of: segment, byteCount: byteCount, log.catalogue.archive,
                 wall: turn.wall)
             if !isGood { log.note(damaged: segment.firstIndex) }
-            if case .audited(let audit) = result, audit.matchesManifest {
-                unreadable.removeAll { $0 == segment }
-            }
+            note(result, &turn)
         case .installed: turn.wantsReopening = true
         case .gaveUp(let segments): gaveUp(segments, &log, &turn)
         case .refusedFetched, .fetchedDiverges: endRefusedTransfer(log, &turn)

@@ -12,7 +12,7 @@ import SegmentLog
 //   file good
 // - a read that met the damage waits for that, or is answered `damaged`; nothing else is served in its
 //   place, but a slice first returns the matches that precede the damage
-// - a segment that a read met without peers is reported as damaged until the scrubber finds it whole, a
+// - a segment that a read met without peers is reported as damaged until an audit finds it whole, a
 //   compaction replaces it, or its repair begins
 
 /// A read that waits until a segment is mended.
@@ -31,8 +31,8 @@ struct ParkedRead {
 }
 
 extension Archive {
-    /// How often failing reads have a segment searched for edits, on a node without peers.
-    private static let editSearchNanoseconds: UInt64 = 10_000_000_000
+    /// How often a node without peers reads a damaged segment again.
+    static let recheckNanoseconds: UInt64 = 20_000_000_000
 
     /// Where in `fetches` the repair of the segment is.
     func repair(of first: LogIndex) -> Int? {
@@ -52,7 +52,7 @@ extension Archive {
 
     /// Begins the repairs and the scrubbing that are due.
     mutating func repair(_ log: inout ReplicatedLog, _ turn: inout Turn) {
-        reviewUnreadable(&log)
+        reviewUnreadable(&log, &turn)
         for first in log.damaged where !log.replaced.contains(first) && repair(of: first) == nil {
             guard let place = log.catalogue.archive.place(holding: first),
                 log.catalogue.archive.segments[place].firstIndex == first,
@@ -82,13 +82,28 @@ extension Archive {
     }
 
     /// Forgets replaced segments, and has the others repaired once the node has peers.
-    private mutating func reviewUnreadable(_ log: inout ReplicatedLog) {
+    private mutating func reviewUnreadable(_ log: inout ReplicatedLog, _ turn: inout Turn) {
         guard !unreadable.isEmpty else { return }
         let archive: Manifest = log.catalogue.archive
         unreadable.removeAll { !archive.names($0) }
-        guard !log.peers.isEmpty else { return }
-        for segment in unreadable { log.note(damaged: segment.firstIndex) }
-        unreadable = []
+        if !log.peers.isEmpty {
+            for segment in unreadable { log.note(damaged: segment.firstIndex) }
+            unreadable = []
+        } else if turn.now >= recheckAt, !unreadable.isEmpty {
+            recheckAt = turn.now.advanced(byNanoseconds: Self.recheckNanoseconds)
+            turn.maintenance.append(.findEdit(unreadable[0]))
+            unreadable.append(unreadable.removeFirst())
+        }
+    }
+
+    /// Ends the report of a segment that is whole again.
+    mutating func note(_ result: AuditResult, _ turn: inout Turn) {
+        guard case .audited(let audit) = result, audit.matchesManifest,
+            let index = unreadable.firstIndex(of: audit.segment)
+        else { return }
+        unreadable.remove(at: index)
+        columns.repaired(audit.segment)
+        (recheckAt, turn.hasNews) = (.zero, true)
     }
 
     /// Begins the repair of a segment that could not be read. False without peers: then it is only reported.
@@ -97,6 +112,9 @@ extension Archive {
     ) -> Bool {
         if repair(segment, &log, &turn) { return true }
         if !unreadable.contains(segment) {
+            if unreadable.isEmpty {
+                recheckAt = turn.now.advanced(byNanoseconds: Self.recheckNanoseconds)
+            }
             unreadable.append(segment)
             turn.hasNews = true
         }
@@ -114,7 +132,7 @@ extension Archive {
         if !peers.isEmpty || turn.now >= editSearchDue[segment.firstIndex] ?? .zero {
             turn.maintenance.append(.findEdit(segment))
             editSearchDue[segment.firstIndex] = turn.now.advanced(
-                byNanoseconds: Self.editSearchNanoseconds)
+                byNanoseconds: Self.recheckNanoseconds)
         }
         guard !peers.isEmpty else { return false }
         let fetch = SegmentFetch(
@@ -185,6 +203,7 @@ extension Archive {
     ) {
         let job = failed.job.refreshed(log.catalogue)
         guard let place = log.catalogue.archive.place(holding: failed.index) else {
+            log.note(damagedTail: failed.index...failed.index, &turn)
             return answerDamaged(job, failed.reason, isLost: log.peers.isEmpty, &turn)
         }
         let segment = log.catalogue.archive.segments[place]

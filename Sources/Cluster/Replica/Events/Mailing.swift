@@ -76,7 +76,19 @@ extension Replica {
             }
             return
         }
+        for sink in reports.compactMap(emptiedSink) {
+            // This begins a new round, in which the report pauses nothing.
+            log.propose(.changeSink(sink, .resume(from: .zero)), &turn)
+        }
         mailing.proposed = log.propose(.mail(.reports(reports)), &turn)
+    }
+
+    /// The sink whose receiver has taken a restart row, and now needs all events.
+    private func emptiedSink(_ report: MailReport) -> SubscriptionID? {
+        guard case .sink(let report) = report,
+            let row = log.ledger.directory.subscription(report.sink)
+        else { return nil }
+        return report.news == .paused(SinkPause.emptied(row.name)) ? row.id : nil
     }
 }
 

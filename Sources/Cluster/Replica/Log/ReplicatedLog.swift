@@ -26,6 +26,8 @@ struct ReplicatedLog {
     /// The newest such entry that was applied since the start.
     var undoneCompactions: UndoneCompactions?
     var removals = KnownRemovals()
+    /// Entries after the archive among which a read has failed. Their segments are not archived.
+    var damagedTail: [ClosedRange<LogIndex>] = []
     var catalogue: Catalogue
     let source: any EntrySource
     let index: any ArchiveIndex

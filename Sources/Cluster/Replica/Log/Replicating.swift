@@ -215,10 +215,25 @@ extension ReplicatedLog {
             !peers.isEmpty || index <= ledger.applied
         {
             note(damaged: catalogue.archive.segments[place].firstIndex)
-        } else if peers.isEmpty {
-            turn.failure = failure
+        } else if !peers.isEmpty {
+            turn.wantsReopening = true
+        } else if index <= ledger.applied {
+            note(damagedTail: index...index, &turn)
         } else {
+            turn.failure = failure
+        }
+    }
+
+    /// Only a start repairs the tail, from peers. A node that serves without any would not start again.
+    mutating func note(damagedTail entries: ClosedRange<LogIndex>, _ turn: inout Turn) {
+        let now = turn.now
+        if peers.contains(where: { !serves || consensus.isReachable($0, now: now) }) {
             turn.wantsReopening = true
         }
+        guard !damagedTail.contains(where: entries.overlaps),
+            damagedTail.count < ArchiveCare.damagedRanges
+        else { return }
+        damagedTail.append(entries)
+        turn.hasNews = true
     }
 }

@@ -179,7 +179,8 @@ extension Replica {
         care.lastScrub = archive.scrub.lastPass
         care.repairedChunks = log.settings.repairedChunks + archive.repairedChunks
         care.repairedEntries = log.settings.repairedEntries
-        care.damaged = (archive.repairs + archive.unreadable).map { $0.firstIndex...$0.lastIndex }
+        let archived = (archive.repairs + archive.unreadable).map { $0.firstIndex...$0.lastIndex }
+        care.damaged = (archived + log.damagedTail).sorted { $0.lowerBound < $1.lowerBound }
         return care
     }
 

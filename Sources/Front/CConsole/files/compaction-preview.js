@@ -4,7 +4,7 @@ import { ask } from "./api.js";
 
 /**
  * @typedef {import("./api.js").Row} Row
- * @typedef {{ kept: number, compacted: number, expired: number, erased: number, effect: Row | null }} Estimate `effect` is null if the leader is older
+ * @typedef {{ kept: number, compacted: number, expired: number, erased: number, rewritten: number, effect: Row | null }} Estimate `effect` is null if the leader is older
  */
 
 /**
@@ -13,7 +13,7 @@ import { ask } from "./api.js";
  */
 export async function estimate(path, body, progress, signal) {
   /** @type {Estimate} */
-  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, effect: {} };
+  const total = { kept: 0, compacted: 0, expired: 0, erased: 0, rewritten: 0, effect: {} };
   for (let from = 0, segments = 0; typeof from === "number";) {
     progress(segments);
     const page = await ask(path, { body: { ...body, from }, signal });
@@ -23,6 +23,7 @@ export async function estimate(path, body, progress, signal) {
       total.compacted += segment.events_compacted;
       total.expired += segment.events_expired ?? 0;
       total.erased += segment.events_erased;
+      if (segment.events_compacted || segment.events_expired || segment.events_erased) total.rewritten += segment.bytes_after;
     }
     const sum = total.effect;
     total.effect = sum && page.effect ? Object.fromEntries(Object.keys(page.effect).map((name) => [name, (sum[name] ?? 0) + page.effect[name]])) : null;
@@ -36,14 +37,25 @@ export async function estimate(path, body, progress, signal) {
 function explanations({ compacted, expired, erased, effect }, advice) {
   if (!effect) return [];
   if (compacted + expired + erased === 0) return [advice.if_nothing_goes];
-  if (effect.directory_bytes <= 0) return [];
-  return effect.preallocated_bytes > 0 ? [advice.if_preallocated, advice.if_larger] : [advice.if_larger];
+  return dataBytes(effect) > 0 ? [advice.if_larger] : [];
+}
+
+/**
+ * The change without the fixed reserve, which new events fill.
+ * @param {Row} effect @returns {number}
+ */
+export const dataBytes = (effect) => effect.segment_bytes + effect.derived_bytes;
+
+/** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
+export function askWarnings(policy, { rewritten, effect }, signal) {
+  const freed = effect ? Math.max(-dataBytes(effect), 0) : 0;
+  return ask(`/v1/compactions/warnings?${new URLSearchParams({ policy, rewritten_bytes: `${rewritten}`, freed_bytes: `${freed}` })}`, { signal });
 }
 
 /** @param {string} policy @param {Estimate} total @param {AbortSignal} signal */
 export async function previewWarnings(policy, total, signal) {
-  const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), ask(`/v1/compactions/warnings?${new URLSearchParams({ policy })}`, { signal })]);
-  const sentences = [...(found.advice ? explanations(total, found.advice) : []), ...found.notes ?? [], ...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
+  const [cluster, found] = await Promise.all([ask("/v1/cluster", { signal }), askWarnings(policy, total, signal)]);
+  const sentences = [...(found.advice ? explanations(total, found.advice) : []), ...found.backups ? [found.backups] : [], ...found.notes ?? [], ...found.warnings, ...found.lagging_readers].map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`);
   return [...sentences, runningWarning(cluster)];
 }
 

@@ -1,7 +1,7 @@
 // The retention setting, and a single compaction.
 
 import { ask } from "./api.js";
-import { estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
+import { dataBytes, estimate, previewWarnings, runningWarning } from "./compaction-preview.js";
 import { readApplications } from "./directory.js";
 import { make, plural, say } from "./dom.js";
 import { checkbox, field, formDialog, notes, radios, select, showFields } from "./forms.js";
@@ -58,8 +58,8 @@ const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${
  */
 function effectText(effect, grows, shrinks) {
   if (!effect) return ".";
-  const { whole_events_gone: events, directory_bytes: bytes } = effect;
-  return ` (${plural(events, "whole event")}). The disk space used ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}.`;
+  const [events, bytes] = [effect.whole_events_gone, dataBytes(effect)];
+  return ` (${plural(events, "whole event")}). The data ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}, not counting the fixed reserve for new events.`;
 }
 
 /**

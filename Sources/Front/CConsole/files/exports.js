@@ -201,7 +201,7 @@ export async function showExport(parameters, signal) {
   await update();
 }
 
-/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: unknown, may_lack?: string[], isCut?: boolean }} Totals */
+/** @typedef {{ rows: number, left_out?: { compacted: number, erased: number, expired?: number }, expired?: { in_period?: boolean }, may_lack?: string[], isCut?: boolean }} Totals */
 
 /**
  * What the last line of a file says. Throws if that line is missing.
@@ -216,7 +216,7 @@ function readTotals(end, format) {
   if (!table) throw new Error("The download was interrupted, so no file was saved. Try again.");
   const [, compacted = 0, erased = 0, expired = 0] = /(\d+) compacted, (\d+) erased(?:, (\d+) expired)?/.exec(line) ?? [];
   const counts = line.includes("did not count") ? undefined : { compacted: Number(compacted), erased: Number(erased), expired: Number(expired) };
-  return { rows: Number(table[2]), left_out: counts, expired: line.includes("may have expired"),
+  return { rows: Number(table[2]), left_out: counts, expired: { in_period: line.includes("may have expired") },
     may_lack: line.includes("erased after that moment") ? ["erased"] : [], isCut: table[1] === "To be continued" };
 }
 
@@ -226,7 +226,7 @@ function describeMissing({ left_out: counts, expired, may_lack: reasons, isCut }
   if (!counts) return "A server runs an older version of Daybook, which cannot tell whether removed events are missing from the file.";
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => `${count.toLocaleString("en")} ${REMOVALS[kind]}`);
   if (reasons?.includes("erased") && !kinds.length) return "The file may be incomplete: events were erased after that moment.";
-  if (expired && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";
+  if (expired && expired.in_period !== false && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";
   return kinds.length ? `The file may be incomplete. Some events or earlier versions are no longer stored (${kinds.join(", ")}), so Daybook cannot tell whether they belong in it.` : "";
 }
 

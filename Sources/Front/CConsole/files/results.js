@@ -172,7 +172,7 @@ export class Results {
       make("button", { class: "link choose-columns", onclick: () => askForColumns(this.#query, this.#sample) }, "Columns"));
     this.#missing.replaceChildren(...Object.entries(MAY_LACK).filter(([reason]) => this.#reasons.has(reason)).map(([, text]) => make("p", { class: "banner notice" }, text)));
     if (next) this.#offerMore(complete ? "Show more" : "Search further", () => this.#load(query, NEXT_PAGE, next));
-    else this.#more.replaceChildren(expired ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age, or dropped as damaged.`) : "");
+    else this.#more.replaceChildren(expired && expired.in_period !== false ? make("p", { class: "soft" }, `Events up to ${whole(expired.recorded_through)} may have been deleted because of their age, or dropped as damaged.`) : "");
   }
 
   #drawTotal() {

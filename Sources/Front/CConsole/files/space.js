@@ -1,6 +1,6 @@
 // Where each node's disk space goes, and what each retention policy would free.
 
-import { estimate } from "./compaction-preview.js";
+import { askWarnings, dataBytes, estimate } from "./compaction-preview.js";
 import { make, plural } from "./dom.js";
 import { may } from "./session.js";
 
@@ -32,11 +32,10 @@ function table(titles, rows) {
     make("tbody", null, rows.map((row) => make("tr", null, row.map((cell, column) => make("td", { ...style(column), "data-title": titles[column] }, cell)))))));
 }
 
-/** @param {string} policy @param {AbortSignal} signal */
-async function policyRow(policy, signal) {
-  const { compacted, expired, erased, effect } = await estimate("/v1/compactions", { policy, dry_run: true }, () => undefined, signal);
+/** @param {string} policy @param {import("./compaction-preview.js").Estimate} total */
+function policyRow(policy, { compacted, expired, erased, effect }) {
   return [POLICIES[policy.split(":")[0]], (compacted + expired + erased).toLocaleString("en"), effect?.whole_events_gone.toLocaleString("en") ?? "unknown",
-    effect ? `${effect.directory_bytes > 0 ? "grows" : "shrinks"} by about ${size(Math.abs(effect.directory_bytes))}` : "unknown"];
+    effect ? `${dataBytes(effect) > 0 ? "grows" : "shrinks"} by about ${size(Math.abs(dataBytes(effect)))}` : "unknown"];
 }
 
 /**
@@ -60,11 +59,16 @@ export function spaceSection(signal) {
     button.disabled = true;
     try {
       const rows = [];
+      const notes = [];
       for (const policy of policies) {
         results.replaceChildren(make("p", { class: "soft" }, "Counting…"));
-        rows.push(await policyRow(policy, signal));
+        const total = await estimate("/v1/compactions", { policy, dry_run: true }, () => undefined, signal);
+        const row = policyRow(policy, total);
+        const { backups } = await askWarnings(policy, total, signal);
+        rows.push(row);
+        if (backups) notes.push(make("p", null, make("b", null, `${row[0]}: `), `${backups}.`));
       }
-      results.replaceChildren(table(["Choice", "Versions removed", "Whole events removed", "Disk space used"], rows), make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
+      results.replaceChildren(table(["Choice", "Versions removed", "Whole events removed", "Size of the data"], rows), ...notes, make("p", { class: "soft" }, "Nothing was changed. To clean up, open Settings > Retention."));
     } catch (error) {
       results.replaceChildren(make("p", { class: "bad" }, /** @type {Error} */ (error).message));
     }

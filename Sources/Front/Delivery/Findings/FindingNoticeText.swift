@@ -47,14 +47,14 @@ struct FindingNoticeText {
                     "A stop or restart can hide this. If in doubt, run\(place): \(finding.command)",
                 hasCommand: true)
             return [.init(name: "Ended", value: text(end)), since]
-                + (isClearedByRestart(item) ? [check] : [])
+                + (isClearedByRestart(item) && !finding.command.isEmpty ? [check] : [])
         }
         let parts = split(finding.meaning).enumerated().map { offset, part in
             ChatEntry.Field(name: offset == 0 ? "Details" : "Details \(offset + 1)", value: part)
         }
         let step = ChatEntry.Field(
             name: "Next step", value: "Run\(place): \(finding.command)", hasCommand: true)
-        return [step] + parts + [since]
+        return (finding.command.isEmpty ? [] : [step]) + parts + [since]
     }
 
     private static func text(_ time: Timestamp) -> String {

@@ -5,7 +5,7 @@ import Records
 // Invariants:
 // - the cursor passes a refused event only after the directory lists it as skipped
 // - the outcome of an attempt counts only for the rows that it was made of
-// - the cursor never passes a restart row: the sink pauses there until an administrator moves it
+// - the cursor never passes a restart row: the sink waits there until it is rewound
 // - nothing is sent while the directory has yet to show a skip, a resend or a pause
 
 /// One sink as this gateway sees it: what its attempts mean, and what the log has to be told.
@@ -205,10 +205,11 @@ struct SinkState: Sendable {
         switch outcome {
         case .taken where cursor.isAtRestart:
             succeed(at: moment)
-            halt("its receiver was told to empty its copy. Refill it: \(refillCommand)")
+            halt(SinkPause.emptied(name))
         case .refused(let reason, _) where cursor.isAtRestart:
             halt(
-                "its receiver refused to empty its copy (\(reason)). Empty it, then: \(refillCommand)",
+                "its receiver refused to empty its copy (\(reason)). Empty it, then: "
+                    + SinkPause.refillCommand(name),
                 at: moment)
         case .taken:
             succeed(at: moment)
@@ -234,8 +235,6 @@ struct SinkState: Sendable {
         case .paused(let reason): halt(reason, at: moment)
         }
     }
-
-    private var refillCommand: String { "daybook sink resume \(name) --from 0" }
 
     private mutating func succeed(at moment: Moment) {
         endFailures()

@@ -28,6 +28,9 @@ package struct ClusterView: StatusObject {
     package var isOneProcess: Bool = false
     /// The gateway is part of a `daybook serve`, alone or as a member.
     package var isServe: Bool = false
+    package var isRehearsal: Bool = false
+    /// The identity of the file system with the events, under `daybook serve`.
+    package var fileSystem: String?
     package var reportedInstallation: Installation?
     package var exclusion: HostExclusion?
     package var clients: ClientsView?
@@ -90,6 +93,8 @@ package struct ClusterView: StatusObject {
         coder.optional("mail", &mail)
         coder.member("one_process", &isOneProcess, unless: false)
         coder.member("serve", &isServe, unless: false)
+        coder.member("rehearsal", &isRehearsal, unless: false)
+        coder.optional("file_system", &fileSystem)
         coder.optional("installation", &reportedInstallation)
         coder.optional("host_excluded", &exclusion)
         coder.optional("clients", &clients)

@@ -10,6 +10,9 @@ package struct CompactionEffectView: StatusObject {
     package var derivedBytes: Int64 = 0
     package var preallocatedBytes: Int64 = 0
 
+    /// The change without the preallocated space, which new events fill.
+    package var dataBytes: Int64 { segmentBytes &+ derivedBytes }
+
     package init() {}
 
     package mutating func code(_ coder: inout some StatusCoder) {

@@ -254,7 +254,7 @@ private struct Operation {
                 ("complete", "Daybook-Complete"), ("from", "Daybook-Expired-Before"),
                 ("from", "Daybook-Expired-Through"), ("from", "Daybook-May-Lack"),
                 ("history", "Daybook-May-Lack"), ("removals", "Daybook-Removals"),
-                ("fields", "Daybook-Fields"),
+                ("fields", "Daybook-Fields"), ("from", "Daybook-Expired-In-Period"),
             ]
             .filter { parameter, _ in route.query.contains { "\($0.name)" == parameter } }
             .map { _, header in (header, false) }

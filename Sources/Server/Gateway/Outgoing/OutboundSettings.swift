@@ -45,6 +45,9 @@ package struct OutboundSettings: Sendable {
 
     package init() {}
 
+    /// Why this process reaches no service at all, not even for a test or a sign-in.
+    static let ban: Locked<String?> = .init(nil)
+
     /// How long a proxied request waits for the local addresses of its host. Networks with a proxy
     /// often have no name server for outside names.
     private static let proxiedLookUpNanoseconds: UInt64 = 1_000_000_000
@@ -54,6 +57,7 @@ package struct OutboundSettings: Sendable {
     func route(
         to address: ServiceAddress, requiresTLS: Bool, timeoutNanoseconds: UInt64
     ) throws(CurlError) -> CurlRoute {
+        if let reason = Self.ban.withLock({ $0 }) { throw CurlError(reason) }
         let proxy: OutboundProxy? =
             requiresTLS && self.proxy?.isBypassed(by: address.host) == false ? self.proxy : nil
         let addresses: [SocketAddress]

@@ -19,6 +19,9 @@ struct SyslogConnection: ~Copyable {
     static func open(
         _ service: ServiceAddress, _ delivery: SinkDelivery, until deadline: UInt64
     ) throws -> SyslogConnection {
+        if let reason = OutboundSettings.ban.withLock({ $0 }) {
+            throw SyslogError(description: reason)
+        }
         let found: [SocketAddress] = try delivery.names.waitForAddresses(
             of: service.authority, nanoseconds: remaining(until: deadline))
         func refusal(_ address: SocketAddress) -> String? {

@@ -20,12 +20,13 @@ enum BackupRoutes {
         try requireRules(state)
         try request.readBody(bytes)
         let report = try readReport(&request.parameters, bytes, at: request.time.wall)
+        let uncounted = uncounted(report, state.directory?.backups)
         return .command(
             request.command(
-                .directory(.backup(.report(report))),
+                .directory(.backup(.report(uncounted ?? report))),
                 auditedAs: report.failure == nil ? "backups/finish" : "backups/fail", subject: "",
                 details: json(report.destination, report.result), bytes,
-                then: .respond(.json(json(report.destination)))))
+                then: .respond(.json(json(report.destination, warning: uncounted?.failure)))))
     }
 
     static let retire: Route = .init(
@@ -47,12 +48,28 @@ enum BackupRoutes {
     }
 
     private static let text: RouteParameter.Kind = .text(BackupReport.textBytes, isName: true)
-    private static let schema: Schema = .object([.required("destination", .text())])
+    private static let schema: Schema = .object([
+        .required("destination", .text()), .optional("warning", .text()),
+    ])
 
     static func requireRules(_ state: GatewayState) throws(Refusal) {
         guard state.logRules < .v6 else { return }
         throw Refusal(
             unfinishedUpgrade: "The record of backups needs `daybook upgrade finish` first.")
+    }
+
+    /// Once a destination was uploaded, only uploaded backups count there. For another one, returns a
+    /// report that leaves the book as it is.
+    private static func uncounted(_ report: BackupReport, _ book: BackupBook?) -> BackupReport? {
+        let last = book?.rows.first { $0.isAt(report.destination) }?.lastSuccess?.success
+        guard report.success?.isUploaded == false, last?.isUploaded == true else { return nil }
+        return BackupReport(
+            host: report.host, directory: report.directory, trigger: .terminal, time: report.time,
+            result: .failed(
+                reason:
+                    "earlier backups there were uploaded with --pipe, and this one was not, so the "
+                    + "status does not count it. If uploads have ended for good, use `daybook retire-backup`"
+            ))
     }
 
     private static func readReport(
@@ -99,11 +116,13 @@ enum BackupRoutes {
         return success
     }
 
-    private static func json(_ destination: String, _ result: BackupReport.Result? = nil) -> [UInt8]
-    {
+    private static func json(
+        _ destination: String, _ result: BackupReport.Result? = nil, warning: String? = nil
+    ) -> [UInt8] {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("destination", destination, to: &body)
+        if let warning { object.member("warning", warning, to: &body) }
         switch result {
         case .succeeded(let success):
             object.member("last_sequence", success.lastSequence, to: &body)

@@ -19,10 +19,6 @@ package enum BackupStatus {
         .optional("failure", .text()), .optional("late_at", .time),
     ])
 
-    private static let day: Int = 86_400_000_000
-    /// A longer gap between two runs counts as this long.
-    private static let longestInterval: Int = 31 * day
-
     package static func view(_ book: BackupBook, now: Timestamp) -> BackupsView {
         var view = BackupsView()
         (view.isWatched, view.restoredAt) = (book.isWatched, book.restoredAt)
@@ -50,12 +46,8 @@ package enum BackupStatus {
         (view.isVerified, view.isUploaded) = (backup.isVerified, backup.isUploaded)
         view.isOnServerDisk = backup.isOnServerDisk
         if backup.keep > 0 { view.keep = "\(backup.keep)\(backup.keepsDays ? "d" : "")" }
-        let gaps = zip(row.runs, row.runs.dropFirst()).map {
-            min(max(Int($1.microseconds - $0.microseconds), day), longestInterval)
-        }.sorted()
-        if canBeLate {
-            view.lateAt = time.advanced(byMicroseconds: longestUsual(gaps, row) + day / 2)
-        }
+        let (gaps, day) = (row.gaps, BackupRow.day)
+        if canBeLate { view.lateAt = row.lateAt }
         if view.isService || !gaps.isEmpty {
             let interval = gaps.isEmpty ? day : gaps.reduce(0, +) / gaps.count
             let count = max(Int(backup.keep), 1)
@@ -63,14 +55,6 @@ package enum BackupStatus {
                 byMicroseconds: backup.keepsDays ? count * day + interval : count * interval)
         }
         return view
-    }
-
-    /// The longest of the sorted gaps that the schedule explains. Until they show a schedule, the
-    /// service counts as nightly and any other job as weekly.
-    private static func longestUsual(_ gaps: [Int], _ row: BackupRow) -> Int {
-        // A gap that occurs once may be an outage.
-        let repeated = gaps.dropLast().last ?? day
-        return row.trigger == .service || gaps.count >= 3 ? repeated : max(repeated, 7 * day)
     }
 
     package static func appendMetrics(_ book: BackupBook?, to output: inout [UInt8]) {

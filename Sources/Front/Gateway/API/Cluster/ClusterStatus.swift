@@ -25,6 +25,7 @@ package enum ClusterStatus {
         .required("doubted_settings", .array(ReportedWarning.schema)),
         .optional("certificates", .array(CertificateRow.schema)),
         .optional("one_process", .flag), .optional("serve", .flag),
+        .optional("rehearsal", .flag), .optional("file_system", .text()),
         .optional("slow_reports", SlowReports.schema),
         .optional("gateway_mail_problem", .text()), .optional("last_mail_error", .text()),
         .optional("gateway_sends_mail", .flag), .optional("gateway_library_error", .text()),
@@ -56,10 +57,14 @@ package enum ClusterStatus {
         heldMail: Set<UInt64> = [], access: Directory? = nil,
         warnings: [ReportedWarning] = [],
         certificates: [CertificateRow] = [], witnesses: [WitnessStatus] = [],
-        targets: TargetSite = TargetSite(), zones: TimeZones? = nil, at time: Timestamp = .absent
+        targets: TargetSite = TargetSite(), zones: TimeZones? = nil, backups: BackupsView? = nil,
+        at time: Timestamp = .absent
     ) -> ClusterView {
         var view = view(of: nodes, addresses: addresses)
         (view.clusterID, view.version) = (clusterID.description, version)
+        for (index, node) in view.nodes.enumerated() {
+            view.nodes[index].storage.daysLeft = DiskAccount(node, backups).daysLeft
+        }
         if let mail {
             let due = mail.owed.first { owed in
                 guard let monitors, let zones else { return true }

@@ -26,7 +26,7 @@ enum SpaceEncoder {
         view.archivedThrough = storage.archivedThrough.value
         (view.freeBytes, view.totalBytes) = (storage.disk.free, storage.disk.total)
         (view.watermarkBytes, view.isLow) = (storage.disk.watermark, storage.disk.isLow)
-        (view.bytesPerDay, view.daysLeft) = (storage.bytesPerDay, storage.daysLeft)
+        view.bytesPerDay = storage.bytesPerDay
         view.scrubPasses = storage.care.scrubPasses
         view.repairedChunks = storage.care.repairedChunks
         view.repairedEntries = storage.care.repairedEntries

@@ -13,12 +13,14 @@ extension ExpiryHorizon {
     /// The schema of the member `expired`.
     static let schema: Schema = .object([
         .required("before_sequence", .integer()), .required("recorded_through", .time),
+        .optional("in_period", .flag),
     ])
 
-    var headers: [(StaticString, String)] {
-        [
+    func headers(_ missing: MissingEvents) -> [(StaticString, String)] {
+        let outside: (StaticString, String) = ("Daybook-Expired-In-Period", "false")
+        return [
             ("Daybook-Expired-Before", "\(before.value)"),
             ("Daybook-Expired-Through", RFC3339.text(recordedThrough)),
-        ]
+        ] + (missing.contains(.expired) ? [] : [outside])
     }
 }

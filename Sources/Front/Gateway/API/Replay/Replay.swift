@@ -281,7 +281,7 @@ package struct Replay: LogReader {
         let stale: [(StaticString, String)] = ReadResponse.staleHeaders(head, isStale: isStale)
         var headers: [(StaticString, String)] =
             stale + output.form.headers(until: cursor.range.until)
-        headers += cursor.horizon?.headers ?? []
+        headers += cursor.horizon?.headers(cursor.missing) ?? []
         headers += cursor.missing.headers
         headers += WrittenByParameter.headers(of: cursor.range.filter)
         if let query = output.form.query {

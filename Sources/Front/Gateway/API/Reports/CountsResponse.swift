@@ -125,7 +125,7 @@ struct CountsResponse {
             if !overflowed.isEmpty { object.member("too_many_values", overflowed, to: &output) }
             AsOfParameter.append(end: pastEnd, in: &object, to: &output)
             if let searched { SearchResponse.append(searched, in: &object, to: &output) }
-            horizon?.append(in: &object, to: &output)
+            horizon?.append(missing, in: &object, to: &output)
             missing.append(in: &object, to: &output)
             object.close(to: &output)
         }

@@ -80,7 +80,7 @@ struct VolumeSearch: SliceReport {
             object.member("until", last.sequence.value, to: &body)
             object.member("recorded_until", RFC3339.text(last.time), to: &body)
         }
-        search.horizon?.append(in: &object, to: &body)
+        search.horizon?.append(search.missing, in: &object, to: &body)
         search.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)

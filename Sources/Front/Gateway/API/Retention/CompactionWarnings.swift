@@ -9,7 +9,7 @@ import Records
 struct CompactionWarnings: BufferedReader {
     static let schema: Schema = .object([
         .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),
-        .required("notes", .array(.text())),
+        .required("notes", .array(.text())), .optional("backups", .text()),
         .required(
             "advice",
             .object([
@@ -29,6 +29,10 @@ struct CompactionWarnings: BufferedReader {
         "a search as of a past moment cannot show the earlier versions that this removes"
 
     private let policy: CompactionPolicy
+    /// The sums of the caller's preview.
+    private let bytes: (rewritten: UInt64, freed: UInt64)
+    /// nil if the caller may not compact.
+    private let backups: BackupsView?
     /// nil if the caller may not list them all.
     private let sinks: [SubscriptionRow]?
     private let subscriptions: [SubscriptionRow]?
@@ -51,6 +55,14 @@ struct CompactionWarnings: BufferedReader {
             (try? Authorization.authorize(request.credential.authority, permission)) != nil
                 && (try? request.credential.reach(to: permission, state))?.coversAll == true
         }
+        var faults: [ParameterFault] = []
+        bytes = (
+            request.query.sequence("rewritten_bytes", &faults)?.value ?? 0,
+            request.query.sequence("freed_bytes", &faults)?.value ?? 0
+        )
+        guard faults.isEmpty else { throw Refusal.judging(faults) }
+        let book = mayList(("compactions", "create")) ? state.directory?.backups : nil
+        backups = book.map { BackupStatus.view($0, now: request.time.wall) }
         sinks = mayList(("sinks", "index")) ? rows.filter { $0.sink != nil } : nil
         subscriptions = mayList(("cluster", "subscriptions")) ? rows.filter { $0.sink == nil } : nil
         unread =
@@ -79,7 +91,7 @@ struct CompactionWarnings: BufferedReader {
         let end = newest?.advanced(by: 1) ?? .zero
         let readers =
             sinkLines(end: end, at: context.time.wall, state) + subscriptionLines(end: end, state)
-        let respond: @Sendable (ClusterView) -> Response = { [policy] status in
+        let respond: @Sendable (ClusterView) -> Response = { [policy, bytes, backups] status in
             var body: [UInt8] = []
             var object = JSONObjectWriter(to: &body)
             object.member(
@@ -89,6 +101,10 @@ struct CompactionWarnings: BufferedReader {
             let isByAge = policy == .expire || policy == .newerThan
             let notes = isByAge ? [Self.ageNote] : policy == .latest ? [Self.pastNote] : []
             object.member("notes", notes, to: &body)
+            let disk = status.node(status.leader).map { DiskAccount($0, backups) }
+            if let note = disk?.backupNote(rewritten: bytes.rewritten, freed: bytes.freed) {
+                object.member("backups", note, to: &body)
+            }
             object.name("advice", to: &body)
             CompactionAdvice(for: policy, status).appendJSON(to: &body)
             object.close(to: &body)

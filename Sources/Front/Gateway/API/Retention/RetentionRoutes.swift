@@ -28,7 +28,13 @@ enum RetentionRoutes {
 
     static let warnings: Route = .init(
         [.get, .head], "/v1/compactions/warnings", summary: "List what to know before a compaction",
-        permission: nil, query: [.query("policy", .text, "the compaction's; latest by default")],
+        permission: nil,
+        query: [
+            .query("policy", .text, "the compaction's; latest by default"),
+            .sequence(
+                "rewritten_bytes", "the preview's bytes_after of the segments that lose revisions"),
+            .sequence("freed_bytes", "the bytes by which the data would shrink"),
+        ],
         response: .json(CompactionWarnings.schema)
     ) { request, _, state, _ throws(Refusal) in
         .readLog(try CompactionWarnings(request, state))

@@ -105,7 +105,7 @@ struct ScriptList: ScriptView {
         }
         let writer = ScriptJSON(reading: reading)
         object.list("scripts", page, to: &body) { writer.append($0, to: &$1) }
-        reading.horizon?.append(in: &object, to: &body)
+        reading.horizon?.append(reading.missing, in: &object, to: &body)
         reading.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)

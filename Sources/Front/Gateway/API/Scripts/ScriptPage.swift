@@ -104,7 +104,7 @@ struct ScriptPage: ScriptView {
         object.list("recent_runs", recent, to: &body) {
             writer.append($0, of: script.history.key, to: &$1)
         }
-        reading.horizon?.append(in: &object, to: &body)
+        reading.horizon?.append(reading.missing, in: &object, to: &body)
         reading.missing.append(in: &object, to: &body)
         object.close(to: &body)
         return .json(body)

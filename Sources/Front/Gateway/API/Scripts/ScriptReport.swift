@@ -38,6 +38,7 @@ protocol ScriptView: Sendable {
 /// records that its view asks for.
 struct ScriptReport<View: ScriptView>: SliceReport {
     private let context: ScriptContext
+    private let firstStart: Timestamp
     private var view: View
     private var reader: HistoryReader
     /// Both are nil while the histories are read.
@@ -52,6 +53,7 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         // A day more, because days can have 25 hours.
         let days: Int = max(context.days.all.count + 1, HistoryWindow.standardDays)
         reader = HistoryReader(now: context.now, days: days)
+        firstStart = context.now.advanced(byMicroseconds: -days * 86_400_000_000)
     }
 
     var isOver: Bool { reader.failure != nil || lookup?.isOver == true }
@@ -98,10 +100,18 @@ struct ScriptReport<View: ScriptView>: SliceReport {
         if let failure = reader.failure ?? lookup?.failure {
             throw Refusal(.applicationCrash, failure)
         }
+        // The read spans the whole log, to find old scripts. The figures are only of its last days.
+        var (missing, period) = (search.missing, EventFilter())
+        period.since = firstStart
+        if let horizon = search.horizon,
+            !MissingCheck().isTouched(through: horizon.recordedThrough, period)
+        {
+            missing.remove(.expired)
+        }
         let reading = ScriptReading(
             context: context, records: lookup ?? RunLookup([]),
             isComplete: reader.isComplete && !hasGaps, hasGaps: hasGaps,
-            horizon: search.horizon, missing: search.missing,
+            horizon: search.horizon, missing: missing,
             unplacedIncidents: search.access.reach.auditEvents == .all
                 ? incidents?.unplacedCount ?? 0 : 0)
         return view.response(reading, requestID: requestID)

@@ -75,7 +75,7 @@ package enum SearchResponse {
             if let count = result.count { object.member("count", count, to: &output) }
             object.member("complete", result.isComplete, to: &output)
             if let searched = result.searched { append(searched, in: &object, to: &output) }
-            search.horizon?.append(in: &object, to: &output)
+            search.horizon?.append(search.missing, in: &object, to: &output)
             search.missing.append(in: &object, to: &output)
             AsOfParameter.append(end: search.pastEnd, in: &object, to: &output)
             if let next = result.next {

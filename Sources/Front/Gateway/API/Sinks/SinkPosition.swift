@@ -10,7 +10,8 @@ enum SinkPosition {
         var faults: [ParameterFault] = []
         let from: Sequence? = request.query.sequence("from", &faults)
         guard faults.isEmpty else { throw Refusal.judging(faults) }
-        guard let from else {
+        // A rewind would pass over the restart row, after which the sink begins at 0 anyway.
+        guard let from, from > .zero || row.sink?.pause != SinkPause.restored else {
             return SinkChangeRequest(.pauseSink(row.id, false), auditedAs: "sinks/resume")
                 .plan(for: row.name, &request, bytes)
         }
