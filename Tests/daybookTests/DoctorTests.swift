@@ -121,7 +121,7 @@ struct DoctorTests {
         case .signingStalled: (key, key + #""signing_stalled":true,"#, "")
         case .diskFull: node(#""disk_low":true"#)
         case .roomNeeded: node(#""needs_room":{"for":"erasure","bytes":9}"#)
-        case .diskFills: node(#""space":{"growth_seconds":86400,"bytes_per_day":180000000}"#)
+        case .diskFills: node(#""days_left":4,"space":{"growth_seconds":86400}"#)
         case .clockApart: node(#""clock_ahead_ms":-5000"#)
         case .logAhead: ("", #""log_ahead_ms":5000,"#, "")
         case .certificateRunsOut: root(#""certificates":[{"holder":"a","days_left":3}]"#)
@@ -184,7 +184,7 @@ struct DoctorTests {
             second: #""damaged_entries":"8-20","#,
             root: #""one_process":true,"witnesses":[{"name":"w","failures":3}],"#)
         let commands: [String] = found.map(\.command)
-        #expect(commands.contains("daybook segment verify --data /var/lib/daybook"))
+        #expect(commands.contains("daybook repair --data /var/lib/daybook"))
         #expect(commands.contains("journalctl -u daybook-serve -g witness"))
     }
 
@@ -234,7 +234,7 @@ struct DoctorTests {
 
     @Test func `a disk that fills up is told of when its history is known`() throws {
         func space(_ seconds: Int) -> String {
-            #""space":{"growth_seconds":\#(seconds),"bytes_per_day":180000000},"#
+            #""days_left":5,"space":{"growth_seconds":\#(seconds)},"#
         }
         #expect(try findings(second: space(600)).isEmpty)
         #expect(

@@ -204,7 +204,11 @@ PARAMETERS = {
         "limit": number((1, 2, 100), 1, 1000),
         "before": SEQUENCE,
     },
-    "/v1/compactions/warnings": {"policy": any_of("latest", "expire:30", "newer-than:0", "é", "x" * 256)},
+    "/v1/compactions/warnings": {
+        "policy": any_of("latest", "expire:30", "newer-than:0", "é", "x" * 256),
+        "rewritten_bytes": SEQUENCE,
+        "freed_bytes": SEQUENCE,
+    },
     "/v1/recording-period": {"since": condition("since"), "before": condition("until_time"), "complete": FLAG},
     "/v1/holds": {"after": UNIQUE_ID},
     "/v1/case-holds/{name}": {"name": any_of("unknown", "é/1", "x" * 256), "from": SEQUENCE},

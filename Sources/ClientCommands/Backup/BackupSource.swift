@@ -146,7 +146,8 @@ struct BackupSource {
             guard Clock.monotonicNanoseconds() - start < patienceSeconds * 1_000_000_000 else {
                 throw CommandFailure(
                     .notReady,
-                    "timed out waiting for a node to archive its log through entry \(index)")
+                    "timed out waiting for a node to archive its log through entry \(index). "
+                        + "`daybook doctor` says if its files are damaged or its disk is full")
             }
             client.pause(nanoseconds: 50_000_000)
         }

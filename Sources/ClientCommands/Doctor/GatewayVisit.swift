@@ -137,7 +137,8 @@ struct GatewayVisit {
     /// Nothing if an administrator user stands in for the only token.
     private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
     {
-        guard examination.view.access?.administrators.count ?? 0 == 0 else { return [] }
+        let view = examination.view
+        guard view.access?.administrators.count ?? 0 == 0, !view.isRehearsal else { return [] }
         let create = "token create --kind admin --name spare --out admin-token-2"
         return [
             Finding(

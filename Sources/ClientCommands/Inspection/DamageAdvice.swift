@@ -234,6 +234,15 @@ struct DamageAdvice {
                     + (loss?.flag.isEmpty == false ? ", unlike drop-damaged." : "."), repairCommand
             )
         }
+        if let backup = repair.earlier, let loss, !loss.flag.isEmpty {
+            let restore = Self.replacement(of: directory.serveRoot ?? directory.home, from: backup)
+            return (
+                "\(loss.text) A backup from before the file's last compaction or erasure has its events under "
+                    + "another name. To keep them, stop Daybook, run `\(restore) --apply-erasures`, and then the "
+                    + "`daybook recover` that it prints. Otherwise give them up. That last resort is `\(last.command)`.",
+                ""
+            )
+        }
         guard !repair.elsewhere.isEmpty, loss?.flag != "" else { return last }
         return (
             "Mount or fetch \(repair.elsewhere.joined(separator: " or ")), which may have the file. "
@@ -273,14 +282,13 @@ struct DamageAdvice {
             if archived.contains(where: { $0.generation > 0 }) {
                 meaning +=
                     " A backup from before its last compaction or erasure has the events under "
-                    + "another name: keep a copy of that backup, to restore it elsewhere and append the "
-                    + "missing events afterwards."
+                    + "another name: restore that one with --replace, and recover the newer events."
             }
             meaning += " Without the file,"
         } else if KeyChecks(directory).genesisFault != nil {
             meaning += " Put a copy of the genesis back if you have one. Otherwise"
         } else {
-            meaning += " To go on,"
+            meaning += memoryRescue + " To go on,"
         }
         var command = Self.replacement(of: root, from: root) + loss.flag
         if canRun, archived.count == segments.count, isInUse || starts(without: archived) {
@@ -300,6 +308,15 @@ struct DamageAdvice {
             command += " --members \(ShellWord.quoted("1=\(member.address)"))"
         }
         return (meaning, command)
+    }
+
+    /// A running server reads its newest entries from memory. Empty, or begins with a space.
+    private var memoryRescue: String {
+        guard isInUse, let first = setup?.loss?.gaps.first?.sequences.lowerBound else { return "" }
+        return
+            " The running server may still have them in memory, so first try `daybook replay --from "
+            + "\(first) --out rescued.ndjson`. After the salvage, `daybook append rescued.ndjson --copy "
+            + "--no-alerts` with the administrator's token brings them back."
     }
 
     /// Sealed segments and state tables are the same in every copy of a log.

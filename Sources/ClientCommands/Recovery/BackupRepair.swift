@@ -23,6 +23,8 @@ struct BackupRepair {
     private let copies: [String]
     /// Backups on record that may have a damaged file, and that this host does not see.
     let elsewhere: [String]
+    /// A backup that has a damaged segment's events as they were before a compaction or an erasure.
+    let earlier: String?
 
     /// `given`: a backup, or a directory of dated ones, in place of those on record.
     init(
@@ -40,6 +42,11 @@ struct BackupRepair {
         let places =
             given.map { [$0] } ?? Set(recorded.map(\.directory) + [Self.packagedDirectory]).sorted()
         copies = names.isEmpty ? [] : places.flatMap(Self.backups)
+        earlier = copies.first { path in
+            guard let saved = Manifest(backup: path), saved.clusterID == files.manifest?.clusterID
+            else { return false }
+            return segments.contains { !saved.names($0) && $0.firstSequence < saved.nextSequence }
+        }
         let isForgotten = setup?.backups.isForgotten == true && !names.isEmpty
         elsewhere =
             isForgotten

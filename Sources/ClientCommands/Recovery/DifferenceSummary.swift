@@ -46,10 +46,13 @@ package struct DifferenceSummary {
             revisions == 0
                 ? nil
                 : "\(Counted.text(revisions, "revision")) of \(Counted.text(events, "event"))",
-            erasures == 0
-                ? nil
-                : "\(Counted.text(erasures, "erasure")) of events that are readable again. If erasing "
-                    + "was the mistake, recover --without-erasures",
+            Self.list(
+                found.erasedIDs,
+                "\(Counted.text(erasures, "erasure")) of events that are readable again"
+            ).map {
+                $0
+                    + ". If one was a mistake, recover --without-erasures, and `daybook erase` the others"
+            },
             Self.list(holds, Counted.text(holds.count, "legal hold")),
             Self.list(revoked, Counted.text(revoked.count, "revocation")),
         ].compactMap(\.self)
@@ -62,8 +65,12 @@ package struct DifferenceSummary {
             found.otherErasureCount == 0
                 ? nil
                 : "\(Counted.text(found.otherErasureCount, "erasure")) of newer events or of Daybook's own "
-                    + "records. Those events stay away, unless a client or another old store brings them. Repeat `daybook "
-                    + "erase`, or restore with --apply-erasures",
+                    + "records. It leaves those events out. Only `restore --apply-erasures` also erases the records, "
+                    + "and keeps clients from posting the events again",
+            found.erasedSince.isEmpty
+                ? nil
+                : "\(Counted.text(found.erasedSince.count, "event")) that the present store has erased. If that "
+                    + "was a mistake, restore the old store like a backup",
             Self.list(found.newTokens.map(name), "new tokens, which you have to create again"),
             Self.list(
                 found.changedUsers.map(\.email), "users whose existence, password or access differs"

@@ -59,7 +59,7 @@ package struct BackupFindings {
         ]
     }
 
-    /// Says how long backups keep events that are erased now; nil if none is on record.
+    /// Says how long backups keep events that are erased now; nil if none is known.
     package var erasureNote: String? {
         let places = backups.destinations.filter { $0.succeededAt != nil }.map { place in
             let end =
@@ -67,7 +67,11 @@ package struct BackupFindings {
                 ?? (place.keep == nil ? "the next backup there" : "you delete them")
             return "in \(place.name) until \(end)"
         }
-        guard !places.isEmpty else { return nil }
+        guard !places.isEmpty else {
+            return backups.restoredAt.map { _ in
+                "Backups from before the restore keep erased events."
+            }
+        }
         return "Earlier backups keep erased events: \(places.joined(separator: "; ")). "
             + (backups.restoredAt == nil ? "" : "Those from before the restore may stay longer. ")
             + (backups.destinations.contains(where: \.isUploaded) ? "Uploaded and other" : "Other")

@@ -21,7 +21,7 @@ extension ClusterExamination {
                     "No other node has an intact copy. Reading these events fails; all others are "
                         + "readable. Backups fail, searches and erasures that reach them wait, and expiry skips them. "
                         + "Daybook may not start again, so run the command first. It repairs what a backup "
-                        + "has, gives nothing up, and says what is left. The last resort is "
+                        + "has, gives nothing up, and says what is left. For a sealed segment, the last resort is "
                         + "`daybook compact --policy drop-damaged --dry-run`."
                 }
             let directory = ShellWord.quoted(installation.dataDirectory)

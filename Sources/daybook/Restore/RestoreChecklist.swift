@@ -139,8 +139,8 @@ struct RestoreChecklist {
         }
         if let policy = later.policy {
             items.append(
-                "The retention setting made after the backup (\(policy)). Once the holds are in "
-                    + "place, repeat `daybook retention set`.")
+                "The retention setting made after the backup (\(policy)). Unless that was the mistake, "
+                    + "repeat `daybook retention set` once the holds are in place.")
         }
     }
 

@@ -29,7 +29,9 @@ def destinations(server):
 
 
 def follow(server, finding):
-    server.run(*shlex.split(finding["command"])[1:])
+    """The job's own flags are unknown, so the only command is in the text."""
+    assert finding["command"] == ""
+    server.run(*shlex.split(finding["meaning"].split("`")[-2])[1:])
 
 
 def test_a_missing_backup_is_a_warning_and_after_a_day_a_finding(site):
@@ -56,7 +58,8 @@ def test_the_commands_of_findings_resolve_them(site, tmp_path):
     site.restart()
     assert destinations(site) == [first]
     site.advance(40)
-    follow(site, findings(site)["backup-late"])
+    assert findings(site)["backup-late"]["command"] == ""
+    site.run("backup", first["directory"], "--keep", "3")
     site.run("backup", tmp_path / 'a"b', "--pipe", "false", code=4)
     assert b'/a\\"b"} 1\n' in site.ask("GET", "/metrics").body
     follow(site, findings(site)["backup-failed"])

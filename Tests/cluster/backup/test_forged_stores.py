@@ -1,6 +1,7 @@
 """`daybook verify` calls nothing proven in a backup or a node's directory that somebody forged."""
 
 import json
+import functools
 import random
 import re
 import tarfile
@@ -63,6 +64,17 @@ class Stores:
         until(is_signed, 120, "a checkpoint has all events")
         self.box.run("backup", path, "--verify").expect(0)
 
+    @functools.cached_property
+    def signed_node(self):
+        """Without the backup's record, whose change no checkpoint would show."""
+        store = ForgedStore(self.box.fresh("signed", self.node))
+        last = store.events()[-1]
+        del last.entry.records[last.index]
+        store.write()
+        store.write_tree(2)
+        self.verify(store.root, "--strict").expect(0)
+        return store.root
+
     def verify(self, path, *flags):
         tree = () if (path / "backup").exists() or path.is_file() else ("--tree", self.backup)
         return self.box.run("verify", path, "--key", self.key, *tree, *flags)
@@ -89,7 +101,7 @@ def judge(stores, seed, listed):
     source = random.Random(seed)
     all_mutations = store_mutants.OF_EVENTS + store_mutants.OF_FILES
     mutation = all_mutations[seed % len(all_mutations)]
-    original = source.choice((stores.backup, stores.node))
+    original = source.choice((stores.backup, stores.signed_node))
     store = ForgedStore(stores.box.fresh("forged", original))
     change = mutation(store, source)
     if mutation in store_mutants.OF_EVENTS:

@@ -142,11 +142,12 @@ def test_a_mistaken_erasure_can_stay_undone_and_a_second_restore_still_knows_it(
     back_up(server)
     server.run("erase", "erased", "--reason", "request", "--wait")
     server.append([event("newer")], server.token)
-    _, (command,) = replace(server)
+    said, (command,) = replace(server)
+    assert "readable again: erased." in said
     server.run(*command, "--without-erasures")
     assert current(server).keys() == {"erased", "newer"}
     said, _ = replace(server, "--apply-erasures")
-    assert "1 erasure" in said and not current(server)
+    assert "1 erasure" in said and "1 event that the present store has erased" in said and not current(server)
 
 
 def test_a_rehearsal_neither_replaces_a_real_store_nor_passes_anything_on(server):

@@ -354,7 +354,7 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
         page.get_by_label("I understand").check()
         press(page, "Remove 3 versions")
         expect(page.locator("#result")).to_contain_text("is complete: 3 versions removed")
-        expect(page.locator("#result")).to_contain_text(re.compile(r"disk space used (grew|shrank) by \d"))
+        expect(page.locator("#result")).to_contain_text(re.compile(r"The data (grew|shrank) by \d"))
         assert event_ids(cluster) == ["old-held", "recent", "private"], "what is left"
         press(page, "Close")
 

@@ -258,7 +258,7 @@ def test_the_commands_for_backup(terminal, server):
 
 
 def test_the_commands_for_retention(terminal, server):
-    terminal.run(guide("365 --dry-run", "compaction"), "the data directory would")
+    terminal.run(guide("365 --dry-run", "compaction"), "the data would")
     terminal.run(guide("365 --wait", "compaction"), "(0 whole events)")
     terminal.run(guide("the last run", "compaction"), "completed")
     terminal.run(guide("365 --dry-run", "runbooks"))

@@ -38,7 +38,7 @@ def furnish(site, at):
         printf '%s\\n' DAYBOOK_SINK_ALLOW={CLIENT} DAYBOOK_HEARTBEAT=heartbeat DAYBOOK_HEARTBEAT_EVERY_S=1 \\
             DAYBOOK_CHECKPOINT_EVERY_S=1 DAYBOOK_WITNESS={witness_key()}@http://{at["witness"]} \\
             DAYBOOK_SINK_SECRETS=/etc/daybook/secrets >> /etc/daybook/serve.conf
-        touch /etc/daybook/secrets/syslog
+        echo {CLIENT} > /etc/daybook/secrets/syslog
         echo BACKUP_DIRECTORY={BACKUPS} >> /etc/daybook/backup.conf
         systemctl restart daybook-serve""")
     site.until_ready()

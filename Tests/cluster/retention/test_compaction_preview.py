@@ -141,9 +141,8 @@ def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
     assert "grows by about" in server.run("status", "--space").stdout
     for flag, words in (("--dry-run", "would grow by about"), ("--wait", "grew by")):
         text = server.run("compact", flag).stdout
-        for expected in ("20 revisions", "(0 whole events)", words, "in a preallocated segment"):
+        for expected in ("20 revisions", "(0 whole events)", words, "the fixed reserve"):
             assert expected in text
-        assert "--segment-bytes" in text
         assert "upgrade finish" not in text
         assert "sent again counts as new" in text
 

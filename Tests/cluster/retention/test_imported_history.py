@@ -1,11 +1,10 @@
 """Imported history: holds by start time, its period of recording, and the previews of its removal."""
 
-import os
-import pty
 import shlex
 
 import pytest
 from support.expiry import event_ids, expiring, record
+from support.screen import compact_at_terminal
 
 MARCH = ("--since", "2020-03", "--before", "2020-04-01")
 # In the order of the log. The clocks of New York change within this March.
@@ -25,17 +24,6 @@ OTHERS = [f"other-{number}" for number in range(70)]
 
 def set_zone(cluster, zone):
     cluster.call("POST", "/api/v1/applications/update", {"slug": "planox2", "time_zone": zone})
-
-
-def compact_at_terminal(cluster, typed, *flags):
-    """The exit code, and what the terminal shows."""
-    master, slave = pty.openpty()
-    with open(master, "r+b", buffering=0) as screen, open(slave, "rb"):
-        screen.write(typed)
-        with cluster.spawn("compact", *flags, stdin=slave, stdout=slave, stderr=slave) as command:
-            code = command.wait()
-        os.set_blocking(master, False)
-        return code, screen.read().decode()
 
 
 @pytest.mark.cluster(**expiring(1, "--checkpoint-every-s", "1"))

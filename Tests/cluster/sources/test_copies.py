@@ -181,3 +181,11 @@ def test_the_closing_row_stays_where_nothing_else_would_show_a_break(stores):
         connection.sendall(f"{head}\r\n\r\n".encode())
         with connection.makefile("rb") as response:
             assert b"needs HTTP/1.1" in response.read()
+
+
+def test_a_copy_warns_of_utc_times_that_a_spreadsheet_has_respelled(stores):
+    source, target = stores
+    source.append([run("dotted", "one", "ok")])
+    path = export(source, "dotted", "csv")
+    path.write_text(re.sub(r"2026-07-01[T ](\d\d:\d\d)[:.\dZ]*", r"21.07.2026 \1", path.read_text()))
+    assert "warning: start_time_utc in line 2" in target.run("append", path, "--copy").stderr

@@ -11,7 +11,7 @@ from support.accident_site import ERASED, open_site, printed_commands
 from support.accidents import FAULTS, FILES, choose, harm
 from support.amounts import ROUND
 from support.harness import until
-from support.stored_files import holding
+from support.stored_files import flip_stored, holding
 from support.wire import event
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="only root can change owners")]
@@ -236,3 +236,36 @@ def test_every_file_of_a_real_store_is_known(host, three):
         assert [path for path in directory.rglob("*") if not re.fullmatch(pattern, path.name)] == []
         (directory / "new-kind").touch()
         assert "new-kind" in unknown(directory)[0]
+
+
+def test_a_backup_from_before_an_erasure_saves_the_rewritten_segment(host):
+    cluster, data = host.cluster, host.cluster.data()
+    host.reset()
+    assert host.start_serve() is None
+    cluster.run("erase", "middle-9-1", "--reason", "asked for", "--wait")
+    kept = host.events()
+    cluster.stop()
+    min(path for path in cluster.files().glob("*.*.segment") if not (host.backup / path.name).exists()).unlink()
+    _, commands, advice = consult(host, data)
+    assert not commands
+    said = host.offline(*shlex.split(re.search("run `daybook (restore .*?)`", advice)[1]), code=0).stdout
+    assert host.start_serve() is None
+    host.shell(re.search("^  (daybook recover .*)", said, re.MULTILINE)[1])
+    assert_serves(host, kept, set())
+
+
+def test_events_that_only_the_running_server_has_are_rescued(host):
+    cluster, data = host.cluster, host.cluster.data()
+    host.reset()
+    assert host.start_serve() is None
+    cluster.seal()
+    host.fill("newest", 3)
+    kept, path = host.events(), max(cluster.files().glob("0*.segment"))
+    flip_stored(path, path.read_bytes().index(b"newest-1-1"))
+    rescue, append, salvage = re.findall("`(.*?)`", host.offline("repair", "--data", data, code=1).stdout)
+    host.shell(f"cd {host.root} && {rescue}")
+    cluster.stop()
+    host.shell(salvage)
+    assert host.start_serve() is None
+    host.shell(f"cd {host.root} && {append}")
+    assert_serves(host, kept, set())

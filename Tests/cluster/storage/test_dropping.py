@@ -7,6 +7,7 @@ import pytest
 from support.cluster import TIMEOUT
 from support.files import flip, segments
 from support.harness import until
+from support.screen import compact_at_terminal
 from support.stored_files import flip_stored, plain_bytes
 from support.wire import event
 
@@ -70,6 +71,8 @@ def test_an_expiry_passes_over_it_and_says_so(cluster):
     findings = cluster.run("doctor", code=1).output
     assert "drop-damaged" in findings and "altered" not in findings
     assert "skip damaged segments" in cluster.run("status", code=None).output
+    code, shown = compact_at_terminal(cluster, b"n\n", "--policy", "drop-damaged", "--wait")
+    assert code != 0 and "[y/n]" in shown and "alteration" in cluster.view()[1]
     cluster.run("compact", "--policy", "drop-damaged", "--wait")
     until(lambda: "alteration" not in cluster.view()[1], TIMEOUT, "the damage is gone")
     assert "differed_from" not in cluster.view()[1]

@@ -7,6 +7,7 @@ import select
 import signal
 import tty
 
+from support.cluster import Cluster
 from support.program import Daybook, Word
 from support.sandbox import HANG_SECONDS, Result, Sandbox
 
@@ -25,3 +26,14 @@ def run_on_terminal(box: Sandbox, *words: Word) -> Result:
                 output += piece
             command.end(signal.SIGKILL)
         return Result(words, command.wait(), output.decode())
+
+
+def compact_at_terminal(cluster: Cluster, typed: bytes, *flags: str) -> tuple[int, str]:
+    """The exit code, and what the terminal shows."""
+    master, slave = pty.openpty()
+    with open(master, "r+b", buffering=0) as screen, open(slave, "rb"):
+        screen.write(typed)
+        with cluster.spawn("compact", *flags, stdin=slave, stdout=slave, stderr=slave) as command:
+            code = command.wait()
+        os.set_blocking(master, False)
+        return code, screen.read().decode()

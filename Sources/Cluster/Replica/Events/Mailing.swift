@@ -78,17 +78,20 @@ extension Replica {
         }
         for sink in reports.compactMap(emptiedSink) {
             // This begins a new round, in which the report pauses nothing.
-            log.propose(.changeSink(sink, .resume(from: .zero)), &turn)
+            log.propose(
+                FiledRecord("sinks/resume", subject: sink.name, writtenBy: "leader"),
+                by: TokenID(0),
+                with: .directory(.changeSink(sink.id, .resume(from: .zero))), &turn)
         }
         mailing.proposed = log.propose(.mail(.reports(reports)), &turn)
     }
 
     /// The sink whose receiver has taken a restart row, and now needs all events.
-    private func emptiedSink(_ report: MailReport) -> SubscriptionID? {
+    private func emptiedSink(_ report: MailReport) -> SubscriptionRow? {
         guard case .sink(let report) = report,
             let row = log.ledger.directory.subscription(report.sink)
         else { return nil }
-        return report.news == .paused(SinkPause.emptied(row.name)) ? row.id : nil
+        return report.news == .paused(SinkPause.emptied(row.name)) ? row : nil
     }
 }
 

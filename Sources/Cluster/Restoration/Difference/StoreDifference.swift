@@ -10,6 +10,8 @@ package struct StoreDifference<Source: Disk> {
     package private(set) var erasedIDs: [String] = []
     /// Erasures of administrative records, and of events that the present store never had.
     package private(set) var otherErasureCount: Int = 0
+    /// The old store's events that the present one has erased.
+    package private(set) var erasedSince: [String] = []
     package let holds: [(id: String, reason: String)]
     package let cases: [CaseHold]
     /// Cases whose period of recording reaches beyond the fork, and ends. Recovered events may lie after it.
@@ -66,7 +68,8 @@ package struct StoreDifference<Source: Disk> {
         compareUsers(then.directory, now.directory, since: fork.time)
         // After damage, a user may be absent without a deletion.
         if lacksState { (changedUsers, deletedUsers) = (changedUsers + deletedUsers, []) }
-        try findErased(by: then, in: present)
+        (erasedIDs, otherErasureCount) = try present.events(erasedOnlyBy: old)
+        erasedSince = try old.events(erasedOnlyBy: present).ids
     }
 
     private mutating func compareUsers(_ then: Directory, _ now: Directory, since fork: Timestamp) {
@@ -95,16 +98,4 @@ package struct StoreDifference<Source: Disk> {
         }
     }
 
-    private mutating func findErased(by then: Ledger, in present: StoredLog<Source>) throws {
-        var marks = Set(
-            then.retention.erased.map(\.mark).filter { !present.log.ledger.retention.isClosed($0) })
-        guard !marks.isEmpty else { return }
-        try present.forEachEvent(from: .zero) { stored, _, _, bytes in
-            guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
-                marks.remove(then.mark(of: id)) != nil
-            else { return }
-            erasedIDs.append(String(decoding: id, as: UTF8.self))
-        }
-        otherErasureCount = marks.count
-    }
 }

@@ -1,3 +1,4 @@
+import Bytes
 import Ledger
 import Records
 import SegmentInspection
@@ -40,6 +41,22 @@ package struct StoredLog<Source: Disk> {
             }
             if let failure { throw failure }
         }
+    }
+
+    /// The unique_ids here that `other` has erased, and the number of its further erasures that this log lacks.
+    func events(erasedOnlyBy other: Self) throws -> (ids: [String], otherCount: Int) {
+        var marks = Set(
+            other.log.ledger.retention.erased.map(\.mark).filter {
+                !log.ledger.retention.isClosed($0)
+            })
+        var ids: [String] = []
+        try forEachEvent(from: marks.isEmpty ? .greatest : .zero) { stored, _, _, bytes in
+            guard let (id, _) = LostRevisions.revision(of: stored, in: bytes),
+                marks.remove(log.ledger.mark(of: id)) != nil
+            else { return }
+            ids.append(String(decoding: id, as: UTF8.self))
+        }
+        return (ids, marks.count)
     }
 
     /// Counts the readable revisions before `end` of which `other` has only hashes.
