@@ -71,6 +71,14 @@ import Testing
         #expect(found(9) == [])
     }
 
+    @Test mutating func `a failed job is retired only once another has run`() {
+        run(0, .script)
+        run(1, .script, fails: true)
+        #expect(status(1).findings.map { $0.meaning.contains("retire-backup") } == [false])
+        run(2, .script, to: "/b")
+        #expect(status(2).findings.map { $0.meaning.contains("retire-backup") } == [true])
+    }
+
     @Test mutating func `a directory that the service has left is to be retired`() {
         run(0, .service)
         run(1, .service, to: "/b")

@@ -184,7 +184,7 @@ struct DoctorTests {
             second: #""damaged_entries":"8-20","#,
             root: #""one_process":true,"witnesses":[{"name":"w","failures":3}],"#)
         let commands: [String] = found.map(\.command)
-        #expect(commands.contains("daybook repair --data /var/lib/daybook"))
+        #expect(commands.contains("daybook segment verify --data /var/lib/daybook"))
         #expect(commands.contains("journalctl -u daybook-serve -g witness"))
     }
 

@@ -147,29 +147,26 @@ class WebhookTable(Table):
     def __init__(self, world: World, application: str) -> None:
         super().__init__(world, application)
         self.delivery_count = 0
+        self.resumed_in = world.log_names[-1]
         (world.cluster.secrets / SINK).write_text(f"127.0.0.1\n{sinks.SECRET}\n")
         body = {"name": SINK, "kind": "webhook", "address": world.receiver.address(f"/{SINK}"), "from": 0}
         body |= {"removals": True, "filters": [f"application:{application}"]}
         expect_status(world.change("POST", "/v1/sinks", body | {"batch": world.random.random() < 0.5}), 200)
 
     def read(self, last: Any) -> None:
-        for delivery in self.world.receiver.deliveries(f"/{SINK}")[self.delivery_count :]:
-            self.delivery_count += 1
-            if "restart" in delivery.row:
-                self.start_again()
-                return
-            self.apply(delivery.row)
-
-    def start_again(self) -> None:
         world = self.world
-
-        def is_paused() -> bool:
-            return (SINK, "paused") in [(row["name"], row["state"]) for row in world.get("/v1/sinks").json["sinks"]]
-
-        world.wait(is_paused, Violation("copied", "a sink goes on after it has asked for a restart"))
-        self.clear()
-        self.delivery_count = len(world.receiver.deliveries(f"/{SINK}"))
-        expect_status(world.change("POST", f"/v1/sinks/{SINK}/resume?from=0"), 200)
+        is_paused = (SINK, "paused") in [(row["name"], row["state"]) for row in world.get("/v1/sinks").json["sinks"]]
+        is_restored = self.resumed_in != world.log_names[-1]
+        expect(is_paused, is_restored, "a copy is paused by each restore, and by nothing else", "copied")
+        if is_paused:
+            expect_status(world.change("POST", f"/v1/sinks/{SINK}/resume"), 200)
+            self.resumed_in = world.log_names[-1]
+        for delivery in world.receiver.deliveries(f"/{SINK}")[self.delivery_count :]:
+            self.delivery_count += 1
+            if "restart" not in delivery.row:
+                self.apply(delivery.row)
+            elif self.position or self.logs[-1] != self.resumed_in:
+                self.clear()
 
 
 class Tables(NamedTuple):

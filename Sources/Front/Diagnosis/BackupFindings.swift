@@ -177,9 +177,14 @@ package struct BackupFindings {
         }
         // The flags of another job are unknown.
         let service = kind == .backupLate ? Self.startTimer : "sudo systemctl start daybook-backup"
+        // Retiring must not be the only command that is named for a job that has just run.
+        let isInUse =
+            kind == .backupFailed && !place.isService && place.succeededAt != nil
+            && place.name == backups.destinations.first?.name
+        let other =
+            isInUse ? "" : " If you no longer back up there, run `daybook \(retire)` instead."
         return Finding(
-            kind, subject: place.name, problem: problem,
-            meaning: "\(meaning) If you no longer back up there, run `daybook \(retire)` instead.",
+            kind, subject: place.name, problem: problem, meaning: meaning + other,
             host: place.host, command: place.isService ? service : "")
     }
 

@@ -37,9 +37,9 @@ def test_directory_and_cluster_call_a_backup_late_on_the_same_day(server, tmp_pa
 
 def test_uploads_that_end_are_late_until_the_destination_is_retired(server, tmp_path):
     backup = ("backup", tmp_path / "backup", "--keep", "2")
-    for night in range(6):
-        said = server.run(*backup, *["--pipe", "cat > /dev/null"] * (night < 4)).stderr
-        assert ("this one was not" in said) == (night >= 4)
+    for night in range(5):
+        said = server.run(*backup, *["--pipe", "cat > /dev/null"] * (night < 3)).stderr
+        assert ("this one was not" in said) == (night >= 3)
         server.advance(1)
     (finding,) = late(server.status())
     assert "the last upload" in finding["problem"] and finding["command"] == ""

@@ -1,7 +1,7 @@
 """`daybook verify` calls nothing proven in a backup or a node's directory that somebody forged."""
 
-import json
 import functools
+import json
 import random
 import re
 import tarfile

@@ -1,6 +1,5 @@
 """What `verify`, `init node` and a start say about a directory that they cannot use."""
 
-import shutil
 from pathlib import Path
 
 import pytest
@@ -52,8 +51,8 @@ def test_an_archived_segment_is_taken_from_a_backup(stopped, tmp_path):
     first = min(stopped.files().glob("0*.segment"))
     flip(first, 8)
     for said in advices(stopped, starts=True):
-        assert f"First look for {first.name} in your backups" in said
-    shutil.copy(tmp_path / "backup" / first.name, first)
+        assert f"daybook repair --data {stopped.data()}" in said
+    daybook("repair", "--data", stopped.data())
     daybook("verify", stopped.data())
     stopped.start()
     stopped.until_ready()

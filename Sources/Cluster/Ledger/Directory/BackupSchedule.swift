@@ -18,7 +18,7 @@ extension BackupRow {
     package var lateAt: Timestamp? {
         // A gap that occurs once may be an outage.
         let repeated = gaps.dropLast().last ?? Self.day
-        let usual = trigger == .service || gaps.count >= 3 ? repeated : max(repeated, 7 * Self.day)
+        let usual = trigger == .service || gaps.count >= 2 ? repeated : max(repeated, 7 * Self.day)
         return lastSuccess?.time.advanced(byMicroseconds: usual + Self.day / 2)
     }
 }
