@@ -10,6 +10,7 @@ import pytest
 from support.accident_site import ERASED, open_site, printed_commands
 from support.accidents import FAULTS, FILES, choose, harm
 from support.amounts import ROUND
+from support.bad_blocks import BLOCK, MARK
 from support.harness import until
 from support.stored_files import flip_stored, holding
 from support.wire import event
@@ -135,8 +136,9 @@ def test_beside_a_backup(host, rng, kind, fault, server, copy):
     touched = lost = harm(path, kind, fault, rng)
     if (saved := host.backup / path.name).exists():
         lost = touched & (harm(saved, kind, rng.choice(FAULTS[:-1]), rng) if copy == "harmed" else set())
-    # A server ends if the file to which it writes is gone.
-    if server == "running" and touched and (kind, fault) != ("open segment", "deleted"):
+    # A server ends if the file or the block to which it writes is gone.
+    ends = kind == "open segment" and (fault == "deleted" or MARK in path.read_bytes().rstrip(b"\0")[-BLOCK:])
+    if server == "running" and touched and not ends:
         follow_finding(host, is_repairable=saved.exists() and copy == "intact")
     follow_advice(host, data)
     assert_serves(host, host.stored, lost)
