@@ -14,6 +14,7 @@ def test_a_unit_is_well_formed_and_confined(unit, scratch):
     analyze = require("systemd-analyze")
     # The program need not be installed where the units are checked.
     copy = scratch / unit.name
-    copy.write_text(unit.read_text().replace("/usr/bin/daybook", "/bin/true"))
+    text = unit.read_text().replace("/usr/share/daybook/backup.sh", str(unit.with_name("backup.sh")))
+    copy.write_text(text.replace("/usr/bin/daybook", "/bin/true"))
     assert run_tool(analyze, "verify", str(copy)).strip() == ""
     run_tool(analyze, "security", "--offline=true", "--threshold=20", str(copy))
