@@ -4,7 +4,7 @@ import Linux
 import Records
 import Restoration
 
-/// What an old store has beyond the present one, as `restore` and `recover` print it.
+/// The difference between an old store and the present one, as `restore` and `recover` print it.
 package struct DifferenceSummary {
     /// Further names are only counted.
     private static let shownNames: Int = 20

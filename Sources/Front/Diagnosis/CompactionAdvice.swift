@@ -6,7 +6,7 @@ package struct CompactionAdvice: StatusObject {
     package var ifNothingGoes: String = ""
     /// Applies if the data grow.
     package var ifLarger: String = ""
-    /// For programs that report the growth of the whole directory.
+    /// The explanation for programs that report the growth of the whole directory.
     private var ifPreallocated: String =
         "a run renews the preallocated space, which new events fill"
 

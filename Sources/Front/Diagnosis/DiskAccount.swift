@@ -42,7 +42,7 @@ package struct DiskAccount {
             ? "" : " The backups in \(directories) are on this disk too: move them to another."
     }
 
-    /// What a compaction does to the backups; nil if it touches none on this disk. `rewritten`: the bytes
+    /// A compaction's effect on the backups; nil if it touches none on this disk. `rewritten`: the bytes
     /// of its new segments. `freed`: the bytes by which the data shrink.
     package func backupNote(rewritten: UInt64, freed: UInt64) -> String? {
         guard !backups.isEmpty, rewritten > 0 else { return nil }

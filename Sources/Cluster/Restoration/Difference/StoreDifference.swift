@@ -3,7 +3,7 @@ import Ledger
 package import Records
 package import SegmentLog
 
-/// What an old store has beyond the present one of the same history.
+/// The events and changes that an old store has beyond the present one of the same history.
 package struct StoreDifference<Source: Disk> {
     package let events: LaterEvents<Source>
     /// The present store's events that the old one has erased.
