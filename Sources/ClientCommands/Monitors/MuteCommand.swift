@@ -79,7 +79,7 @@ enum MuteCommand {
         try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
             let response = try JSONAnswer(body)
             if let warning = response.optionalText("warning", response.document.root) {
-                Warnings.print(Printable.text("warning: \(warning) See `daybook scripts`."))
+                Warnings.print(Printable.text("warning: \(warning)"))
             }
             let monitor = MonitorText(response)
             let states = [monitor.muting].compactMap { $0 } + monitor.quietTimes

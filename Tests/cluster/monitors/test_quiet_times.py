@@ -257,6 +257,11 @@ class TestOneServer:
         assert 'No run on the host "K1"' in watch.run("mute", "--host", "K1", "--for", "1h").output
         assert 'of the script "knwon"' in watch.run("mute", "--script", "knwon", "--for", "1h").output
 
+    def test_a_quiet_time_of_years_is_saved_with_a_warning(self, server):
+        Watch(server, "years")
+        saved = server.call("POST", "/v1/monitors/years/mute", {"host_name": "a", "until": LATER})
+        assert len(saved["quiet_times"]) == 1 and "over 400 days" in saved["warning"]
+
     def test_bad_input_is_refused_with_its_cause(self, server):
         watch = Watch(server, "bad")
         daily = {"cron": "0 2 * * *", "duration_seconds": 60}
@@ -264,8 +269,6 @@ class TestOneServer:
             ({"host_name": "a"}, "it is required"),
             ({"host_name": "", "until": LATER}, "at least one character"),
             ({"host_name": "a" * 256, "until": LATER}, "255 bytes"),
-            ({"host_name": "a", "until": LATER}, "400 days"),
-            ({"from": LATER, "until": "2100-02-05T00:00:01Z"}, "400 days"),
             ({"host": "a", "until": LATER}, "unknown member"),
             ({"from": LATER, "until": "2098-01-01T00:00:00Z"}, "after from"),
             ({"from": "2020-01-01T00:00:00Z", "duration_seconds": 60}, "in the future"),

@@ -68,15 +68,16 @@ enum MuteRoutes {
         _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try requireQuietTimes(state)
-        try QuietTimeRequest.validateLength(of: quiet, now: request.time.wall)
+        let length = QuietTimeRequest.lengthWarning(of: quiet, now: request.time.wall)
         let names = [
             quiet.scriptName.isEmpty ? "" : " of the script \"\(quiet.scriptName)\"",
             quiet.hostName.isEmpty ? "" : " on the host \"\(quiet.hostName)\"",
         ].joined()
         let warning =
             "No run\(names) was found. This was saved, but mutes nothing unless the name matches exactly, "
-            + "including upper and lower case."
-        let plans = [nil, warning].map { (warning: String?) -> RequestPlan in
+            + "including upper and lower case. See `daybook scripts`."
+        let plans = [length, (length.map { $0 + " " } ?? "") + warning].map {
+            (warning: String?) -> RequestPlan in
             .command(
                 request.command(
                     .directory(.monitor(.addQuietTime(name: row.name, quiet))),

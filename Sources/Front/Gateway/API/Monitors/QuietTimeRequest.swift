@@ -49,14 +49,13 @@ enum QuietTimeRequest {
         return quiet
     }
 
-    /// Refuses a single quiet time that is too long. One that repeats may do so for ever.
-    static func validateLength(of quiet: QuietTime, now: Timestamp) throws(Refusal) {
+    /// Warns of a single quiet time so long that its year may be mistyped. One that repeats may do so for ever.
+    static func lengthWarning(of quiet: QuietTime, now: Timestamp) -> String? {
         let longest = MonitorRequest.longestSeconds
         guard quiet.repetition == nil, let until = quiet.until,
             until.microseconds - max(quiet.from ?? now, now).microseconds > longest * 1_000_000
-        else { return }
-        let detail = "a quiet time lasts \(longest / 86_400) days at most"
-        throw Refusal.judging([ParameterFault("until", .notAllowed, detail)])
+        else { return nil }
+        return "This was saved, but lasts over \(longest / 86_400) days. Check the year of its end."
     }
 
     private static func time(_ name: ParameterName, _ reader: inout ParameterReader) -> Timestamp? {
