@@ -82,8 +82,6 @@ package enum GatewayLimits {
     package static let pingOpenDays: Int = 35
     /// Hours for which it finds an open run behind a newer one. An older one is taken to have crashed.
     package static let pingOverlapHours: Int = 12
-    /// Seconds within which a second start without `rid` is a retry. `curl -m 10 --retry 3` needs 37.
-    package static let pingRetrySeconds: Int = 45
     /// Attempts to store a ping while others change its run. Then it is `not-ready`.
     package static let pingAttempts: Int = 64
     /// Bytes of a request id that is taken over. A longer one is replaced.

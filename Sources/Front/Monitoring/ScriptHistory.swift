@@ -11,6 +11,8 @@ package struct HostHistory: Equatable, Sendable {
     /// The newest `next_due` among its last runs, and the start of the run that announced it.
     package var nextDue: Timestamp?
     package var announcedAt: Timestamp?
+    /// The open runs that are known to have been pinged with a `rid`.
+    var identifiedStarts: [Sequence] = []
 
     package init(
         hostName: [UInt8], runs: [CountedRun], nextDue: Timestamp? = nil,
@@ -20,6 +22,10 @@ package struct HostHistory: Equatable, Sendable {
         self.runs = runs
         self.nextDue = nextDue
         self.announcedAt = nextDue == nil ? nil : announcedAt ?? runs.last?.startedAt
+    }
+
+    func mayBeRetried(_ run: CountedRun, of script: ScriptKey) -> Bool {
+        script.fileName == RetriedStart.fileName && !identifiedStarts.contains(run.sequence)
     }
 
     func nextDue(of run: CountedRun) -> Timestamp? { run.startedAt == announcedAt ? nextDue : nil }

@@ -26,6 +26,7 @@ struct MonitoredLog {
     var suppressesAlerts: Bool = false
     /// The `updated_in` of events.
     var writer: String?
+    var file = "file"
 
     var end: Sequence { Sequence(UInt64(events.count)) }
 
@@ -45,7 +46,7 @@ struct MonitoredLog {
         }
         var parameters = EventParameters()
         (parameters.uniqueID, parameters.scriptName) = (add(id), add(script))
-        (parameters.hostName, parameters.fileName) = (add(host), add("file"))
+        (parameters.hostName, parameters.fileName) = (add(host), add(file))
         (parameters.startTime, parameters.startedAt) = (add("start"), start)
         if let seconds {
             parameters.stopTime = add("stop")

@@ -43,8 +43,14 @@ struct HistoryReaderTests {
             runs[$0].script + runs[$0].host
         }
         return groups.mapValues { (all: [Int]) -> [Int] in
-            let since: Int64 = min(now, runs[all[all.count - 1]].start) - 36 * day
-            return Array(all.suffix(max(all.count { runs[$0].start >= since }, 40)))
+            var later = runs[all[all.count - 1]].start
+            var age = min(now - later, 0)
+            let recent = all.reversed().prefix {
+                age += min(later - runs[$0].start, 7 * day)
+                later = runs[$0].start
+                return age <= 36 * day
+            }
+            return Array(all.suffix(max(recent.count, 40)))
         }
     }
 

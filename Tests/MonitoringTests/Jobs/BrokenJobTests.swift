@@ -169,8 +169,8 @@ struct BrokenJobTests {
 
     @Test func `a mute excuses no miss of a loose schedule`() {
         var bench = watching(.observed, nights: 3)
-        bench.wait(2 * day - hour)
-        bench.command(.mute(name: "m", until: MonitorBench.time(2 * day + hour)))
+        bench.wait(4 * day - hour)
+        bench.command(.mute(name: "m", until: MonitorBench.time(4 * day + hour)))
         bench.wait(3 * hour)
         #expect(bench.incidents == ["overdue"] && bench.messageCount == 1)
     }

@@ -61,7 +61,7 @@ struct JobWatchTests {
         #expect(bench.incidents == [])
     }
 
-    @Test func `a job whose runs have become irregular is missed after twice its longest gap`() {
+    @Test func `a job whose runs have become irregular is missed within three of its gaps`() {
         var bench = nightly()
         for (number, hours) in [30, 17, 29, 13, 31, 19, 28, 16, 27].enumerated() {
             bench.wait(hours * hour)
@@ -69,23 +69,23 @@ struct JobWatchTests {
         }
         bench.wait(50 * hour)
         #expect(bench.incidents.last != "overdue")
-        bench.wait(14 * hour)
+        bench.wait(40 * hour)
         #expect(bench.incidents.last == "overdue")
     }
 
     @Test(arguments: [(0, ["overdue"]), (5_000, [])])
-    func `three evenly spaced runs are a guess`(offset: Int, expected: [String]) {
+    func `three evenly spaced runs are watched`(offset: Int, expected: [String]) {
         var bench = MonitorBench()
         for (number, start) in [-2 * day, offset - day, 0].enumerated() {
             bench.post("\(number)", start: start)
         }
         bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
-        bench.wait(2 * day + 600)
+        bench.wait(4 * day + 600)
         #expect(bench.incidents == expected)
     }
 
     @Test(arguments: [-129, -39, -1])
-    func `one run by hand does not end a guess`(hours: Int) {
+    func `one run by hand does not end a new job's watch`(hours: Int) {
         var bench = MonitorBench()
         for night in (1...5).reversed() { bench.post("\(night)", start: -night * day + hour) }
         bench.post("by hand", start: hours * hour)
@@ -94,17 +94,17 @@ struct JobWatchTests {
         #expect(bench.incidents == ["overdue"])
     }
 
-    @Test func `a run by hand after the alert does not end a guess`() {
+    @Test func `a run by hand after the alert does not end a new job's watch`() {
         var bench = MonitorBench()
         for night in (0..<4).reversed() { bench.post("\(night)", start: -night * day) }
         bench.create { ($0.grouping, $0.schedule) = (.script, .observed) }
-        bench.wait(2 * day + 9 * hour)
+        bench.wait(4 * day + 9 * hour)
         bench.post("by hand")
-        bench.wait(2 * day + hour)
+        bench.wait(4 * day + hour)
         #expect(bench.incidents == ["overdue recovered", "overdue"])
     }
 
-    @Test func `the longest outage of a guess is no usual gap`() {
+    @Test func `the longest outage of a new job is no usual gap`() {
         var bench = MonitorBench()
         for night in 13...16 { bench.post("\(night)", start: -night * day) }
         bench.post("by hand", start: -10 * day - 15 * hour)

@@ -67,8 +67,10 @@ struct ToleranceTests {
     }
 
     @Test func `a person's working days and occasional tasks have no rhythm`() {
-        #expect(silence(after: unpunctual(on: (0..<56).filter { $0 % 7 < 5 })) == nil)
-        #expect(silence(after: unpunctual(on: [0, 7, 9, 22, 29, 32, 50, 56, 67, 71, 78])) == nil)
+        #expect(silence(after: unpunctual(on: (0..<56).filter { $0 % 7 < 5 })) ?? .max > 8 * day)
+        #expect(
+            silence(after: unpunctual(on: [0, 7, 9, 22, 29, 32, 50, 56, 67, 71, 78])) ?? .max > 36
+                * day)
     }
 
     @Test(

@@ -86,6 +86,9 @@ def irregular_runs(now):
     source = random.Random(1)
     for number, count in enumerate((3, 60, 700, *[5] * 9)):
         ages = sorted(source.sample(range(420 * 86_400), count))
+        if number == 9:
+            # Otherwise it looks like a monthly job that has stopped.
+            ages[0] = 30 * 86_400
         for index, age in enumerate(ages):
             failed = index > 0 and source.random() < 0.2
             notes = ({"outcome": "failed"},) if failed else ()

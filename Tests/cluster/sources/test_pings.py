@@ -164,13 +164,13 @@ class TestRuns:
         pinger.send(f"{slug}/start", slug, slug)
         assert pinger.states(slug)[:2] == [state, ("ok", 2)]
 
-    def test_a_retried_start_belongs_to_the_open_run_and_keeps_its_output(self, pinger):
+    def test_every_start_is_stored_with_its_output(self, pinger):
         pinger.started("retried", 11)
         pinger.send("retried/start")
         pinger.send("retried/start", body=b"again")
         pinger.send("retried/0", "retried/start", "retried/start")
-        assert pinger.states("retried") == [("ok", 3), ("running", 1)]
-        assert pinger.runs("retried")[0]["notes"][0]["output"] == "again"
+        assert pinger.states("retried") == [*[("running", 1)] * 2, ("ok", 2), *[("running", 1)] * 2]
+        assert pinger.runs("retried")[2]["notes"][0]["output"] == "again"
 
     def test_the_start_of_the_next_minute_is_no_retry(self, pinger):
         pinger.started("minutely", 55)

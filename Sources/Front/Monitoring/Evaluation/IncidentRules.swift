@@ -81,13 +81,18 @@ struct IncidentRules {
             let isLearned: Bool = missed.schedule.expectation != .stated
             if isLearned, missed.first <= last?.suppressedAt ?? .absent { return nil }
         }
+        let isOld =
+            missed.schedule.loose != nil && moment.isOldSilence(after: last, since: overdueAt)
+        // PagerDuty takes no summary, and would page for each.
+        if isOld, moment.pages { return nil }
         var cause = IncidentCause(run: last?.sequence)
         (cause.dueAt, cause.count) = (missed.first, UInt32(missed.count))
         let pause: Int = min(missed.schedule.grace, Self.followUp)
         return Opening(
             problem: .overdue, cause: cause, host: host, beginsAt: overdueAt,
             opensAt: max(
-                overdueAt, advancedAt.advanced(byMicroseconds: pause), moment.endOfOutage,
+                overdueAt, advancedAt.advanced(byMicroseconds: pause),
+                isOld ? moment.latestEndOfOutage : moment.endOfOutage,
                 moment.endOfImport(last)))
     }
 
@@ -223,12 +228,21 @@ struct IncidentRules {
                 // A period that came to be known later takes no reported miss back.
                 let isSameRun = expected.lastRun?.sequence == incident.cause.run
                 let first = isSameRun ? expected.all.first : missed.first
-                if first <= dueAt, !isOfOldRule(incident) { return .stays }
+                if first <= dueAt || isSameRun && missed.schedule.loose != nil,
+                    !isOfOldRule(incident)
+                {
+                    return .stays
+                }
                 missed.count(
                     upTo: Int(rule.misses), now: now,
                     excusing: UnjudgedPeriods(of: job.runs, criteria))
                 if missed.deadline.map({ $0 <= now }) == true { return .stays }
             }
+        } else if let last = job.runs.newest, last.sequence == incident.cause.run,
+            rule.schedule == .observed, !isOfOldRule(incident)
+        {
+            // The job is still silent, although the runs that showed its schedule have gone.
+            return criteria.isDismissed(.overdue, last) ? .dismissed : .stays
         }
         // A further revision of a run that had ended, or of the last one before the miss, is no new run.
         if let change,

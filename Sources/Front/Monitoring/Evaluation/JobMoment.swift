@@ -39,6 +39,22 @@ struct JobMoment {
             byMicroseconds: min(plan.graceMicroseconds ?? .max, Self.outageWait))
     }
 
+    /// The same for every monitor, so that they share one message.
+    var latestEndOfOutage: Timestamp { time.resumedAt.advanced(byMicroseconds: Self.outageWait) }
+
+    /// Whether a job became overdue while Daybook was running, over a day before it last resumed. Only an
+    /// older release leaves such a job without an incident.
+    func isOldSilence(after run: TrackedRun?, since start: Timestamp) -> Bool {
+        max(start, run?.recordedAt ?? .never).microseconds(until: time.resumedAt)
+            > MonitorPeriod.day
+            && criteria.book.unjudged.outage(from: start, through: start) == nil
+    }
+
+    var pages: Bool {
+        let targets = criteria.book.monitor(monitor)?.definition.delivery.targets ?? []
+        return targets.contains { ChatTarget($0)?.kind == .pagerduty }
+    }
+
     /// False for a run that was posted without alerts, and for history.
     func isReportable(_ run: TrackedRun, brokenAt time: Timestamp) -> Bool {
         run.suppressedAt == nil && !criteria.watch.isHistory(run, brokenAt: time)

@@ -194,6 +194,9 @@ struct LiveMonitors: Sendable {
             recordedAt: item.recordedAt)
         if record.suppressesAlerts { run.suppressedAt = item.recordedAt }
         run.promisesEnd = run.isOpen && EndingWriter.hasWritten(record, in: bytes)
+        run.mayBeRetried =
+            key.fileName == RetriedStart.fileName
+            && !RetriedStart.hasRunID(bytes.copy(record.uniqueID))
         run.reportedAt = run.counted.reportedAt(item, in: bytes)
         if plan.rule.schedule == .observed, let notes = record.notes {
             run.nextDue = RunNotes(bytes.copy(notes)).nextDue(after: record.startedAt)

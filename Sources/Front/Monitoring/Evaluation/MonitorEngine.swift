@@ -41,6 +41,8 @@ package struct MonitorEngine: Sendable {
     private var coverageAt: Instant = .zero
     private var faults: MonitorFaults = .init()
     private var reloads: ReloadSchedule
+    /// Whether runs were removed after the previous evaluator's last report, which may have ended watches.
+    private var hasUnjudgedRemoval: Bool = false
     /// A command may have changed what is dismissed or excused.
     private var mustJudgeAll: Bool = false
     private var dismissals: [MonitorBook.DismissalKey: Dismissal]
@@ -252,6 +254,9 @@ package struct MonitorEngine: Sendable {
         let bytes: [UInt8] = follower.batch?.bytes ?? []
         guard item.record.resource == .auditEvent else {
             work -= 4
+            if !hasStarted, ReloadSchedule.isRemoval(item, in: bytes.span) {
+                hasUnjudgedRemoval = true
+            }
             if reloads.note(item, in: bytes.span, now: moment.now) {
                 recorder.noteRemoval(live, at: item.recordedAt)
             }
@@ -399,8 +404,14 @@ package struct MonitorEngine: Sendable {
         guard environment.rules >= .v5, coverageAt <= moment.now, let time = caughtUpAt else {
             return []
         }
-        let transitions = live.newCoverage(
-            book, EvaluationTime(now: time, wall: time, logged: time, resumedAt: resumedAt))
+        let now = EvaluationTime(
+            now: time, wall: time, logged: follower.logged, resumedAt: resumedAt)
+        let transitions = live.newCoverage(book, now)
+        for case .coverage(let id, let new) in transitions
+        where hasUnjudgedRemoval && new.scheduled < book.monitor(id)?.coverage?.scheduled ?? 0 {
+            journal.endWatch(IncidentKey(monitor: id, problem: .overdue, subject: 0), run: nil, now)
+        }
+        hasUnjudgedRemoval = false
         coverageAt = moment.now.advanced(
             byNanoseconds: (transitions.isEmpty ? 1 : 10) * Self.second)
         return transitions

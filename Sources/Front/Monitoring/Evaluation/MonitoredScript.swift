@@ -315,7 +315,7 @@ struct MonitoredScript: Sendable {
         let wasExpected: Bool = memory.wasExpected
         if let expected = script.jobs[place].expected {
             memory.wasExpected =
-                expected.missed.map { wasExpected || !$0.schedule.isGuess } ?? false
+                expected.missed.map { wasExpected || $0.schedule.loose?.isGuess != true } ?? false
             return false
         }
         memory.wasExpected = false

@@ -34,6 +34,10 @@ struct ReloadSchedule: Sendable {
         return action == Self.removal
     }
 
+    static func isRemoval(_ item: SliceRecords.Item, in bytes: Span<UInt8>) -> Bool {
+        [erasure, removal].contains(bytes.copy(item.record.uniqueID))
+    }
+
     mutating func requireReload() { dueAt = .zero }
 
     /// Whether to begin a reload. Call it only while nothing is being loaded.

@@ -11,7 +11,7 @@ package import Records
 ///
 /// The first pass lists the runs of the last days, and counts the earlier ones. Further passes fetch what
 /// rare and stopped scripts lack. If runs look open, one pass finds those that have ended all the same.
-/// Then the last runs that announce a `next_due` are read.
+/// Then the last runs that announce a `next_due` are read, and pinged starts that look retried.
 package struct HistoryReader: Sendable {
     private enum Step {
         case runs
@@ -60,7 +60,7 @@ package struct HistoryReader: Sendable {
         series = SeriesCollection(limits)
         (until, end) = (before, before)
         selection.seed = UInt64(bitPattern: now.microseconds)
-        selection.since = window.since(lastStart: now)
+        selection.since = window.since([now])
     }
 
     package var isOver: Bool { step == .over }
@@ -161,14 +161,13 @@ package struct HistoryReader: Sendable {
 
     /// The range of start times to fetch next for a series; nil if it needs no more.
     private func missingStarts(of one: SeriesCollection.Series) -> Range<Timestamp>? {
-        let needed: Timestamp = window.since(lastStart: one.lastStart)
+        guard one.earlierCount > 0, one.oldestKept == nil else { return nil }
+        let needed = window.since(one.runs.map(\.startedAt).sorted(by: >) + [one.lastEarlierStart])
         let missing: Int = HistoryWindow.leastRuns - one.runs.count
-        guard one.earlierCount > 0, one.oldestKept == nil,
-            missing > 0 || one.lastEarlierStart >= needed
-        else { return nil }
+        guard missing > 0 || one.lastEarlierStart >= needed else { return nil }
         let plausible: Range<Timestamp> = window.plausibleStarts
         var since: Timestamp = min(needed, one.since)
-        if missing > 0, one.earlierCount <= Self.fewRuns || passCount + 1 == Self.passLimit {
+        if one.earlierCount <= Self.fewRuns || passCount + 1 == Self.passLimit {
             since = .absent
         } else if missing > 0 {
             // Twice the time that the missing runs would take at the rate of the known ones.
@@ -216,7 +215,8 @@ package struct HistoryReader: Sendable {
     }
 
     private mutating func read(_ sequences: [Sequence]) {
-        (step, lookup) = (.records, RunLookup(sequences))
+        let starts = series.all.flatMap { RetriedStart.candidates(among: $0.runs, of: $0.script) }
+        (step, lookup) = (.records, RunLookup(Array(Set(sequences + starts))))
         if lookup.isOver { finish() }
     }
 
@@ -237,10 +237,14 @@ package struct HistoryReader: Sendable {
             guard !one.runs.isEmpty else { continue }
             let announcer: RunRecord? = one.runs.suffix(HistoryWindow.announcingRuns)
                 .compactMap { lookup[$0.sequence] }.last { $0.nextDue != nil }
-            hosts[one.script, default: []].append(
-                HostHistory(
-                    hostName: one.hostName, runs: one.runs, nextDue: announcer?.nextDue,
-                    announcedAt: announcer?.run.startedAt))
+            var host = HostHistory(
+                hostName: one.hostName, runs: one.runs, nextDue: announcer?.nextDue,
+                announcedAt: announcer?.run.startedAt)
+            host.identifiedStarts = RetriedStart.candidates(among: one.runs, of: one.script).filter
+            {
+                lookup[$0].map { RetriedStart.hasRunID($0.uniqueID) } ?? false
+            }
+            hosts[one.script, default: []].append(host)
         }
         histories = hosts.map { key, list in
             ScriptHistory(

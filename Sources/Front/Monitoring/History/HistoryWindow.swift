@@ -2,7 +2,7 @@ import PeerWire
 package import Records
 
 /// Which runs of a host belong to its history: those of some days before now and before its own last run,
-/// and at least the last `leastRuns`.
+/// and at least the last `leastRuns`. A pause counts as a week at most, so that it hides no earlier runs.
 package struct HistoryWindow: Equatable, Sendable {
     /// The length of history used to detect problems: five weeks, and a day for clock changes.
     package static let standardDays: Int = 36
@@ -28,15 +28,26 @@ package struct HistoryWindow: Equatable, Sendable {
         return Self.earliestStart..<max(end, Self.earliestStart)
     }
 
-    /// All runs from this time on belong to it.
-    func since(lastStart: Timestamp) -> Timestamp {
-        min(now, lastStart).advanced(byMicroseconds: -microseconds)
+    /// All runs from this time on belong to it. `starts`: those that are known, in descending order.
+    func since(_ starts: some Swift.Sequence<Timestamp>) -> Timestamp {
+        var (since, later): (Timestamp, Timestamp?) = (now, nil)
+        for start in starts {
+            guard let next = later else {
+                (since, later) = (min(now, start).advanced(byMicroseconds: -microseconds), start)
+                continue
+            }
+            let weekBefore = next.daysBefore(7)
+            guard max(start, weekBefore) >= since else { break }
+            since = since.advanced(byMicroseconds: min(weekBefore.microseconds(until: start), 0))
+            later = start
+        }
+        return since
     }
 
     /// How many of `runs`, which are in ascending order, are too old.
     func excess(of runs: [CountedRun]) -> Int {
-        guard let last = runs.last, runs.count > Self.leastRuns else { return 0 }
-        let since: Int64 = since(lastStart: last.startedAt).microseconds
+        guard runs.count > Self.leastRuns else { return 0 }
+        let since: Int64 = since(runs.reversed().lazy.map(\.startedAt)).microseconds
         return min(runs.firstIndex { $0.start >= since } ?? 0, runs.count - Self.leastRuns)
     }
 

@@ -25,8 +25,6 @@ struct SeriesCollection: Sendable {
         /// The runs in the order received, mostly newest first. `sort` puts them in ascending
         /// order.
         var runs: [CountedRun] = []
-        /// The last start of all its runs, also of those that were only counted.
-        var lastStart: Timestamp = .absent
         /// The earliest start that was asked for.
         var since: Timestamp
         /// The runs that started before that, and the last start among them.
@@ -63,9 +61,6 @@ struct SeriesCollection: Sendable {
     mutating func add(_ part: RunSeries, since: Timestamp) {
         guard part.script.fileName != LooseNote.fileName else { return }
         guard let index = indexes[part.key] ?? insert(part, since: since) else { return }
-        var last: Int64 = max(all[index].lastStart, part.lastEarlierStart).microseconds
-        for run in part.runs { last = max(last, run.start) }
-        all[index].lastStart = Timestamp(microseconds: last)
         all[index].earlierCount += UInt64(part.earlierCount)
         all[index].lastEarlierStart = max(all[index].lastEarlierStart, part.lastEarlierStart)
         var runs: [CountedRun] = part.runs

@@ -39,7 +39,7 @@ struct ExpectedRuns: Sendable {
                 self.init(MissedRuns(announced, first: due), after: last, of: runs, criteria)
                 return
             }
-            if schedule?.isGuess != false {
+            if schedule == nil || schedule?.loose?.isLastResort == true {
                 let loose = LooseSchedule(gapSeconds: period / MonitorPeriod.second)
                 schedule = JobSchedule(.loose(loose))
             }

@@ -29,6 +29,8 @@ struct TrackedRun: Equatable, Sendable {
     var reportedAt: Timestamp?
     /// Whether an `EndingWriter` has sent it.
     var promisesEnd: Bool = false
+    /// Whether it can be a `RetriedStart`.
+    var mayBeRetried: Bool = false
 
     var origin: RunOrigin { RunOrigin(machine: machine, name: name) }
     var start: Timestamp { counted.startedAt }
@@ -150,6 +152,14 @@ struct JobRuns: Sendable {
 
     /// False if the job reports only starts.
     var reportsEnds: Bool { hasFewOpenRuns || open.last?.promisesEnd == true || lastStopped != nil }
+
+    /// Whether the open run is a `RetriedStart` whose retry has ended.
+    func hasEndedRetry(of run: TrackedRun) -> Bool {
+        guard run.mayBeRetried else { return false }
+        let own = results.filter { $0.host == run.host && $0.script == run.script }.map(\.counted)
+        return RetriedStart.hasEnded(
+            run, among: mayHaveForgotten(start: run.start) ? history ?? own : own)
+    }
 
     /// The runs of the 24 hours up to the newest one.
     var ofLastDay: [TrackedRun] {

@@ -58,8 +58,10 @@ struct JobState {
         }
     }
 
-    /// False once a run that started after its deadline has ended well.
-    func isWatched(_ open: OpenRun) -> Bool { runs.lastSuccess?.start ?? .absent < open.deadline }
+    /// False once a run that started after its deadline has ended well, or a retry of its start has ended.
+    func isWatched(_ open: OpenRun) -> Bool {
+        runs.lastSuccess?.start ?? .absent < open.deadline && !runs.hasEndedRetry(of: open.run)
+    }
 
     /// The limit while too few durations are known: the stated grace, unless the first runs took longer.
     private func firstLimit(of run: TrackedRun, _ usual: [UsualDurations], _ plan: MonitorPlan)

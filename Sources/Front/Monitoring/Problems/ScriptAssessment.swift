@@ -83,7 +83,8 @@ package struct ScriptAssessment: Sendable {
         script.load(hosts) { offset, run in
             TrackedRun(
                 counted: run, script: mark, host: hosts[offset].mark, recordedAt: run.startedAt,
-                nextDue: history.hosts[offset].nextDue(of: run), promisesEnd: promisesEnd)
+                nextDue: history.hosts[offset].nextDue(of: run), promisesEnd: promisesEnd,
+                mayBeRetried: history.hosts[offset].mayBeRetried(run, of: history.key))
         }
         return script
     }
@@ -101,11 +102,8 @@ package struct ScriptAssessment: Sendable {
             observed = found
         }
         var summary: String = observed?.summary ?? "as its runs announce"
-        if case .loose(let loose) = expected.all.schedule.times {
-            // Unless the runs were evenly spaced, the gap is the longest, and not a typical one.
-            summary =
-                (loose.isGuess ? "about " : "at least ")
-                + ScheduleWording.every(roughly: loose.gapSeconds)
+        if let loose = expected.all.schedule.loose {
+            summary = "at least " + ScheduleWording.every(roughly: loose.gapSeconds)
         }
         return Schedule(
             hostName: hostName(last.host), expectation: expected.all.schedule.expectation,

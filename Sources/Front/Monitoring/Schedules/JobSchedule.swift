@@ -7,7 +7,7 @@ package enum Expectation: String, CaseIterable, Sendable {
     /// A monitor's cron expression or interval, or a note's `next_due`.
     case stated
     case observed
-    /// A schedule that the job once had, or a guess.
+    /// A rhythm, or the last resort.
     case loose
 }
 
@@ -84,7 +84,7 @@ struct JobSchedule: Sendable {
         if case .observed(let schedule) = times { schedule.abandonedAfter } else { nil }
     }
 
-    var isGuess: Bool { if case .loose(let schedule) = times { schedule.isGuess } else { false } }
+    var loose: LooseSchedule? { if case .loose(let schedule) = times { schedule } else { nil } }
 
     /// The first due time that the run which started then does not satisfy.
     func due(afterRunAt start: Timestamp) -> Timestamp? {

@@ -3,21 +3,25 @@ import Records
 import Times
 
 extension JobSchedule {
-    /// Learns a schedule from runs in ascending order: the schedule that they keep, one that they
-    /// once kept, or a guess. It depends on the runs and the zone only, not on the present time.
+    /// Long enough for a reboot, and no multiple of five minutes, so that it does not end at a due time.
+    private static let leastLearnedGrace: Int = 16 * Seconds.minute * MonitorPeriod.second
+
+    /// Learns a schedule from runs in ascending order: the one that they keep or once kept, their
+    /// rhythm, or the last resort. It depends on the runs and the zone only, not on the present time.
     init?(learnedFrom runs: ArraySlice<CountedRun>, zone: ZoneRules) {
-        if let schedule = ObservedSchedule(runs, zone: zone) {
-            self.init(.observed(schedule))
-        } else if runs.count >= 3, let times = RunTimes(runs),
-            let found = FormerSchedule(times, zone: zone)?.dueTimes
-                ?? (LooseSchedule(rhythmOf: times) ?? LooseSchedule(guessFrom: times, zone: zone)
-                ?? LooseSchedule(missedGuessIn: times, zone: zone)).map(DueTimes.loose)
+        guard let times = RunTimes(runs) else { return nil }
+        if let schedule = ObservedSchedule(runs, zone: zone)
+            ?? FormerSchedule(times, zone: zone)?.ifStillKept
         {
-            self.init(found)
+            self.init(.observed(schedule))
+            learnedGrace = max(UsualDelay.grace(for: runs, under: self), Self.leastLearnedGrace)
+        } else if let loose = LooseSchedule(rhythmOf: times)
+            ?? LooseSchedule(lastResortFor: runs, zone: zone)
+        {
+            self.init(.loose(loose))
         } else {
             return nil
         }
-        if expectation == .observed { learnedGrace = UsualDelay.grace(for: runs, under: self) }
     }
 }
 
@@ -45,22 +49,13 @@ private struct FormerSchedule {
     }
 
     /// The schedule itself while the later runs still fit it, as runs by hand do.
-    var dueTimes: JobSchedule.DueTimes {
+    var ifStillKept: ObservedSchedule? {
         let later: Range<Int> = end + 1..<times.count
         let outage: Int? = times.endOfOutage
-        var gaps: [Int] = later.filter { $0 != outage }.map(times.gap).sorted()
-        if later.count(where: isLate) <= 1, gaps.last ?? 0 <= LooseSchedule.longestOutage, !hasMoved
-        {
-            return .observed(schedule)
+        let hasPaused = later.contains {
+            $0 != outage && times.gap(before: $0) > LooseSchedule.longestOutage
         }
-        if let rhythm = LooseSchedule(rhythmOf: times) { return .loose(rhythm) }
-        if let longest = gaps.last, longest <= LooseSchedule.longestOutage,
-            outage.map(later.contains) != true
-        {
-            gaps.removeLast()
-        }
-        gaps += (1...end).filter { !isLate($0) }.map(times.gap)
-        return .loose(LooseSchedule(gapSeconds: gaps.max() ?? times.gap(before: end)))
+        return later.count(where: isLate) <= 1 && !hasPaused && !hasMoved ? schedule : nil
     }
 
     /// Whether the last two runs came on different days at the same time, at which none is due.

@@ -2,21 +2,22 @@ import PeerWire
 import Records
 import Times
 
-/// Expects a job's next run within twice its longest usual gap, or sooner if its runs have a rhythm.
+/// Expects a job's next run within some time after its last one.
 struct LooseSchedule: Sendable {
     /// A longer pause is a season, as between two month ends, and not an outage.
     static let longestOutage: Int = 2 * Seconds.week
-    /// Gaps of about the same length that a rhythm needs.
+    /// Gaps of about the same length that a rhythm needs, unless it has no others.
     private static let leastSteadyGaps: Int = 6
+    private static let leastSpan: Int = 3 * Seconds.week
+    private static let month: Range<Int> = 27 * Seconds.day..<32 * Seconds.day
 
     /// At least 1.
-    private(set) var gapSeconds: Int
+    let gapSeconds: Int
     /// The time that may pass beyond the gap.
     private var toleranceSeconds: Int
-    /// It rests on evenly spaced runs alone, and ends with the second one that does not fit.
-    var isGuess: Bool = false
-    /// Set if the job is so new that it may rest on this zone's weekends.
-    private var weekendZone: ZoneRules?
+    private(set) var isLastResort: Bool = false
+    /// Further runs may show that people start the job. Its watch then ends without a message.
+    private(set) var isGuess: Bool = false
 
     init(gapSeconds: Int) {
         self.gapSeconds = min(max(gapSeconds, 1), 3_660 * Seconds.day)
@@ -31,8 +32,12 @@ struct LooseSchedule: Sendable {
         let latest = gaps.suffix(2).min() ?? 0
         guard let period = gaps.percentile(50) else { return nil }
         let steady = gaps.count { abs($0 - period) <= period / 8 }
-        guard steady >= Self.leastSteadyGaps, 2 * steady > gaps.count,
-            steady * period >= 3 * Seconds.week
+        // A retention of 90 days leaves a monthly job only one gap.
+        let isExact =
+            steady == gaps.count
+            && gaps.allSatisfy { Self.isWholeDays($0) || Self.month.contains($0) }
+        guard steady >= Self.leastSteadyGaps || isExact, 2 * steady > gaps.count,
+            steady * period >= Self.leastSpan
         else { return nil }
         let isFrequent = period <= 4 * Seconds.day
         let outliers = isFrequent ? 2 : gaps.count / 4
@@ -44,72 +49,43 @@ struct LooseSchedule: Sendable {
             else { return nil }
         }
         self.init(gapSeconds: usual)
-        toleranceSeconds = min(period, gapSeconds) / 4
+        (toleranceSeconds, isGuess) = (min(period, gapSeconds) / 4, gaps.count == 1)
     }
 
-    /// nil unless there are three runs over more than a day, and all are evenly spaced. From five runs
-    /// on, one may be out of step: people test a new job by hand.
-    init?(guessFrom times: RunTimes, zone: ZoneRules) {
-        let mayOmit = (5...2 * Attendance.leastHits).contains(times.count)
-        let guess =
-            LooseSchedule(evenlySpaced: times.starts, zone: zone)
-            ?? (0..<(mayOmit ? times.count : 0)).lazy.compactMap { index in
-                LooseSchedule(
-                    evenlySpaced: Array(times.starts[..<index] + times.starts[(index + 1)...]),
-                    zone: zone)
-            }.first
-        guard let guess else { return nil }
-        self = guess
+    /// The last resort: a silence of almost three times the second-longest gap, so that one pause never
+    /// sets the expectation. It needs four runs over three weeks, or gaps as exact as a scheduler's.
+    init?(lastResortFor runs: ArraySlice<CountedRun>, zone: ZoneRules) {
+        let starts = runs.map(\.startedAt.seconds).filter(TimeBuckets.keys.contains)
+        var gaps = starts.gaps
+        let isNew = gaps.count < 3 || gaps.reduce(0, +) < Self.leastSpan
+        guard !isNew || Self.showScheduler(gaps) else { return nil }
+        let use = DaytimeUse(starts, zone: zone)
+        guard use?.isManual != true else { return nil }
+        self.init(gapSeconds: gaps.select(rank: gaps.count - 2))
+        let silence = max(gapSeconds, Seconds.day) * 29 / 10
+        // A new job may not have shown yet that it rests on weekends.
+        toleranceSeconds = max(silence, isNew ? 4 * Seconds.day : 0) - gapSeconds
+        (isLastResort, isGuess) = (true, use != nil)
     }
 
-    /// The fewer the runs are, the more exact they must be, because people repeat a task at about the same
-    /// time too.
-    private init?(evenlySpaced starts: [Int], zone: ZoneRules) {
-        let span: Int = starts[starts.count - 1] - starts[0]
-        guard starts.count >= 3, span > Seconds.day else { return nil }
-        let mayRest =
-            span < 2 * Seconds.week && starts.allSatisfy { Self.daysToWorkday($0, zone) == 0 }
-        var gaps: [Int] = zip(starts, starts.dropFirst()).map { earlier, later in
-            let isWeekend = mayRest && (later - earlier + Seconds.hour) / Seconds.day == 3
-            return later - earlier
-                - (isWeekend ? Self.daysToWorkday(earlier + Seconds.day, zone) * Seconds.day : 0)
+    /// Whether gaps of more than a day in all are whole days, or as long as the gap next to them.
+    private static func showScheduler(_ gaps: [Int]) -> Bool {
+        func repeats(_ index: Int) -> Bool {
+            gaps.indices.dropFirst().contains(index)
+                && abs(gaps[index] - gaps[index - 1]) <= max(gaps[index] / 200, 2)
         }
-        guard let usual = gaps.percentile(50), let longest = gaps.max() else { return nil }
-        let tolerance: Int = max(usual * min(gaps.count - 1, 20) / 200, min(usual / 4, 60))
-        guard gaps.allSatisfy({ abs($0 - usual) <= tolerance }) else { return nil }
-        self.init(gapSeconds: longest)
-        isGuess = true
-        if mayRest, longest < 2 * Seconds.day { weekendZone = zone }
+        let exact = gaps.indices.filter { isWholeDays(gaps[$0]) || repeats($0) || repeats($0 + 1) }
+        return exact.count >= 2 && exact.reduce(0) { $0 + gaps[$1] } > Seconds.day
     }
 
-    /// A guess that was missed and then followed by a few runs, as by hand after its alert. People rely on
-    /// it from then on, so it is no guess any more.
-    init?(missedGuessIn times: RunTimes, zone: ZoneRules) {
-        guard (4...2 * Attendance.leastHits).contains(times.count),
-            let resumed = (3..<times.count).first(where: {
-                times.gap(before: $0) > 2 * times.gap(before: $0 - 1)
-            }), let earlier = RunTimes(times.runs.prefix(resumed)),
-            let guess = LooseSchedule(guessFrom: earlier, zone: zone),
-            let due = guess.due(afterRunAt: times.run(resumed - 1).startedAt),
-            (1...Self.longestOutage).contains(times.starts[resumed] - due.seconds)
-        else { return nil }
-        // The longest pause is an outage, as it is after an observed schedule.
-        let usual = (resumed..<times.count).map(times.gap).sorted().dropLast()
-        self.init(gapSeconds: usual.reduce(guess.gapSeconds, max))
-        weekendZone = guess.weekendZone
+    /// Allows for a minute's delay, and for a clock change.
+    private static func isWholeDays(_ gap: Int) -> Bool {
+        let rest = Seconds.distanceOnClock(gap, 0)
+        return gap > Seconds.day / 2 && min(rest, abs(rest - Seconds.hour)) <= Seconds.minute
     }
 
     func due(afterRunAt start: Timestamp) -> Timestamp? {
         guard TimeBuckets.keys.contains(start.seconds) else { return nil }
-        let due: Int = start.seconds + gapSeconds + toleranceSeconds
-        guard let days = weekendZone.map({ Self.daysToWorkday(due, $0) }), days > 0 else {
-            return Timestamp(seconds: due)
-        }
-        return Timestamp(seconds: due + days * Seconds.day + 2 * Seconds.hour)
-    }
-
-    private static func daysToWorkday(_ time: Int, _ zone: ZoneRules) -> Int {
-        let day: Int = Seconds.dayNumber(WallClock(zone: zone).reading(at: time))
-        return (0...2).first { Weekdays.workdays.contains(day: day + $0) } ?? 0
+        return Timestamp(seconds: start.seconds + gapSeconds + toleranceSeconds)
     }
 }

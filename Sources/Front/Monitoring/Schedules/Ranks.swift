@@ -5,6 +5,15 @@ extension Array where Element: FixedWidthInteger {
         isEmpty ? nil : select(rank: Swift.max((count * percent + 99) / 100 - 1, 0))
     }
 
+    /// Both are 0 if there are no values.
+    var quartiles: (lower: Element, upper: Element) {
+        var values = self
+        return (values.percentile(25) ?? 0, values.percentile(75) ?? 0)
+    }
+
+    /// The differences between neighbours.
+    var gaps: [Element] { zip(self, dropFirst()).map { $1 - $0 } }
+
     /// The value that sorting would put at `rank`. Reorders the values.
     mutating func select(rank: Int) -> Element {
         var (low, high): (Int, Int) = (0, count - 1)

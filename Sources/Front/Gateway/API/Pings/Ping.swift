@@ -3,6 +3,7 @@ import Crypto
 import HTTPWire
 import JSON
 import Ledger
+import Monitoring
 import Records
 
 /// One valid request to `/ping/`.
@@ -44,7 +45,9 @@ struct Ping: Sendable {
             }
             return Self.uniqueID(state.hash.hash(input))
         }
-        randomID = Self.uniqueID(request.entropy().secret)
+        randomID =
+            Self.uniqueID(request.entropy().secret).dropLast(RetriedStart.idSuffix.count)
+            + RetriedStart.idSuffix
         self.path = path
         self.host = host
         time = request.time.wall

@@ -36,10 +36,7 @@ struct PingExchange: BufferedReader {
         if ping.runID == nil {
             (filter.scriptName, filter.hostName) = (ping.path.slug, ping.host)
             filter.fileName = PingedRun.fileName
-            let period =
-                ping.path.signal == .start
-                ? GatewayLimits.pingRetrySeconds * 1_000_000
-                : GatewayLimits.pingOpenDays * 86_400_000_000
+            let period = GatewayLimits.pingOpenDays * 86_400_000_000
             filter.since = Timestamp(microseconds: ping.time.microseconds - Int64(period))
             filter.recordedSince = filter.since
         }
@@ -49,6 +46,7 @@ struct PingExchange: BufferedReader {
     }
 
     var firstQuestion: Query.Subject? {
+        guard ping.runID != nil || ping.path.signal != .start else { return nil }
         var wanted = filter
         if step == .placeOfOpenRun {
             (wanted.state, wanted.newestBefore) = (.running, .greatest)
@@ -78,16 +76,16 @@ struct PingExchange: BufferedReader {
         case .receipt(let receipt):
             switch receipt.verdict {
             case .appended, .duplicate, .erased: return [.respond(PingRoutes.accepted)]
-            case .conflict: return try begin()
+            case .conflict: return try begin(state)
             case .tokenRefused: return [.respond(PingRoutes.unknownKey(context.requestID))]
             case .foreign: throw Refusal(.permissionDenied, "Another application has this run.")
             case .unjudged: throw Refusal.unjudged
             }
-        default: return try begin()
+        default: return try begin(state)
         }
     }
 
-    private mutating func begin() throws(Refusal) -> [ExchangeAction] {
+    private mutating func begin(_ state: GatewayState) throws(Refusal) -> [ExchangeAction] {
         guard attempts < GatewayLimits.pingAttempts else {
             throw Refusal(
                 .notReady, "Too many pings change this run at once. Send it again.",
@@ -95,7 +93,7 @@ struct PingExchange: BufferedReader {
         }
         attempts += 1
         (found, until, step) = (nil, nil, .newestRun)
-        return askFirstQuestion
+        return firstQuestion == nil ? store(state) : askFirstQuestion
     }
 
     /// True if the search is over. After a later revision it goes on, because another run may have
@@ -124,7 +122,7 @@ struct PingExchange: BufferedReader {
 
     /// False if the search has its result.
     private mutating func beginOverlapSearch() -> Bool {
-        guard ping.runID == nil, ping.path.signal != .start, step == .newestRun, let found,
+        guard ping.runID == nil, step == .newestRun, let found,
             !found.isOpen,
             found.startedAt >= overlapSince
         else { return false }

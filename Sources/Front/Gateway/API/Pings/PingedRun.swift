@@ -6,7 +6,7 @@ import Records
 
 /// One revision of an event that pings write.
 struct PingedRun: Sendable {
-    static let fileName: [UInt8] = Array("ping".utf8)
+    static let fileName: [UInt8] = RetriedStart.fileName
     /// The `updated_in` of its revisions.
     private static let writer: [UInt8] = Array("daybook ping".utf8)
 
@@ -54,9 +54,8 @@ struct PingedRun: Sendable {
         var run: PingedRun
         switch ping.path.signal {
         case .start:
-            // Without `rid`, a start finds only a run of the last seconds, and is then a retry.
-            guard !isKnown, open == nil || ping.note != nil else { return nil }
-            run = open ?? new
+            guard !isKnown else { return nil }
+            run = new
         case .log:
             run = open ?? PingedRun(ping.randomID, startedAt: ping.time)
             if open == nil { (run.file, run.stoppedAt) = (LooseNote.fileName, ping.time) }
