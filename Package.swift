@@ -281,7 +281,7 @@ let package = Package(
         tests(of: "Tar"),
         tests(
             of: "Monitoring",
-            imports: ["Bytes", "Crypto", "Ledger", "PeerWire", "Records", "Times"]),
+            imports: ["Bytes", "Crypto", "Delivery", "Ledger", "PeerWire", "Records", "Times"]),
         tests(of: "Transparency", imports: ["Bytes", "Crypto"]),
         tests(of: "HTTPWire", imports: ["Bytes"]),
         tests(

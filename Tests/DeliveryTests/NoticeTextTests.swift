@@ -158,6 +158,54 @@ import Testing
         #expect(try Self.text(items).subject == "Nightly import failed on fm1")
     }
 
+    @Test func `a job's incidents share one entry, whose fields do not repeat its title`() throws {
+        let items = [
+            Samples.item(.hung, news: .closed, ending: .recovered, subject: 3), Samples.item(),
+            Samples.item(subject: 2),
+        ]
+        let context = try Samples.context([
+            Samples.record(notes: Self.failure), Samples.record(notes: Self.failure),
+        ])
+        let text = NoticeText(IncidentNotice(sender: "", items), context, console: nil)
+        #expect(text.subject == "Nightly import failed on fm1")
+        #expect(
+            text.chatEntries.map { $0.fields.map(\.name) } == [
+                ["Failure", "Since", "Where", "Monitor"]
+            ])
+        #expect(text.mailBody.contains("incident 1; nightly, incident 2; nightly, incident 3"))
+    }
+
+    @Test func `a list on a phone has each job's reason and time`() throws {
+        let items = (1...2).map { number in
+            Samples.item(subject: number) { $0.run = Sequence(number) }
+        }
+        let context = try Samples.context(
+            ["a", "b"].map { Samples.record(script: $0, notes: Self.failure) })
+        let body = String(decoding: try Self.body(items, kind: .ntfy, context), as: UTF8.self)
+        #expect(
+            body.hasSuffix(
+                "b failed on fm1\nFailure: Record is in use\nSince: 2026-11-24 03:11:25+00:00 (UTC)"
+            ))
+    }
+
+    @Test func `Daybook's own problem has a short title, whole sentences and the host's time`()
+        throws
+    {
+        let sentence = String(repeating: "word ", count: 30) + "end."
+        let finding = LastingFinding(
+            .init(kind: "k"), problem: "Daybook failed: \(sentence)",
+            meaning: "\(sentence) \(sentence)", command: "", since: Samples.start)
+        var context = NoticeContext()
+        context.hostOffset = { _ in 3_600 }
+        let notice = try #require(FindingNotice([.init(finding)], to: "ntfy:a", sender: ""))
+        let entry = FindingNoticeText(notice, context, console: nil).chatEntries(for: .ntfy)[0]
+        #expect(entry.title == "Daybook: The server failed.")
+        #expect(
+            entry.fields.map(\.value) == [
+                sentence, sentence, sentence, "2026-11-24 04:11:25+01:00",
+            ])
+    }
+
     @Test func `a summary counts what it does not list`() throws {
         let items: [IncidentNotice.Item] = (1...30).map { (number: UInt64) -> IncidentNotice.Item in
             Samples.item(ending: number > 25 ? .recovered : nil, subject: number)

@@ -19,7 +19,7 @@ import Testing
         for line in lines {
             guard dialogue.receive(Array("\(line)\r\n".utf8)) else { break }
         }
-        return dialogue.outcome(transferError: "lost")
+        return dialogue.outcome(transferError: "lost").map { MailFailure($0.kind, $0.reason) }
     }
 
     @Test func `a mail is delivered by the reply to it, whatever follows`() {
@@ -64,10 +64,17 @@ import Testing
         }
     }
 
-    @Test(arguments: [("535 no", true), ("454 later", false), ("534 no", false), ("504 no", false)])
-    func `only wrong credentials are blamed on the password`(line: String, isBlamed: Bool) {
-        let failure = outcome(["220 mail", "250 AUTH LOGIN", line], login: Self.password)
-        #expect(failure?.reason.contains("user name or password") == isBlamed)
+    @Test(arguments: ["535 5.7.139 disabled", "534 disabled"])
+    func `a refused login keeps the server's words apart from its reason`(line: String) {
+        var dialogue = SMTPDialogue(encryption: .implicit, mechanisms: ["LOGIN"], needsUTF8: false)
+        for reply in ["220 mail", "250 AUTH LOGIN", line] {
+            _ = dialogue.receive(Array(reply.utf8))
+        }
+        let failure = dialogue.outcome(transferError: nil)
+        #expect(
+            failure?.reason
+                == "the mail server refused the login (SMTP \(line.dropLast(9)) to AUTH)")
+        #expect(failure?.reply == line)
     }
 
     @Test func `a silent port suggests TLS, unless that is in use`() {

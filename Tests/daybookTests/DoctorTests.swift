@@ -136,6 +136,7 @@ struct DoctorTests {
         case .mailStuck: root(#""mail":{"owed":3,"oldest_owed_at":"2026-12-21T19:00:00.000000Z"}"#)
         case .notificationsUnread: root(#""mail":{"owed":0,"unread_notifications":2}"#)
         case .monitorUnevaluated: root(#""alerting":{"monitor_problem":"It cannot work."}"#)
+        case .messageRefused: root(#""alerting":{"refusing_targets":[{"name":"a","error":"b"}]}"#)
         case .targetFailing: root(#""alerting":{"failing_targets":[{"name":"a","error":"b"}]}"#)
         case .sinkSkipped: sink(#""state":"delivering","behind":0,"skipped":2"#)
         case .sinkPaused: sink(#""state":"paused","behind":4"#)

@@ -32,13 +32,15 @@ package enum DismissCommand {
                 "daybook scripts dismiss 'Old export' --undo",
             ], run: dismiss),
         Command(
-            words: ["scripts", "retire"], operands: "NAME", operandCount: 1,
+            words: ["scripts", "retire"], operands: "[NAME]", operandCount: 1, isLastOptional: true,
             summary: "stop watching a script on one host, until it runs there again",
+            details: "Without NAME it retires all jobs of --host, as after a host was renamed.",
             flags: Flag.connection + [.value("host", "HOST", "the host, if the script has several")]
                 + script + [.toggle("undo", "watch it again"), .json],
             examples: [
                 "daybook scripts retire 'Old export' --host fm1",
                 "daybook scripts retire 'Old export' --host fm1 --undo",
+                "daybook scripts retire --host fm1",
             ], run: retire),
     ]
 
@@ -50,11 +52,29 @@ package enum DismissCommand {
 
         init(_ arguments: Arguments) throws {
             guard !arguments.positional[0].isEmpty else { throw UsageError("NAME is empty") }
-            requests = try ScriptRequests(arguments)
-            (page, row) = try requests.find(arguments)
+            let requests = try ScriptRequests(arguments)
+            let (page, row) = try requests.find(arguments)
+            try self.init(requests, page, row: row)
+        }
+
+        init(_ requests: ScriptRequests, _ page: JSONAnswer, row: Int) throws {
+            (self.requests, self.page, self.row) = (requests, page, row)
             guard page.isTrue("complete", page.document.root) else {
                 throw CommandFailure(
                     .notReady, "not all runs could be read, so nothing was changed")
+            }
+        }
+
+        /// A row lists only its first hosts.
+        func hasRun(on host: String) throws -> Bool {
+            let hosts = page.texts("hosts", row)
+            guard !hosts.contains(host), page.text("host_count", row) != "\(hosts.count)" else {
+                return hosts.contains(host)
+            }
+            let names = ScriptRequests.keyMembers.map { ("\($0)", page.optionalText($0, row)) }
+            let detail = try requests.get("/v1/scripts/detail", names + [("days", "1")])
+            return detail.elements("hosts", detail.document.root).contains {
+                detail.text("host_name", $0) == host
             }
         }
 
@@ -146,6 +166,7 @@ package enum DismissCommand {
     }
 
     private static func retire(_ arguments: Arguments) throws -> ExitCode {
+        guard !arguments.positional.isEmpty else { return try retireHost(arguments) }
         let script = try Script(arguments)
         let hosts: [String] = script.page.texts("hosts", script.row)
         let hasAll: Bool = script.page.text("host_count", script.row) == "\(hosts.count)"
@@ -157,6 +178,33 @@ package enum DismissCommand {
             throw CommandFailure(
                 .refused, "\(script.name(on: nil)) has run on \(choices), not on \(host)")
         }
+        try retire(script, on: host, arguments)
+        return .done
+    }
+
+    private static func retireHost(_ arguments: Arguments) throws -> ExitCode {
+        guard let host = arguments.value("host"), !host.isEmpty else {
+            throw UsageError(
+                "NAME is missing: give a script's name, or --host for all jobs of a host")
+        }
+        let requests = try ScriptRequests(arguments)
+        let page = try requests.overview([
+            ("search", host), ("days", "1"), ("application", arguments.value("application")),
+        ])
+        let scripts = try page.elements("scripts", page.document.root)
+            .filter { row in
+                arguments.value("file").map { $0 == page.text("file_name", row) } ?? true
+            }
+            .map { try Script(requests, page, row: $0) }.filter { try $0.hasRun(on: host) }
+        guard !scripts.isEmpty else {
+            throw CommandFailure(
+                .refused, "found no job on \"\(host)\": `daybook scripts` lists them")
+        }
+        for script in scripts { try retire(script, on: host, arguments) }
+        return .done
+    }
+
+    private static func retire(_ script: Script, on host: String, _ arguments: Arguments) throws {
         let isUndo: Bool = arguments.isSet("undo")
         // Dismissing a missed run ends a learned watch as well.
         for detail in script.page.elements("dismissed", script.row) where isUndo {
@@ -173,6 +221,5 @@ package enum DismissCommand {
             ? "\(script.name(on: host)) is now neither retired nor dismissed as overdue"
             : "retired: \(script.name(on: host)). It is no longer watched until it runs there again."
         StandardStream.output.write((arguments.isSet("json") ? body : Printable.text(line)) + "\n")
-        return .done
     }
 }

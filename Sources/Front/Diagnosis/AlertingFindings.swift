@@ -1,3 +1,5 @@
+import Bytes
+
 /// Finds monitors that cannot work, and targets that take no messages.
 enum AlertingFindings {
     static func findings(_ examination: ClusterExamination) -> [Finding] {
@@ -21,6 +23,27 @@ enum AlertingFindings {
                     meaning: "Alerts may not arrive there. If its URL has changed, run `daybook "
                         + "target update \(target.name)`. A delivered message or test clears this.",
                     command: examination.daybook("target test \(target.name)")))
+        }
+        for address in alerting.failingAddresses {
+            findings.append(
+                Finding(
+                    .targetFailing, subject: address.name,
+                    problem: "The last mail to \(address.name) failed: \(address.error).",
+                    meaning:
+                        "Alerts may not arrive there. A test shows the mail server's own reason. If the "
+                        + "mailbox is closed, remove the address from monitors, alert rules and the setting notify.",
+                    command: examination.daybook("mail test \(ShellWord.quoted(address.name))")))
+        }
+        for target in alerting.refusingTargets {
+            findings.append(
+                Finding(
+                    .messageRefused, subject: target.name,
+                    problem:
+                        "\(target.name) did not accept a message about a job: \(target.error).",
+                    meaning:
+                        "Look at the incidents, because you may have missed one. Later messages pass "
+                        + "this one. It is retried hourly, and at once after `daybook monitor test NAME`.",
+                    command: examination.daybook("incidents --all")))
         }
         return findings
     }

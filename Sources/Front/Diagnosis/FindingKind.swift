@@ -51,6 +51,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
     case sinkFailing = "sink-failing"
     case sinkWaiting = "sink-waiting"
     case monitorUnevaluated = "monitor-unevaluated"
+    case messageRefused = "message-refused"
     case targetFailing = "target-failing"
     case targetUnreadable = "target-unreadable"
     case signInFailing = "sign-in-failing"
@@ -75,7 +76,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         [
             .sinkPaused, .sinkFailing, .sinkWaiting, .mailStuck, .monitorUnevaluated,
             .witnessFailing,
-            .retentionSuspended, .targetFailing, .mailFailing,
+            .retentionSuspended, .targetFailing, .mailFailing, .messageRefused,
         ].contains(self)
     }
 
@@ -105,7 +106,7 @@ package enum FindingKind: String, CaseIterable, Sendable {
         case .notificationsUnread: "unread-notifications"
         case .sinkSkipped, .sinkPaused, .sinkFailing, .sinkWaiting: "a-sink-gets-no-events"
         case .monitorUnevaluated: "monitors-are-not-evaluated"
-        case .targetFailing: "a-target-fails"
+        case .targetFailing, .messageRefused: "a-target-fails"
         case .targetUnreadable: "a-target-is-unreadable"
         case .retentionSuspended, .gatewayLacksLibcurl, .releaseOlder, .upgradeUnfinished,
             .addressUnrecorded, .settingDoubtful, .tokensOfAbsentUsers, .signInFailing,

@@ -5,14 +5,14 @@ import Times
 @testable import Ledger
 @testable import Monitoring
 
-/// Plays a `SiteHistory` to the real engine, directory and queue, and notes what each target receives.
+/// Plays a `SiteHistory` to the real engine, directory, queue and schedulers, and notes what each target receives.
 struct SitePlay {
     /// Holds the log, the clock and the engine. Its book is a copy of the directory's.
     private var bench: MonitorBench = .init()
-    private var directory: Directory = .init()
+    private(set) var directory: Directory = .init()
     private var definition: MonitorDefinition = .init(name: "m", rule: MonitorRule())
     private var isUp: Bool = true
-    private var downTargets: Set<String> = []
+    private var delivery = SitePost()
     /// The problems whose last message to each target said that they are open.
     private(set) var told: [String: Set<IncidentKey>] = [:]
     /// Counts the messages that said "Recovered" without a good run after the problem's own.
@@ -21,7 +21,8 @@ struct SitePlay {
 
     var targets: [String] { definition.delivery.targets }
 
-    init(_ history: SiteHistory) {
+    init(_ history: SiteHistory, status: Int, refusing: @escaping (OwedMail) -> Bool) {
+        (delivery.status, delivery.refuses) = (status, refusing)
         bench.environment = MonitorEnvironment(applications: [], zones: .utc, rules: .v6)
         bench.seconds = 60
         for run in history.earlier { post(run) }
@@ -39,6 +40,7 @@ struct SitePlay {
             take(step)
             if isUp { work() }
         }
+        deliver(seconds: 4_000)
     }
 
     static func mark(of job: Int) -> UInt64 {
@@ -51,8 +53,10 @@ struct SitePlay {
         case .stopDaybook: (isUp, bench.engine) = (false, nil)
         case .startDaybook: (isUp, bench.resumedAt) = (true, bench.wall)
         case .takeOver: bench.engine = nil
-        case .target(let number, isUp: true): downTargets.remove(SiteHistory.targets[number])
-        case .target(let number, isUp: false): downTargets.insert(SiteHistory.targets[number])
+        case .target(let number, isUp: true):
+            delivery.downTargets.remove(SiteHistory.targets[number])
+        case .target(let number, isUp: false):
+            delivery.downTargets.insert(SiteHistory.targets[number])
         case .edit(let grace, let maxDuration):
             definition.rule.graceSeconds = UInt32(grace)
             definition.rule.maxDurationSeconds = UInt32(maxDuration)
@@ -118,19 +122,16 @@ struct SitePlay {
             precondition(turns < 10_000, "the engine does not come to rest")
         }
         bench.engine = engine
-        while let mail = directory.mail.nextNotices(held: []).first(where: {
-            $0.dueAt <= bench.wall
-        }) {
-            deliver(mail)
-        }
+        deliver(seconds: 30)
     }
 
-    private mutating func deliver(_ mail: OwedMail) {
-        let target = mail.order.recipient
-        guard !downTargets.contains(target), case .incidents(let notice) = mail.order.subject else {
-            return report(.failed(mail.id, attempt: mail.attempts + 1, reason: "down"))
-        }
-        let incidents = notice.items.map(\.incident)
+    private mutating func deliver(seconds: Int) {
+        for mail in delivery.send(&directory, seconds: seconds, at: bench.log.time(at: bench.wall))
+        { receive(mail) }
+    }
+
+    private mutating func receive(_ mail: OwedMail) {
+        let (target, incidents) = (mail.order.recipient, mail.incidentItems.map(\.incident))
         for incident in incidents where incident.closure?.ending == .recovered {
             let run = incident.closure?.run ?? .zero
             if !goodRuns.contains(run) || run <= incident.cause.run ?? .zero {
@@ -139,6 +140,5 @@ struct SitePlay {
         }
         told[target, default: []].subtract(incidents.map(\.key))
         told[target, default: []].formUnion(incidents.filter { $0.closure == nil }.map(\.key))
-        report(.delivered(mail.id))
     }
 }

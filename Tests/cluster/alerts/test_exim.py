@@ -29,7 +29,7 @@ def test_after_a_wrong_password_each_mail_arrives_once_or_is_reported_as_given_u
             alert(server, f"event-{number}", script_name="Übung")
         until(lambda: len(failures(server)) == 3 * EVENTS, 60, "a failed attempt for each mail")
         assert {(row["state"], row["reason"]) for row in failures(server)} == {
-            ("retrying", "the mail server refused the user name or password (SMTP 535 to AUTH)")
+            ("retrying", "the mail server refused the login (SMTP 535 to AUTH)")
         }
         assert exim.arrivals() == []
         (exim.directory / "account").write_text("daybook secret")

@@ -15,7 +15,7 @@ from support.stores import RecordedStore
 PASSWORD = "T0p sécret7Xq"
 PAT = "pat@example.com"
 SENDER = "stored@example.com"
-REFUSED = "the mail server refused the user name or password"
+REFUSED = "the mail server refused the login"
 ALLOW = ("--sink-allow", "127.0.0.1")
 
 

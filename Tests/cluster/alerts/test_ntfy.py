@@ -43,7 +43,7 @@ class TestNtfy:
         server.append([run("nightly", "Sicherung für März", is_failed=False)])
         failure, recovery = received(ntfy, "phone", 2)
         assert failure["title"] == "Sicherung für März failed on fm1"
-        assert failure["message"].startswith(f"What: A run failed.\nFailure: {NOTE}\n")
+        assert failure["message"].startswith(f"Failure: {NOTE}\n")
         assert (failure["priority"], failure["tags"]) == (4, ["warning"])
         assert failure["click"] == f"{CONSOLE}#/event/{failed['unique_id']}"
         assert recovery["title"] == "Recovered: Sicherung für März on fm1"

@@ -6,7 +6,7 @@ from support.console_visit import Visit, press
 from support.exim import running_exim
 from support.smtp_alerts import make_certificate
 
-REFUSED = "The mail server refused the user name or password"
+REFUSED = "The mail server refused the login"
 
 
 @pytest.fixture(scope="class")

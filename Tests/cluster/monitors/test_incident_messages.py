@@ -187,7 +187,7 @@ class TestMessages:
         assert (mail.subject, mail.sender) == (title, SENDER["from"])
         for text in (mail.body, mocks.taken(hooks[0], 1)[0], mocks.taken(hooks[1], 1)[0]):
             lines = [line.strip() for line in text.split("\n")]
-            assert [line for line in lines if line.startswith("What:")] == ["What: A run failed."]
+            assert [line for line in lines if line.startswith("What:")] == []
             assert lines[0] == title and NOTE in text
         shown = mocks.taken(hooks[2], 1)[0]["incidents"][0]["run"]
         assert shown["script_name"] == HOSTILE and NOTE in shown["failure"]

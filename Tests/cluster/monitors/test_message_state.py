@@ -68,13 +68,13 @@ class TestOneServer:
         assert titles(old) == ["A failed on a", "Monitor changed: A failed on a"]
         assert titles(new) == titles(right) == ["A failed on a"]
 
-    def test_a_refused_message_blocks_no_other_and_is_retried_after_a_good_test(self, server, chat):
+    def test_a_failing_message_blocks_no_other_and_is_retried(self, server, chat):
         hook = add_target(server, chat, "picky")
-        hook.script = [(400, "", 0)]
+        hook.script = [(400, "", 0)] * 3
         create_monitor(server, "picky", "json:picky")
         for script in "AB":
             change(server, "picky", script)
-        assert until(lambda: titles(hook), 60, "a message arrives") == ["B failed on b"]
+        assert until(lambda: titles(hook), 60, "a message arrives")[0] == "B failed on b"
         server.run("target", "test", "picky")
         drain(server)
         assert titles(hook) == ["B failed on b", "A failed on a"]

@@ -9,7 +9,7 @@ import socket
 import socketserver
 import ssl
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler
 from urllib.parse import parse_qsl
@@ -56,6 +56,8 @@ class Mock:
     logins: list[tuple[str, str]] = field(default_factory=list)
     # Recipient and content of each accepted message.
     messages: list[tuple[str, bytes]] = field(default_factory=list)
+    # The reply to a message with this content, if it is not the usual one.
+    screen: Callable[[bytes], str | None] = lambda _: None
 
     @property
     def flags(self) -> tuple[str, str]:
@@ -111,7 +113,7 @@ class Session:
             self.recipient = command.removeprefix("RCPT TO:<").removesuffix(">")
         elif verb == "DATA" and reply.startswith("354"):
             content = b"".join(iter(self.line, b".\r\n"))
-            reply = mock.replies.get(".", "250 queued")
+            reply = mock.screen(content) or mock.replies.get(".", "250 queued")
             if reply.startswith("250"):
                 mock.messages.append((self.recipient, content))
             self.say(reply)

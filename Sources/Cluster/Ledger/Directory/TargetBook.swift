@@ -131,6 +131,14 @@ extension Directory {
         return uses
     }
 
+    /// The mail addresses that get alerts. Each counts as a target.
+    package var alertedAddresses: Set<String> {
+        let all =
+            monitors.monitors.flatMap(\.definition.delivery.targets) + (findings.notify ?? [])
+            + mail.rules.alerts.flatMap(\.recipients)
+        return Set(all.filter { ChatTarget($0) == nil })
+    }
+
     func validate(_ change: TargetChange) throws(DirectoryObjection) {
         let existing = targets.row(named: change.name)
         switch change {

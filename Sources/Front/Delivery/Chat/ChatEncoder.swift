@@ -57,7 +57,8 @@ package enum ChatEncoder {
                     body, id: id, contentType: contentType, secret, at: time)
             case .alert(let event): entries.append(ChatEntry(event, console: console))
             case .incidents(let notice):
-                entries += NoticeText(notice, context, console: console).chatEntries
+                let text = NoticeText(notice, context, console: console)
+                entries += alerts.count > 1 ? text.separateChatEntries : text.chatEntries
             case .findings(let notice) where kind == .json:
                 let id = "incidents_\(cluster)_\(alerts[0].id)"
                 let body = FindingNoticeText(notice, console: console).object(
@@ -65,28 +66,25 @@ package enum ChatEncoder {
                 return WebhookEncoder.request(
                     body, id: id, contentType: contentType, secret, at: time)
             case .findings(let notice):
-                entries += FindingNoticeText(notice, console: console).chatEntries(for: kind)
+                entries += FindingNoticeText(notice, context, console: console).chatEntries(
+                    for: kind)
             case .welcome: break
             }
         }
         return message(entries, kind: kind, secret, key: key)
     }
 
-    /// A notification has one title and one priority, so it tells only the newest state of a problem.
+    /// A notification has one title and one priority, so it tells only the newest state of each job.
     private static func newestSubjects(of batch: [OwedMail]) -> [MailSubject] {
-        var kept: [(subject: MailSubject, item: IncidentNotice.Item?)] = []
-        for mail in batch {
-            guard batch.count > 1, mail.order.isOfIncidents, var item = mail.notice?.items[0] else {
-                kept.append((mail.order.subject, nil))
-                continue
-            }
-            let offset = kept.firstIndex { $0.item?.incident.key == item.incident.key }
-            if let offset, let earlier = kept.remove(at: offset).item {
-                item = item.replacing(earlier)
-            }
-            kept.append((.incidents(IncidentNotice(sender: "", [item])), item))
+        guard batch.count > 1 else { return batch.map(\.order.subject) }
+        var items: [IncidentNotice.Item] = []
+        for item in batch.filter(\.order.isOfIncidents).flatMap(\.incidentItems) {
+            let offset = items.firstIndex { $0.incident.key == item.incident.key }
+            let earlier = offset.map { items.remove(at: $0) }
+            items.append(earlier.map(item.replacing) ?? item)
         }
-        return kept.map(\.subject)
+        let others = batch.filter { !$0.order.isOfIncidents }.map(\.order.subject)
+        return others + (items.isEmpty ? [] : [.incidents(IncidentNotice(sender: "", items))])
     }
 
     /// All messages about one incident share it. Any other has its own, the same in each attempt.

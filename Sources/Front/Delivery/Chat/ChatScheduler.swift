@@ -5,7 +5,7 @@ package import Records
 // - each target has its own lease, apart from that of mail: gateways need not have the same secrets
 // - an attempt begins only while this gateway holds the lease, and a target has one attempt at a time
 // - no attempt begins before the service's pace, or its `Retry-After`, allows it
-// - a target gets its messages about incidents in order, except those that are muted or set aside
+// - a target gets its messages about incidents as `NoticeOrder` allows
 // - an alert stays owed until the log says that it was delivered or given up
 
 /// Decides which alerts this gateway sends to chat targets, and what it reports about them.
@@ -45,8 +45,6 @@ package struct ChatScheduler: Sendable {
         var backoffUntil: Instant = .zero
         /// This gateway's own rule for addresses has stopped its last attempt.
         var wasForbidden: Bool = false
-        /// The messages of a refused request. Each is tried alone, to find the one at fault.
-        var suspects: Set<UInt64> = []
     }
 
     private let gateway: Identifier
@@ -70,8 +68,7 @@ package struct ChatScheduler: Sendable {
     private var nextReportAt: Instant = .zero
     private var seenVersion: UInt64?
     private var isDue: Bool = true
-    /// Whether the log sets a refused message aside. Otherwise it would give it up.
-    private var keepsNotices: Bool = false
+    private var order: NoticeOrder = .init()
     private var isClosed: Bool = false
 
     /// To be made now.
@@ -99,7 +96,6 @@ package struct ChatScheduler: Sendable {
         guard isDue || version != seenVersion || deadline.map({ $0 <= moment.now }) ?? false
         else { return }
         (isDue, seenVersion, deadline, outdated) = (false, version, nil, [])
-        keepsNotices = book.keepsNotices
         var owed: [String: [OwedMail]] = [:]
         for mail in book.owed {
             if let target = mail.order.target { owed[target.name, default: []].append(mail) }
@@ -108,9 +104,9 @@ package struct ChatScheduler: Sendable {
         wake(at: moment.now.advanced(byNanoseconds: Self.intervalNanoseconds))
         retries.observe(book, now: moment.now)
         outcomes.removeAll { !book.isNews($0, at: moment.wall) }
-        let next = Set(book.nextNotices(held: muted).map(\.id))
+        order.update(book, held: muted, at: moment.wall)
         for name in Set(owed.keys).union(targets.keys).sorted() {
-            advance(target: name, owed: owed[name] ?? [], next: next, book, at: moment)
+            advance(target: name, owed: owed[name] ?? [], book, at: moment)
         }
         guard !outcomes.isEmpty, moment.now >= nextReportAt else { return }
         nextReportAt = moment.now.advanced(byNanoseconds: Self.intervalNanoseconds)
@@ -118,7 +114,7 @@ package struct ChatScheduler: Sendable {
     }
 
     private mutating func advance(
-        target name: String, owed: [OwedMail], next: Set<UInt64>, _ book: MailBook,
+        target name: String, owed: [OwedMail], _ book: MailBook,
         at moment: Moment
     ) {
         let now: Instant = moment.now
@@ -128,22 +124,33 @@ package struct ChatScheduler: Sendable {
         state.lease.observe(record, now: now)
         if let attempt = state.attempt {
             let isOwed: Bool = attempt.alerts.allSatisfy { alert in
-                owed.contains { $0.id == alert.id }
+                alert.isPart || owed.contains { $0.id == alert.id }
             }
             if !isOwed { outdated.insert(name) }
         }
         // A corrected secret, a good test or another gateway's success ends the back-off.
         if deliveries.lastDelivery(to: name)?.outcome.error == nil, now >= state.nextAttemptAt {
+            if state.failures > 0, deliveries.lastDelivery(to: name) != nil {
+                for mail in owed { order.noteDelivery(to: mail.order.recipient) }
+                order.update(book, held: muted, at: moment.wall)
+            }
             (state.failures, state.backoffUntil, state.wasForbidden) = (0, .zero, false)
         }
         let isPaused: Bool = Self.isPaused(name, book, wall: moment.wall)
-        var due = isPaused ? [] : dueAlerts(among: owed, next: next, at: moment)
+        var due =
+            isPaused
+            ? []
+            : dueAlerts(among: owed, at: moment)
+                + order.parts.filter { $0.order.target?.name == name }
         let isHeld = record.until != .absent
         // The last holder may be backing off.
         reportUnclaimed(
             owed.contains { $0.attempts > 0 } ? [] : due, isHeld: isHeld, &state, now: now)
         if now < state.backoffUntil {
-            due.removeAll { $0.attempts > 0 || $0.notice?.items[0].news != .test }
+            due = due.filter {
+                order.isProbe($0)
+                    || $0.attempts == 0 && $0.notice?.items[0].news == .test
+            }
         }
         // A gateway that may not reach the target lets its lease run out.
         if !isHeld { state.wasForbidden = false }
@@ -171,7 +178,7 @@ package struct ChatScheduler: Sendable {
 
     /// Those that were tried least often come first. Messages about incidents follow their recipient's
     /// `next` one.
-    private func dueAlerts(among owed: [OwedMail], next: Set<UInt64>, at moment: Moment)
+    private func dueAlerts(among owed: [OwedMail], at moment: Moment)
         -> [OwedMail]
     {
         let tried: Set<UInt64> = Set(outcomes.compactMap(Self.attemptedAlert))
@@ -179,13 +186,15 @@ package struct ChatScheduler: Sendable {
         var due: [(rank: UInt32, mail: OwedMail)] = []
         for mail in owed where !muted.contains(mail.id) {
             let recipient = mail.order.recipient
-            if mail.order.isOfIncidents, !next.contains(mail.id) {
+            if mail.order.isOfIncidents, !order.next.contains(mail.id) {
                 if tried.contains(mail.id) { ranks[recipient] = nil }
                 if let rank = ranks[recipient] { due.append((rank, mail)) }
             } else if !tried.contains(mail.id), retries.dueTime(of: mail, at: moment) <= moment.now
             {
                 due.append((mail.attempts, mail))
-                if mail.order.isOfIncidents, !mail.isSetAside { ranks[recipient] = mail.attempts }
+                if mail.order.isOfIncidents, !order.goesAlone(mail) {
+                    ranks[recipient] = mail.attempts
+                }
             }
         }
         return due.sorted { ($0.rank, $0.mail.id) < ($1.rank, $1.mail.id) }.map(\.mail)
@@ -223,7 +232,8 @@ package struct ChatScheduler: Sendable {
             targets.values.count(where: { $0.attempt != nil }) < Self.attemptLimit
         else { return }
         let alerts: [OwedMail] = due.filter { $0.order.target == target }
-        let trusted = alerts.prefix { !$0.isSetAside && !state.suspects.contains($0.id) }
+        // Any message of a failed request may be the cause, so each is then tried alone.
+        let trusted = alerts.prefix { state.failures < 2 && !order.goesAlone($0) }
         let batch = ChatEncoder.batch(
             trusted.isEmpty ? [alerts[0]] : Array(trusted), kind: target.kind)
         let attempt = Attempt(target: target, alerts: batch)
@@ -242,12 +252,17 @@ package struct ChatScheduler: Sendable {
     // MARK: Results
 
     /// An attempt is over. `outcome` is nil if nothing was sent, as when it was `outdated`.
-    package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome?, at moment: Moment) {
+    /// True if the target has refused this message, and takes others.
+    @discardableResult
+    package mutating func finished(_ attempt: Attempt, _ outcome: SinkOutcome?, at moment: Moment)
+        -> Bool
+    {
         let name: String = attempt.target.name
         targets[name]?.attempt = nil
         outdated.remove(name)
         (isDue, nextReportAt) = (true, .zero)
-        guard let outcome else { return }
+        guard let outcome else { return false }
+        var isRefused = false
         var pause: UInt64 = attempt.target.kind.pacingNanoseconds
         if let reason = outcome.reason {
             pause = max(pause, Self.failureNanoseconds)
@@ -260,35 +275,40 @@ package struct ChatScheduler: Sendable {
                     .targetBusy(name, until: moment.wall.advanced(byMicroseconds: microseconds)),
                     at: 0)
             }
-            if keepsNotices, case .refused = outcome {
-                noteRefusal(of: attempt, reason)
-            } else {
-                backOff(from: name, reason, now: moment.now)
-                outcomes += attempt.alerts.map(MailFailure(.passing, reason).report)
-            }
+            isRefused = noteFailure(
+                of: attempt, reason, blamesContent: outcome == .refused(reason), now: moment.now)
         } else {
+            order.noteDelivery(to: attempt.alerts[0].order.recipient, of: attempt.alerts[0].id)
             targets[name]?.failures = 0
             targets[name]?.backoffUntil = .zero
             outcomes += attempt.alerts.map { .delivered($0.id) }
         }
         targets[name]?.nextAttemptAt = moment.now.advanced(byNanoseconds: pause)
+        return isRefused
     }
 
-    private mutating func noteRefusal(of attempt: Attempt, _ reason: String) {
-        let isAlone = attempt.alerts.count == 1
-        if !isAlone { targets[attempt.target.name]?.suspects = Set(attempt.alerts.map(\.id)) }
-        outcomes += attempt.alerts.map {
-            MailFailure(isAlone && $0.order.isOfIncidents ? .lasting : .passing, reason).report($0)
+    /// Reports a failed attempt, and backs off if the target may be down. True for a refusal.
+    private mutating func noteFailure(
+        of attempt: Attempt, _ reason: String, blamesContent: Bool, now: Instant
+    ) -> Bool {
+        let first = attempt.alerts[0]
+        let isBlamed = blamesContent && order.keepsNotices && first.order.isOfIncidents
+        var failure = MailFailure(.passing, reason)
+        if attempt.alerts.count == 1 {
+            failure = order.judge(isBlamed ? MailFailure(.lasting, reason) : failure, of: first)
         }
-    }
-
-    private mutating func backOff(from name: String, _ reason: String, now: Instant) {
-        guard var state = targets[name] else { return }
-        let pause = Self.failureNanoseconds << min(state.failures, 8)
-        state.backoffUntil = now.advanced(byNanoseconds: min(pause, Self.longestPauseNanoseconds))
+        outcomes += attempt.alerts.map(failure.report)
+        guard failure.kind != .lasting else { return true }
+        guard var state = targets[attempt.target.name] else { return false }
+        if !blamesContent, !order.isProbe(first) {
+            let pause = Self.failureNanoseconds << min(state.failures, 8)
+            state.backoffUntil = now.advanced(
+                byNanoseconds: min(pause, Self.longestPauseNanoseconds))
+        }
         state.failures += 1
         state.wasForbidden = SinkReach.isRefusal(reason)
-        targets[name] = state
+        targets[attempt.target.name] = state
+        return false
     }
 
     /// This gateway is about to end: no further attempt begins.

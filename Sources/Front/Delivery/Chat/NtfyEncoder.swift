@@ -4,12 +4,15 @@ import HTTPWire
 /// Plain-text messages for a topic of ntfy, which phones show as notifications.
 ///
 /// ntfy makes an attachment of a message of 4,096 bytes, or refuses it. The limits of `ChatEntry`
-/// keep a message near 3,000 at most.
+/// and of lists keep a message below that.
 enum NtfyEncoder {
-    /// Bytes of each of an entry's two lines in a list.
+    /// Bytes of each of an entry's lines in a list.
     private static let listedBytes: Int = 145
-    /// A locked phone shows only a few lines, so these fields come first.
-    private static let leadingFields: [String] = ["Ended", "What", "Failure"]
+    /// The fields that a list shows after an entry's first, and the bytes of all of them.
+    private static let listedFields: [String] = [
+        "Failure", "Since", "Due since", "Last run", "Schedule",
+    ]
+    private static let listedFieldBytes: Int = 230
     private static let lowPriorities: [String] = ["1", "min", "2", "low"]
 
     static func request(_ entries: [ChatEntry], _ secret: SinkSecret) -> SinkRequest {
@@ -71,26 +74,28 @@ enum NtfyEncoder {
         return hasOthers ? "\(first), and \(entries.count - 1) more" : first
     }
 
-    /// All fields of a single entry; of several, the title and the first field.
+    /// All fields of a single entry; of several, the title and the main fields.
     private static func text(_ entries: [ChatEntry]) -> String {
         if entries.count == 1 {
-            let fields = lines(of: entries[0], limit: ChatEntry.valueBytes)
+            let fields = lines(of: entries[0].fields, limit: ChatEntry.valueBytes)
             // ntfy would show "triggered" for an empty message.
             return fields.isEmpty ? title(entries) : fields.joined(separator: "\n")
         }
         let listed: [[String]] = entries.filter { !$0.isHeading }.map { entry in
-            [ChatText.inert(entry.title, limit: listedBytes)]
-                + lines(of: entry, limit: listedBytes).prefix(1)
+            let fields = entry.fields.filter {
+                $0 == entry.fields[0] || listedFields.contains($0.name)
+            }
+            var main = lines(of: fields, limit: listedBytes)
+            while main.joined().utf8.count > listedFieldBytes { main.removeLast() }
+            return [ChatText.inert(entry.title, limit: listedBytes)] + main
         }
-        let omitted = entries.filter(\.isHeading).map { lines(of: $0, limit: listedBytes) }
+        let omitted = entries.filter(\.isHeading).map { lines(of: $0.fields, limit: listedBytes) }
         return (listed + omitted).filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }
             .joined(separator: "\n\n")
     }
 
-    private static func lines(of entry: ChatEntry, limit: Int) -> [String] {
-        let leading = leadingFields.flatMap { name in entry.fields.filter { $0.name == name } }
-        let others = entry.fields.filter { !leadingFields.contains($0.name) }
-        return (leading + others).map { "\($0.name): \($0.inertValue(limit: limit))" }
+    private static func lines(of fields: [ChatEntry.Field], limit: Int) -> [String] {
+        fields.map { "\($0.name): \($0.inertValue(limit: limit))" }
     }
 
     /// ntfy responds with the message that it has published.

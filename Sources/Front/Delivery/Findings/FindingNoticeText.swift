@@ -10,13 +10,16 @@ struct FindingNoticeText {
     private static let partBytes: Int = 230
     /// The same below a list at ntfy.
     private static let listedPartBytes: Int = 135
+    /// Bytes of a problem beyond which its reason leaves the title.
+    private static let titleBytes: Int = 100
 
     private let items: [FindingNotice.Item]
     private let statusURL: String?
+    private let hostOffset: @Sendable (Int64) -> Int
 
     /// `console`: where the web console is.
-    init(_ notice: FindingNotice, console: String?) {
-        items = notice.items
+    init(_ notice: FindingNotice, _ context: NoticeContext = NoticeContext(), console: String?) {
+        (items, hostOffset) = (notice.items, context.hostOffset)
         statusURL = console.map { "\($0)#/cluster" }
     }
 
@@ -26,7 +29,16 @@ struct FindingNoticeText {
 
     private static func title(_ item: FindingNotice.Item) -> String {
         let end = isClearedByRestart(item) ? "no longer seen" : "resolved"
-        return (item.endedAt == nil ? "Daybook: " : "Daybook, \(end): ") + item.finding.problem
+        return (item.endedAt == nil ? "Daybook: " : "Daybook, \(end): ")
+            + split(item.finding.problem).title
+    }
+
+    private static func split(_ problem: String) -> (title: String, reason: String?) {
+        let text = problem.hasPrefix("Daybook ") ? "The server" + problem.dropFirst(7) : problem
+        guard text.utf8.count > titleBytes, let colon = text.firstRange(of: ": ") else {
+            return (text, nil)
+        }
+        return (text[..<colon.lowerBound] + ".", String(text[colon.upperBound...]))
     }
 
     private static func isClearedByRestart(_ item: FindingNotice.Item) -> Bool {
@@ -34,7 +46,7 @@ struct FindingNoticeText {
     }
 
     /// The remedy or the end comes first, because ntfy lists only one field of each problem.
-    private static func fields(
+    private func fields(
         _ item: FindingNotice.Item, split: (String) -> [String] = { [$0] }
     ) -> [ChatEntry.Field] {
         let finding = item.finding
@@ -47,24 +59,26 @@ struct FindingNoticeText {
                     "A stop or restart can hide this. If in doubt, run\(place): \(finding.command)",
                 hasCommand: true)
             return [.init(name: "Ended", value: text(end)), since]
-                + (isClearedByRestart(item) && !finding.command.isEmpty ? [check] : [])
+                + (Self.isClearedByRestart(item) && !finding.command.isEmpty ? [check] : [])
         }
         let parts = split(finding.meaning).enumerated().map { offset, part in
-            ChatEntry.Field(name: offset == 0 ? "Details" : "Details \(offset + 1)", value: part)
+            ChatEntry.Field(name: offset == 0 ? "Details" : "Also", value: part)
         }
         let step = ChatEntry.Field(
             name: "Next step", value: "Run\(place): \(finding.command)", hasCommand: true)
-        return (finding.command.isEmpty ? [] : [step]) + parts + [since]
+        let reason = Self.split(finding.problem).reason.map {
+            [ChatEntry.Field(name: "Reason", value: $0)]
+        }
+        return (finding.command.isEmpty ? [] : [step]) + (reason ?? []) + parts + [since]
     }
 
-    private static func text(_ time: Timestamp) -> String {
-        let written = RFC3339.text(time)
-        return "\(written.prefix(10)) \(written.dropFirst(11).prefix(8)) UTC"
+    private func text(_ time: Timestamp) -> String {
+        RFC3339.text(time, secondsAhead: hostOffset(time.microseconds))
     }
 
     var mailBody: String {
         let paragraphs: [[String]] = items.map { item in
-            [Self.title(item)] + Self.fields(item).map { "  \($0.name): \($0.value)" }
+            [Self.title(item)] + fields(item).map { "  \($0.name): \($0.value)" }
         }
         let link: [[String]] = statusURL.map { [["Open the status: \($0)"]] } ?? []
         return (paragraphs + link).map { $0.map { MailText.oneLine($0) + "\n" }.joined() }
@@ -78,7 +92,7 @@ struct FindingNoticeText {
         let entries = items.map { item in
             var entry = ChatEntry(
                 title: Self.title(item),
-                fields: Self.fields(item, split: { Self.parts(of: $0, bytes: Self.partBytes) }),
+                fields: fields(item, split: { Self.parts(of: $0, bytes: Self.partBytes) }),
                 links: [link]
             )
             entry.tone = item.endedAt == nil ? .problem : .recovery
@@ -86,24 +100,27 @@ struct FindingNoticeText {
         }
         guard entries.count > 1 else { return entries }
         // ntfy shows the heading's fields below its list, so they explain the first problem.
-        let rest = Self.fields(items[0]) { Self.parts(of: $0, bytes: Self.listedPartBytes) }
+        let rest = fields(items[0]) { Self.parts(of: $0, bytes: Self.listedPartBytes) }
         var heading = ChatEntry(
             title: subject, fields: kind == .ntfy ? Array(rest.dropFirst()) : [], links: [link])
         (heading.isHeading, heading.tone) = (true, entries[0].tone)
         return [heading] + entries
     }
 
-    /// Splits an explanation between words, because a field would cut off the advice at its end.
+    /// Splits an explanation between sentences if it can, because a field would cut off the advice at its end.
     private static func parts(of text: String, bytes: Int) -> [String] {
         var parts: [String] = []
-        for word in text.split(separator: " ") {
+        let pieces = text.replacing(". ", with: ".\n").split(separator: "\n").flatMap {
+            $0.utf8.count < bytes ? [$0] : $0.split(separator: " ")
+        }
+        for word in pieces {
             if let last = parts.last, last.utf8.count + word.utf8.count < bytes {
                 parts[parts.count - 1] += " \(word)"
             } else {
                 parts.append(String(word))
             }
         }
-        return Array(parts.prefix(5))
+        return Array(parts.prefix(6))
     }
 
     // MARK: JSON
@@ -154,6 +171,8 @@ struct FindingNoticeText {
             object.member("closed_at", RFC3339.text(end), to: &body)
             object.member("ending", IncidentEnding.recovered.slug, to: &body)
         }
+        object.member("run_missing", "unread", to: &body)
+        if let reason = split(finding.problem).reason { object.member("reason", reason, to: &body) }
         object.member("finding", finding.key.kind, to: &body)
         if let node = UInt64(finding.key.node) { object.member("node", node, to: &body) }
         object.member("meaning", finding.meaning, to: &body)

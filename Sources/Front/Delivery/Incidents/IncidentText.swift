@@ -12,6 +12,8 @@ struct IncidentText: Sendable {
     let item: IncidentNotice.Item
     let cause: RunRecord?
     let closing: RunRecord?
+    /// The message's other items about the same job, which share this entry.
+    private var others: [IncidentText] = []
     private let context: NoticeContext
 
     init(_ item: IncidentNotice.Item, _ context: NoticeContext) {
@@ -64,6 +66,34 @@ struct IncidentText: Sendable {
         return entry
     }
 
+    /// One entry for each job: its newest open problem, or else its last end.
+    static func entries(of items: [IncidentText]) -> [IncidentText] {
+        var entries: [IncidentText] = []
+        for var item in items {
+            guard let place = entries.firstIndex(where: item.repeats) else {
+                entries.append(item)
+                continue
+            }
+            if item.rank > entries[place].rank {
+                swap(&item.others, &entries[place].others)
+                swap(&item, &entries[place])
+            }
+            entries[place].others.append(item)
+        }
+        return entries
+    }
+
+    /// The end of a failure ranks above that of the miss or the hang that the failed run ended.
+    private var rank: (Int, Timestamp, Int) {
+        (
+            incident.closure == nil ? 1 : 0, incident.closure?.time ?? incident.openedAt,
+            problem == .failing ? 1 : 0
+        )
+    }
+
+    /// The incidents of this entry.
+    var incidents: [Incident] { [incident] + others.map(\.incident) }
+
     // MARK: Title
 
     var title: String {
@@ -112,7 +142,7 @@ struct IncidentText: Sendable {
         }
     }
 
-    func repeats(_ other: IncidentText) -> Bool {
+    private func repeats(_ other: IncidentText) -> Bool {
         namedRun != nil && namedRun?.key == other.namedRun?.key && host == other.host
     }
 
@@ -178,16 +208,19 @@ struct IncidentText: Sendable {
     /// At most nine.
     var fields: [ChatEntry.Field] {
         let monitor: String = incident.monitorName
+        let learned = cause.flatMap {
+            context.learnedSchedule(of: $0, isOfHost: isOfHost, at: incident.openedAt)
+        }
+        let isLoose = learned?.expectation == .loose && learned?.nextDue == incident.cause.dueAt
+        let sources = incidents.map { "\($0.monitorName), incident \($0.id)" }
         let all: [(name: String, value: String?)] =
             item.news.isOfMonitor
             ? [("What", whatOfMonitor), ("Monitor", monitor.isEmpty ? nil : monitor)]
             : [
-                ("What", what + fullDisks + outage + damage), since, ("Last run", lastRun),
-                ("Schedule", schedule),
-                ("Ended", ended), ("Where", location), ("Usual", usual),
-                ("Failure", failure),
-                ("Notes", notes), ("Monitor", "\(monitor), incident \(incident.id)"),
-                ("Remark", remark),
+                ("Ended", ended), (ended == nil ? "What" : "Before", details), ("Failure", failure),
+                since(isLoose: isLoose), ("Last run", lastRun), ("Schedule", schedule(learned)),
+                ("Where", location), ("Usual", usual), ("Notes", notes),
+                ("Monitor", sources.joined(separator: "; ")), ("Remark", remark),
             ]
         return all.compactMap { (field: (name: String, value: String?)) -> ChatEntry.Field? in
             field.value.map { ChatEntry.Field(name: field.name, value: $0) }
@@ -231,6 +264,21 @@ struct IncidentText: Sendable {
             + (problem == .hung ? "the run may have ended." : "the job may have run.")
     }
 
+    /// The facts that the title lacks.
+    private var details: String? {
+        let isPlain = incident.cause.count <= 1 && [.failing, .overdue].contains(problem)
+        let isInTitle = isPlain && title.contains(headline)
+        var told = Set([problem])
+        let further = others.filter {
+            ($0.incident.closure == nil || $0.item.news == .passed)
+                && told.insert($0.problem).inserted
+        }
+        let sentences =
+            ((isInTitle ? [] : [self]) + further).map { " " + $0.what }.joined() + fullDisks
+            + outage + damage
+        return sentences.isEmpty ? nil : String(sentences.dropFirst())
+    }
+
     private var what: String {
         let facts: IncidentCause = incident.cause
         // The count is that of the moment when the incident opened.
@@ -260,9 +308,11 @@ struct IncidentText: Sendable {
         }
     }
 
-    private var since: (name: String, value: String?) {
+    /// `isLoose`: the due time includes a tolerance, so it is not that of the first missed run.
+    private func since(isLoose: Bool) -> (name: String, value: String?) {
         let start: Timestamp? =
-            problem == .overdue ? incident.cause.dueAt : isTrend ? nil : cause?.run.startedAt
+            problem == .overdue
+            ? (isLoose ? nil : incident.cause.dueAt) : isTrend ? nil : cause?.run.startedAt
         guard let known = start.flatMap(time) else { return ("Noticed", time(incident.openedAt)) }
         return (problem == .overdue ? "Due since" : "Since", known)
     }
@@ -274,8 +324,8 @@ struct IncidentText: Sendable {
     }
 
     /// nil if the monitor's rule has changed since the incident opened.
-    private var schedule: String? {
-        guard problem == .overdue, !endsWatch, let row = context.monitors[incident.key.monitor],
+    private func schedule(_ learned: ScriptAssessment.Schedule?) -> String? {
+        guard incident.closure == nil, let row = context.monitors[incident.key.monitor],
             row.changedAt <= incident.openedAt
         else { return nil }
         switch row.definition.rule.schedule {
@@ -284,7 +334,8 @@ struct IncidentText: Sendable {
             return "cron \(expression)" + (zone.isEmpty ? "" : " (\(zone))")
         case .interval(let seconds):
             return "every \(DurationText.text(microseconds: UInt64(seconds) * 1_000_000))"
-        case .observed: return "as its earlier runs showed or announced"
+        case .observed:
+            return learned.map { $0.summary + ($0.observed?.followsUTC == true ? " (UTC)" : "") }
         }
     }
 
@@ -352,6 +403,13 @@ struct IncidentText: Sendable {
                 context.isComplete
                     ? "The run was erased, compacted or has expired, so its details are unknown."
                     : "The run could not be read in time, so its details are missing here.")
+        }
+        if problem == .overdue, isOfHost, incident.closure == nil,
+            let host = cause.flatMap(context.newHost)
+        {
+            sentences.append(
+                "The script now runs on \(Self.name(host)). If all jobs have moved, run `daybook scripts retire --host` with the old host's name."
+            )
         }
         if isOneJob, incident.closure?.run != nil {
             sentences.append(

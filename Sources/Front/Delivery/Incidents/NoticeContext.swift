@@ -1,5 +1,6 @@
 package import Ledger
 import Monitoring
+import PeerWire
 import Records
 package import Times
 
@@ -20,6 +21,10 @@ package struct NoticeContext: Sendable {
     package var areDisksFull: Bool = false
     /// Whether some stored events have no intact copy when the message is sent.
     package var hasDamage: Bool = false
+    /// The seconds by which the gateway's host is ahead of UTC at a time in microseconds.
+    package var hostOffset: @Sendable (Int64) -> Int = { _ in 0 }
+    /// The recent runs of the scripts whose schedules are learned, if they could be read in time.
+    var histories: [ScriptHistory] = []
     private(set) var monitors: [UInt64: MonitorRow] = [:]
     /// Incidents of the notices that are no longer open.
     private(set) var closedIncidents: Set<UInt64> = []
@@ -65,6 +70,25 @@ package struct NoticeContext: Sendable {
             else { continue }
             zones[application] = Zone(name: name, rules: rules)
         }
+    }
+
+    /// The schedule that the job of `run` had at that time, as the Scripts page shows it.
+    func learnedSchedule(of run: RunRecord, isOfHost: Bool, at time: Timestamp) -> ScriptAssessment
+        .Schedule?
+    {
+        guard var history = histories.first(where: { $0.key == run.key }) else { return nil }
+        if isOfHost { history.hosts.removeAll { $0.hostName != run.hostName } }
+        guard !history.hosts.isEmpty else { return nil }
+        let zone = zones[String(decoding: run.key.application, as: UTF8.self)] ?? .utc
+        let assessment = ScriptAssessment(history, zone: zone.rules, now: time)
+        return history.hosts.count == 1 ? assessment.schedules[0] : assessment.sharedSchedule
+    }
+
+    /// A host on which the script has begun to run since `run`.
+    func newHost(after run: RunRecord) -> [UInt8]? {
+        histories.first { $0.key == run.key }?.hosts.first {
+            $0.hostName != run.hostName && $0.runs.first?.startedAt ?? .absent > run.run.startedAt
+        }?.hostName
     }
 
     func zone(of application: String, monitor: UInt64) -> Zone {

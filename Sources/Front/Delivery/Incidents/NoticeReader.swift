@@ -8,10 +8,12 @@ package import Records
 // - an attempt that begins here ends here exactly once, after `timeoutNanoseconds` at the latest
 // - its runs were asked for after the newest erasure that is known by then
 
-/// Reads the runs that notices name, before each attempt to send them.
+/// Reads the runs that notices name, and their scripts' histories, before each attempt to send them.
 package struct NoticeReader: Sendable {
     /// After it a message goes out without the names that are not there yet.
     static let timeoutNanoseconds: UInt64 = 8_000_000_000
+    /// The part of it in which histories are read. After it a message lacks its learned schedule.
+    private static let historyNanoseconds: UInt64 = 2_000_000_000
 
     package enum Attempt: Sendable {
         case mail(MailScheduler.Attempt)
@@ -36,12 +38,40 @@ package struct NoticeReader: Sendable {
         let attempt: Attempt
         let sequences: [Sequence]
         let deadline: Instant
+        let historyDeadline: Instant
+        /// The open incidents whose monitors learn schedules.
+        let learned: [Incident]
         var lookup: RunLookup
+        var history: HistoryReader?
         /// The newest erasure that was known when `lookup` began.
         var erasedThrough: LogIndex
         /// The id of the query in flight.
         var exchange: ExchangeID?
         var hasFailed: Bool = false
+
+        /// The next query; nil if nothing more is needed, or there is no time for it.
+        mutating func question(now: Instant) -> SliceRequest? {
+            guard !sequences.isEmpty, !hasFailed, now < deadline else { return nil }
+            guard lookup.isOver else { return lookup.question(reach: .all) }
+            let names = Set(
+                learned.compactMap { $0.cause.run.flatMap { lookup[$0] }?.key.scriptName })
+            guard !names.isEmpty, now < historyDeadline, history?.isOver != true,
+                let time = learned.map(\.openedAt).max()
+            else { return nil }
+            var filter = EventFilter()
+            filter.reach = .all
+            filter.require(.any(names.map { .term(.exact(.scriptName, $0)) }))
+            if history == nil { history = HistoryReader(now: time) }
+            return history?.question(filter)
+        }
+
+        mutating func take(_ slice: Slice) {
+            if history == nil {
+                lookup.take(slice)
+            } else {
+                history?.take(slice, end: slice.head.end)
+            }
+        }
     }
 
     /// One for each attempt, so the schedulers' limits bound them.
@@ -52,22 +82,30 @@ package struct NoticeReader: Sendable {
 
     package var isIdle: Bool { reads.isEmpty }
 
-    package mutating func begin(_ attempt: Attempt, erasedThrough: LogIndex, now: Instant) {
+    package mutating func begin(
+        _ attempt: Attempt, of book: MonitorBook = .init(), erasedThrough: LogIndex, now: Instant
+    ) {
         let items: [IncidentNotice.Item] = attempt.mails.flatMap { $0.notice?.items ?? [] }
         let named: [Sequence?] = items.flatMap { (item: IncidentNotice.Item) -> [Sequence?] in
             [item.incident.cause.run, item.incident.closure?.run]
         }
         let sequences: [Sequence] = Set(named.compactMap { $0 }).sorted()
+        let learned = items.map(\.incident).filter {
+            $0.closure == nil && book.monitor($0.key.monitor)?.definition.rule.schedule == .observed
+                && attempt.mails[0].order.target?.kind != .json
+        }
         reads.append(
             Read(
                 attempt: attempt, sequences: sequences,
                 deadline: now.advanced(byNanoseconds: Self.timeoutNanoseconds),
+                historyDeadline: now.advanced(byNanoseconds: Self.historyNanoseconds),
+                learned: learned,
                 lookup: RunLookup(sequences), erasedThrough: erasedThrough))
     }
 
     package mutating func take(_ result: ClusterResult) {
         switch result {
-        case .slice(let exchange, let slice): finish(exchange) { $0.lookup.take(slice) }
+        case .slice(let exchange, let slice): finish(exchange) { $0.take(slice) }
         // It is asked again.
         case .noRows(let exchange): finish(exchange) { _ in }
         case .readCrashed(let exchange, _), .unspoken(let exchange):
@@ -88,12 +126,10 @@ package struct NoticeReader: Sendable {
         for var read in reads {
             if read.erasedThrough < erasedThrough {
                 if let exchange = read.exchange { actions.append(.abandon(exchange)) }
-                read.exchange = nil
+                (read.exchange, read.history) = (nil, nil)
                 (read.lookup, read.erasedThrough) = (RunLookup(read.sequences), erasedThrough)
             }
-            if read.sequences.isEmpty || read.lookup.isOver || read.hasFailed
-                || now >= read.deadline
-            {
+            guard let question = read.question(now: now) else {
                 if let exchange = read.exchange { actions.append(.abandon(exchange)) }
                 actions.append(.send(read.attempt, Self.context(of: read)))
                 continue
@@ -102,7 +138,7 @@ package struct NoticeReader: Sendable {
                 queryCount &+= 1
                 let exchange = ExchangeID(UInt64(queryCount), of: .notice)
                 read.exchange = exchange
-                actions.append(.query(exchange, read.lookup.question(reach: .all)))
+                actions.append(.query(exchange, question))
             }
             waiting.append(read)
         }
@@ -122,6 +158,7 @@ package struct NoticeReader: Sendable {
             read.sequences.isEmpty
             || read.lookup.isOver && read.lookup.failure == nil && !read.lookup.hasGaps
         for sequence in read.sequences { context.runs[sequence] = read.lookup[sequence] }
+        if let history = read.history, history.isComplete { context.histories = history.histories }
         return context
     }
 }

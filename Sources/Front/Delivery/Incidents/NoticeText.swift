@@ -6,6 +6,8 @@ import Records
 struct NoticeText {
     let notice: IncidentNotice
     let items: [IncidentText]
+    /// One for each job.
+    private let entries: [IncidentText]
     /// Where the web console is.
     private let console: String?
 
@@ -13,6 +15,7 @@ struct NoticeText {
         self.notice = notice
         self.console = console
         items = notice.items.map { IncidentText($0, context) }
+        entries = IncidentText.entries(of: items)
     }
 
     /// Such as "web1: 12 jobs did not run; Recovered: sync on web1".
@@ -20,13 +23,11 @@ struct NoticeText {
         var groups: [(predicate: String, items: [IncidentText])] = []
         let open = Set(items.lazy.filter { $0.incident.closure == nil }.map(\.incident.key))
         // The subject leaves out a closed incident if the same problem is open again.
-        for item in items where item.incident.closure == nil || !open.contains(item.incident.key) {
+        for item in entries where item.incident.closure == nil || !open.contains(item.incident.key)
+        {
             let index: Int = groups.firstIndex { $0.predicate == item.predicate } ?? groups.count
             if index == groups.count { groups.append((item.predicate, [])) }
-            // Several monitors, or the end of several problems, can bring the same news of a job.
-            if !groups[index].items.contains(where: item.repeats) {
-                groups[index].items.append(item)
-            }
+            groups[index].items.append(item)
         }
         let parts: [String] = groups.map { (predicate, items) -> String in
             guard items.count > 1 else { return items[0].title }
@@ -39,10 +40,10 @@ struct NoticeText {
             + (further > 0 ? ", and \(Counted.text(Int(further), "more incident"))" : "")
     }
 
-    /// Counts the incidents from this offset on, with those that the notice only counts.
+    /// Counts the incidents from this entry on, with those that the notice only counts.
     private func counts(from offset: Int) -> (open: Int, closed: Int) {
-        let rest: ArraySlice<IncidentNotice.Item> = notice.items.dropFirst(offset)
-        let open: Int = rest.count { $0.incident.closure == nil }
+        let rest = entries.dropFirst(offset).flatMap(\.incidents)
+        let open: Int = rest.count { $0.closure == nil }
         return (open + Int(notice.furtherOpen), rest.count - open + Int(notice.furtherClosed))
     }
 
@@ -78,7 +79,7 @@ struct NoticeText {
     // MARK: Mail
 
     var mailBody: String {
-        var paragraphs: [[String]] = items.map { (item: IncidentText) -> [String] in
+        var paragraphs: [[String]] = entries.map { (item: IncidentText) -> [String] in
             let fields: [String] = item.fields.flatMap { (field: ChatEntry.Field) -> [String] in
                 let lines =
                     field.name == "Notes" ? field.value.split(whereSeparator: \.isNewline) : []
@@ -88,7 +89,7 @@ struct NoticeText {
             return [item.title] + fields
                 + (runLink(item).map { ["  \($0.label): \($0.url)"] } ?? [])
         }
-        if let field = omitted(after: items.count) {
+        if let field = omitted(after: entries.count) {
             paragraphs.append(["\(field.name): \(field.value)"])
         }
         if let link = monitorsLink { paragraphs.append(["\(link.label): \(link.url)"]) }
@@ -99,13 +100,14 @@ struct NoticeText {
 
     // MARK: Chat
 
-    /// A summary has a heading, and as many incidents as then fit into one message.
+    var separateChatEntries: [ChatEntry] {
+        entries.map { $0.chatEntry(links: [runLink($0), monitorsLink]) }
+    }
+
+    /// A summary has a heading, and as many jobs as then fit into one message.
     var chatEntries: [ChatEntry] {
-        guard items.count > 1 else {
-            let item: IncidentText = items[0]
-            return [item.chatEntry(links: [runLink(item), monitorsLink])]
-        }
-        let listed: ArraySlice<IncidentText> = items.prefix(ChatEntry.limit - 1)
+        guard omitted(after: 1) != nil else { return separateChatEntries }
+        let listed: ArraySlice<IncidentText> = entries.prefix(ChatEntry.limit - 1)
         var heading = ChatEntry(
             title: subject, fields: omitted(after: listed.count).map { [$0] } ?? [],
             links: [monitorsLink])

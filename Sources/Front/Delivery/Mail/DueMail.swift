@@ -10,6 +10,7 @@ struct DueMail: Sendable {
     private(set) var nextTime: Instant?
     /// Owed mails that were read; tests bound it.
     private(set) var visitCount: Int = 0
+    var order: NoticeOrder = .init()
 
     /// The same in the log's time.
     private var nextWallTime: Timestamp?
@@ -37,10 +38,12 @@ struct DueMail: Sendable {
         if hasChanged {
             visitCount += owed.count
             retries.observe(book, now: moment.now)
-            let next = book.nextNotices(held: muted).filter {
-                !occupied.contains($0.order.recipient)
+            order.update(book, held: muted, at: moment.wall)
+            let waiting = owed.filter {
+                $0.order.isOfIncidents
+                    && (!order.next.contains($0.id) || occupied.contains($0.order.recipient))
             }
-            held = Set(owed.filter(\.order.isOfIncidents).map(\.id)).subtracting(next.map(\.id))
+            held = Set(waiting.map(\.id))
         }
         select(at: moment)
     }

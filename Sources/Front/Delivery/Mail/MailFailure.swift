@@ -1,5 +1,5 @@
 import Ledger
-import Records
+package import Records
 
 /// Why an attempt did not hand its mail over, and what that means for the next.
 package struct MailFailure: Error, Equatable, Sendable {
@@ -14,10 +14,31 @@ package struct MailFailure: Error, Equatable, Sendable {
 
     package let kind: Kind
     package let reason: String
+    /// The server's own words, printable. They can contain addresses, so they are never stored.
+    package var reply: String?
 
     package init(_ kind: Kind, _ reason: String) {
         self.kind = kind
         self.reason = reason.cut(toBytes: MailReport.reasonBytes)
+    }
+
+    /// The results to keep of a mail to an address that is a `target`, or to any other. A failure
+    /// that concerns the address says nothing about the server.
+    package static func outcomes(of failure: MailFailure?, to target: String?) -> [TargetOutcome] {
+        let isOfAddress = failure.map {
+            $0.kind == .lasting || target != nil && concernsAddress($0.reason)
+        }
+        let names = [
+            target.map(TargetOutcome.name),
+            isOfAddress == true ? nil : TargetOutcome.mailServerName,
+        ]
+        return names.compactMap { $0.map { TargetOutcome(name: $0, error: failure?.reason) } }
+    }
+
+    /// Whether a stored reason is an SMTP server's or Mandrill's answer about one recipient's mail.
+    package static func concernsAddress(_ reason: String) -> Bool {
+        SMTPDialogue.isAboutRecipient(reason)
+            || Mandrill.refusals.contains { reason.hasPrefix("\($0): ") }
     }
 
     /// The report of this failure for the leader.

@@ -44,6 +44,8 @@ package struct MailScheduler: Sendable {
     static let renewalNanoseconds: UInt64 = 5_000_000_000
     /// Attempts at once.
     package static let attemptLimit = 8
+    /// The same by SMTP. Microsoft 365 refuses a mailbox's fourth connection.
+    private static let smtpAttemptLimit: Int = 3
     /// How long an answer waits for mail: the attempt, and writing down what came of it.
     static let answerNanoseconds: UInt64 = 2_500_000_000
     static let endNanoseconds: UInt64 = 4_500_000_000
@@ -61,6 +63,7 @@ package struct MailScheduler: Sendable {
     package var muted: Set<UInt64> = []
     /// Whether this gateway has a mail server that it can use; the driver keeps it current.
     package var delivers: Bool
+    package var usesSMTP: Bool = false
     private var isClosed: Bool = false
     /// Attempts that are under way.
     private var inFlight: [Attempt] = []
@@ -109,6 +112,9 @@ package struct MailScheduler: Sendable {
         for mails: [UInt64], _ answer: MailWait.Answer, exchange: ExchangeID, item: Int,
         now: Instant
     ) {
+        // Mail beyond the first attempts waits for a free connection.
+        let rounds = usesSMTP ? min(max(mails.count - 1, 0) / Self.smtpAttemptLimit, 2) : 0
+        let now = now.advanced(byNanoseconds: UInt64(rounds) * Self.slowNanoseconds)
         waits.append(
             MailWait(
                 exchange: exchange, item: item, answer: answer, mails: mails,
@@ -118,11 +124,17 @@ package struct MailScheduler: Sendable {
 
     // MARK: Attempts
 
-    /// An attempt is over; nil: the mail was taken.
-    package mutating func finished(_ attempt: Attempt, failure: MailFailure?) {
+    /// An attempt is over; nil: the mail was taken. True if it is a message about incidents that was refused.
+    @discardableResult
+    package mutating func finished(_ attempt: Attempt, failure: MailFailure?) -> Bool {
+        let failure = failure.map { dueMail.order.judge($0, of: attempt.mail) }
+        if failure == nil {
+            dueMail.order.noteDelivery(to: attempt.mail.order.recipient, of: attempt.mail.id)
+        }
         inFlight.removeAll { $0 == attempt }
         outcomes.append(failure?.report(attempt.mail) ?? .delivered(attempt.mail.id))
         lastReport = nil
+        return attempt.mail.order.isOfIncidents && failure?.kind == .lasting
     }
 
     /// Nothing was sent: the mail stays due.
@@ -178,14 +190,18 @@ package struct MailScheduler: Sendable {
         // A message that was replaced may still be under way, and must not be overtaken.
         var occupied = Set(inFlight.map(\.mail.order).filter(\.isOfIncidents).map(\.recipient))
         dueMail.update(book, busy: busy, muted: muted, occupied: occupied, at: moment)
-        let due: [OwedMail] = delivers ? dueMail.first : []
+        let due: [OwedMail] =
+            delivers ? dueMail.first + dueMail.order.parts.filter { $0.order.target == nil } : []
         if let next = dueMail.nextTime { wake(at: next) }
         guard !due.isEmpty || !inFlight.isEmpty else { return }
         if let request = lease.request(rules: rules, at: moment) { leaseRequests.append(request) }
         wake(at: lease.nextRequest(now: now))
         guard mayStart(at: now) else { return }
-        for mail in due.prefix(max(Self.attemptLimit - inFlight.count, 0))
-        where !occupied.contains(mail.order.recipient) || !mail.order.isOfIncidents {
+        for mail in due where !occupied.contains(mail.order.recipient) || !mail.order.isOfIncidents
+        {
+            guard inFlight.count < (usesSMTP ? Self.smtpAttemptLimit : Self.attemptLimit) else {
+                return
+            }
             if mail.order.isOfIncidents { occupied.insert(mail.order.recipient) }
             let attempt = Attempt(mail: mail, startedAt: now)
             inFlight.append(attempt)

@@ -35,7 +35,7 @@ package struct MailText: Equatable, Sendable {
             subject = MailText.oneLine(text.subject)
             body = text.mailBody
         case .findings(let notice):
-            let text = FindingNoticeText(notice, console: console)
+            let text = FindingNoticeText(notice, context, console: console)
             (recipientName, tag) = ("", "daybook-finding")
             (subject, body) = (MailText.oneLine(text.subject), text.mailBody)
         case .alert(let event):
@@ -88,6 +88,8 @@ package struct MailText: Equatable, Sendable {
 }
 
 package enum Mandrill {
+    /// The statuses of a recipient that gets no mail.
+    static let refusals: [String] = ["rejected", "invalid"]
     /// Bytes of an answer that are read. A longer one is no answer.
     package static let answerBytes = 64 * 1_024
     /// The header, and in lower case with underscores the metadata, that all attempts of one mail
@@ -182,7 +184,7 @@ package enum Mandrill {
         {
             if ["sent", "queued", "scheduled"].contains(state) { return nil }
             return MailFailure(
-                ["rejected", "invalid"].contains(state) ? .lasting : .passing,
+                refusals.contains(state) ? .lasting : .passing,
                 "\(state): \(text("reject_reason", first) ?? "no reason is given")")
         }
         if text("status", document.root) == "error" {

@@ -1,8 +1,10 @@
+import Records
+
 // Invariants:
 // - a mail counts as delivered only after a positive reply to the message itself
 // - if a login is configured, the dialogue ends unless the server has accepted it
 // - an address beyond ASCII goes only to a server that offers SMTPUTF8
-// - a failure never quotes the server's text, which can contain addresses
+// - a failure's reason never quotes the server's text, which can contain addresses
 
 /// When a connection to an SMTP server is encrypted.
 package enum SMTPEncryption: Sendable {
@@ -35,6 +37,8 @@ package struct SMTPDialogue: Sendable {
     private static let offerLimit: Int = 128
     /// Bytes of such a word (RFC 4422 section 3.1); longer ones are ignored.
     private static let keywordBytes: Int = 20
+    /// Bytes of a reply that are kept.
+    private static let replyBytes: Int = 1_000
 
     private let encryption: SMTPEncryption
     /// The SASL mechanisms that the login can use; empty without a login.
@@ -47,6 +51,8 @@ package struct SMTPDialogue: Sendable {
     private var offeredMechanisms: [String] = []
     private var failure: MailFailure?
     private var isAccepted: Bool = false
+    /// The text of the server's refusal, in printable ASCII.
+    private var refusalText: String = ""
 
     package init(encryption: SMTPEncryption, mechanisms: [String], needsUTF8: Bool) {
         self.encryption = encryption
@@ -66,7 +72,18 @@ package struct SMTPDialogue: Sendable {
             return false
         }
         if step == .hello { noteOffer(reply) }
-        if reply.isLast { advance(reply) }
+        if reply.code >= 400 {
+            let text = reply.words.joined(separator: [0x20]).map {
+                (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?")
+            }
+            refusalText = "\(refusalText) \(String(decoding: text, as: UTF8.self))".cut(
+                toBytes: Self.replyBytes)
+        }
+        if reply.isLast {
+            advance(reply)
+            if reply.code >= 400 { failure?.reply = "\(reply.code)\(refusalText)" }
+            refusalText = ""
+        }
         return failure == nil
     }
 
@@ -175,18 +192,20 @@ package struct SMTPDialogue: Sendable {
         return MailFailure(.passing, reason + hint)
     }
 
-    /// A refusal in plain words. RFC 4954 section 6 has the codes of a login.
+    /// Whether the reason is that of a `refusal` after the recipient was named, and blames neither the
+    /// server's state nor a missing login.
+    static func isAboutRecipient(_ reason: String) -> Bool {
+        [Step.recipient, .data, .message].contains { reason.hasSuffix(" to \($0.rawValue))") }
+            && ![421, 530].contains { reason.contains("(SMTP \($0) ") }
+    }
+
+    /// A refusal in plain words.
     private func meaning(of reply: SMTPReply) -> String {
         guard reply.code >= 400 else { return "gave an unexpected reply" }
         if step == .startTLS { return "refused to start TLS" }
         guard reply.code >= 500 else { return "asks to try again later" }
         switch step {
         case .greeting, .hello, .startTLS: return "refused the connection"
-        case .login where reply.code == 535:
-            return
-                "refused the user name or \(mechanisms.contains("XOAUTH2") ? "token" : "password")"
-        case .login where reply.code == 534:
-            return "wants another kind of login, such as an app password"
         case .login: return "refused the login"
         case _ where reply.code == 530:
             return isEncrypted ? "requires a login" : "requires TLS or a login"

@@ -6,6 +6,8 @@ package struct AlertingView: StatusObject {
 
         package init() {}
 
+        package init(_ name: String, error: String) { (self.name, self.error) = (name, error) }
+
         package mutating func code(_ coder: inout some StatusCoder) {
             coder.member("name", &name)
             coder.member("error", &error)
@@ -19,6 +21,10 @@ package struct AlertingView: StatusObject {
     package var heartbeat: String?
     /// The targets of alerts whose last delivery failed.
     package var failingTargets: [FailingTarget] = []
+    /// The addresses of alerts whose last mail the server did not accept.
+    package var failingAddresses: [FailingTarget] = []
+    /// The targets and addresses with a message that was set aside.
+    package var refusingTargets: [FailingTarget] = []
     /// A sentence about monitors that are not evaluated.
     package var monitorProblem: String?
 
@@ -29,6 +35,8 @@ package struct AlertingView: StatusObject {
         coder.member("notify_is_default", &isNotifyDefault)
         coder.optional("heartbeat", &heartbeat)
         coder.member("failing_targets", &failingTargets)
+        coder.member("failing_addresses", &failingAddresses, unless: [])
+        coder.member("refusing_targets", &refusingTargets, unless: [])
         coder.optional("monitor_problem", &monitorProblem)
     }
 }

@@ -80,7 +80,8 @@ final class DeliveryTrials: BackgroundWork {
                 let failure = delivery.send(
                     text: .test, to: recipient, from: sender, rules: rules, name: name)
                 inbox.put { loop, now in
-                    loop.features.trials.finish(exchange, failure, of: server, loop, now: now)
+                    loop.features.trials.finish(
+                        exchange, failure, to: recipient, of: server, loop, now: now)
                 }
             }
             _ = consume thread
@@ -90,25 +91,28 @@ final class DeliveryTrials: BackgroundWork {
         }
     }
 
-    /// Records the result as the server's, unless it blames the recipient or the settings have changed.
+    /// Records the result, unless the settings have changed.
     private func finish(
-        _ exchange: ExchangeID, _ failure: MailFailure?, of server: MailServer?,
+        _ exchange: ExchangeID, _ failure: MailFailure?, to recipient: String,
+        of server: MailServer?,
         _ loop: GatewayServer,
         now: Instant
     ) {
         sendingCount -= 1
-        let outcome = TargetOutcome(name: TargetOutcome.mailServerName, error: failure?.reason)
-        let earlier = loop.core.state.directory?.targets.lastDelivery(to: outcome.name)
-        let isRecorded =
-            failure?.kind != .lasting && server == loop.core.state.directory?.mailServer
-        if isRecorded { loop.features.targets.report(outcome, loop) }
+        let directory = loop.core.state.directory
+        let target = directory?.alertedAddresses.contains(recipient) == true ? recipient : nil
+        let outcomes =
+            server == directory?.mailServer ? MailFailure.outcomes(of: failure, to: target) : []
+        for outcome in outcomes { loop.features.targets.report(outcome, loop) }
+        let earlier = outcomes.map { ($0.name, directory?.targets.lastDelivery(to: $0.name)) }
         waits.append(
             Wait(exchange: exchange, start: now) { waited, state in
-                let isListed = state.directory?.targets.lastDelivery(to: outcome.name) != earlier
-                guard !isRecorded || isListed || waited >= Self.recordNanoseconds else {
-                    return nil
+                let isListed = earlier.allSatisfy {
+                    state.directory?.targets.lastDelivery(to: $0) != $1
                 }
-                return MailServerResponse.tested(error: outcome.error)
+                guard isListed || waited >= Self.recordNanoseconds else { return nil }
+                let reply = failure?.reply.map { ". It replied: \($0)" } ?? ""
+                return MailServerResponse.tested(error: failure.map { $0.reason + reply })
             })
     }
 }

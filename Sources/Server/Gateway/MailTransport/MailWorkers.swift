@@ -96,6 +96,7 @@ final class MailWorkers: BackgroundWork {
         refresh(loop)
         let book = directory.mail
         desk.muted = loop.features.notices.held(directory.monitors, loop)
+        desk.usesSMTP = if case .smtp? = delivery?.way { true } else { false }
         desk.rules = loop.core.state.logRules
         for grant in loop.cluster.leaseGrants { desk.receive(grant) }
         desk.advance(book, now: now, wall: GatewayServer.wall)
@@ -128,9 +129,9 @@ final class MailWorkers: BackgroundWork {
     /// An attempt is over.
     func note(_ result: MailThreads.Result, _ loop: GatewayServer) {
         idle.append(result.thread)
-        record(result, loop)
         if result.failure == nil { metrics.delivered += 1 } else { metrics.failed += 1 }
-        desk.finished(result.attempt, failure: result.failure)
+        let isRefused = desk.finished(result.attempt, failure: result.failure)
+        if !isRefused { record(result, loop) }
         guard let failure = result.failure else { return }
         loop.log.write(
             .warning, "mail was not taken",
@@ -140,23 +141,31 @@ final class MailWorkers: BackgroundWork {
             ])
     }
 
-    /// Keeps the last result for a monitor's recipient, and for the server. An address that is
-    /// refused for good says nothing about the server.
+    /// Keeps the last result for the recipient of an alert, and for the server.
     private func record(_ result: MailThreads.Result, _ loop: GatewayServer) {
-        let (mail, error) = (result.attempt.mail, result.failure?.reason)
-        if mail.notice != nil {
-            let name = TargetOutcome.name(ofMailTo: mail.order.recipient)
-            loop.features.targets.report(TargetOutcome(name: name, error: error), loop)
+        let (mail, directory) = (result.attempt.mail, loop.core.state.directory)
+        var isTarget = if case .welcome = mail.order.subject { false } else { true }
+        // The mail that tells an address of its failing alert must not end that finding.
+        if mail.order.findings != nil, result.failure == nil {
+            isTarget =
+                directory?.mail.owed.contains {
+                    guard case .alert = $0.order.subject else { return false }
+                    return $0.attempts > 0 && $0.order.recipient == mail.order.recipient
+                } != true
         }
-        guard result.failure?.kind != .lasting else { return }
-        let outcome = TargetOutcome(name: TargetOutcome.mailServerName, error: error)
-        if let last = loop.core.state.directory?.targets.lastDelivery(to: outcome.name),
-            last.outcome == outcome,
-            GatewayServer.wall < last.time.advanced(byMicroseconds: Self.resultMicroseconds)
+        for outcome in MailFailure.outcomes(
+            of: result.failure, to: isTarget ? mail.order.recipient : nil)
         {
-            return
+            let last = directory?.targets.lastDelivery(to: outcome.name)
+            let isKnown =
+                last?.outcome == outcome
+                && GatewayServer.wall.advanced(byMicroseconds: -Self.resultMicroseconds) < last?
+                    .time ?? .absent
+            // A monitor's test waits for a new result of its recipient.
+            if !isKnown || mail.notice != nil && outcome.name != TargetOutcome.mailServerName {
+                loop.features.targets.report(outcome, loop)
+            }
         }
-        loop.features.targets.report(outcome, loop)
     }
 
     /// Whether the receipt waits, for the event owes mail.

@@ -26,9 +26,11 @@ final class NoticeReads: BackgroundWork {
     /// Starts an attempt: at once, or when the runs that its notices name have been read.
     func start(_ attempt: NoticeReader.Attempt, _ loop: GatewayServer, now: Instant) {
         guard attempt.mails.contains(where: { $0.notice != nil }) else {
-            return dispatch(attempt, NoticeContext(), loop)
+            return dispatch(attempt, .ofHost, loop)
         }
-        notices.begin(attempt, erasedThrough: loop.cluster.erasedThrough, now: now)
+        notices.begin(
+            attempt, of: loop.core.state.directory?.monitors ?? .init(),
+            erasedThrough: loop.cluster.erasedThrough, now: now)
         advance(loop, now: now)
         if !notices.isIdle { loop.features.schedule.wake() }
     }
@@ -98,5 +100,14 @@ final class NoticeReads: BackgroundWork {
         case .chat(let request):
             loop.features.chat.scheduler.finished(request, nil, at: loop.moment(now))
         }
+    }
+}
+
+extension NoticeContext {
+    /// The context of messages about Daybook itself, whose times are in the host's zone.
+    static var ofHost: NoticeContext {
+        var context = NoticeContext()
+        context.hostOffset = Clock.secondsAheadOfUTC
+        return context
     }
 }

@@ -129,10 +129,12 @@ final class ChatWorkers: BackgroundWork {
     /// An attempt is over.
     func note(_ result: Result, _ loop: GatewayServer, now: Instant) {
         readAfter[result.attempt.target.name] = nil
-        scheduler.finished(result.attempt, result.outcome, at: loop.moment(now))
+        let isRefused = scheduler.finished(result.attempt, result.outcome, at: loop.moment(now))
         guard let outcome = result.outcome else { return }
-        loop.features.targets.report(
-            TargetOutcome(name: result.attempt.target.name, error: outcome.reason), loop)
+        if !isRefused {
+            loop.features.targets.report(
+                TargetOutcome(name: result.attempt.target.name, error: outcome.reason), loop)
+        }
         guard let reason = outcome.reason else { return }
         loop.log.write(
             .warning, "a chat target did not take alerts",

@@ -66,7 +66,7 @@ final class FindingWorker: BackgroundWork {
         // The number is above those of the log, and random so that no receiver takes it for a repeat.
         let mail = OwedMail.unlogged(
             order, id: RandomBytes.makeSeed() | 1 << 63, at: GatewayServer.wall)
-        let context = ChatWorkers.Context(loop, notices: NoticeContext())
+        let context = ChatWorkers.Context(loop, notices: .ofHost)
         let (server, inbox) = (loop.features.mail.delivery, loop.inbox)
         do throws(SystemError) {
             let thread = try Thread.start(name: "finding") {
@@ -90,7 +90,8 @@ final class FindingWorker: BackgroundWork {
         }
         guard let server else { return "this gateway has no mail server" }
         return server.send(
-            text: MailText(order, user: nil, console: context.console), to: order.recipient,
+            text: MailText(order, user: nil, console: context.console, context: context.notices),
+            to: order.recipient,
             from: order.findings?.sender, rules: rules,
             name: Mandrill.name(of: mail.id, cluster: context.cluster))?.reason
     }

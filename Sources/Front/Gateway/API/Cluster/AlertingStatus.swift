@@ -1,3 +1,4 @@
+import Delivery
 package import Diagnosis
 import Ledger
 import Records
@@ -7,10 +8,11 @@ package enum AlertingStatus {
     static let schema: Schema = .object([
         .optional("notify", .array(.text())), .required("notify_is_default", .flag),
         .optional("heartbeat", .text()), .optional("monitor_problem", .text()),
-        .required(
-            "failing_targets",
-            .array(.object([.required("name", .text()), .required("error", .text())]))),
+        .required("failing_targets", targetsSchema), .optional("failing_addresses", targetsSchema),
+        .optional("refusing_targets", targetsSchema),
     ])
+    private static let targetsSchema: Schema = .array(
+        .object([.required("name", .text()), .required("error", .text())]))
 
     /// `ownProblem`: this gateway's trouble with monitors.
     package static func view(_ state: GatewayState, ownProblem: String?) -> AlertingView? {
@@ -25,12 +27,32 @@ package enum AlertingStatus {
         // A sink has findings of its own.
         for outcome in failures
         where uses[outcome.name]?.contains(where: { !$0.label.hasPrefix("sink ") }) == true {
-            var target = AlertingView.FailingTarget()
-            (target.name, target.error) = (outcome.name, outcome.error ?? "")
-            view.failingTargets.append(target)
+            view.failingTargets.append(.init(outcome.name, error: outcome.error ?? ""))
         }
         view.failingTargets.sort { $0.name < $1.name }
+        if !failures.isEmpty { view.failingAddresses = failingAddresses(directory) }
+        view.refusingTargets = refusingTargets(directory.mail)
         return view
+    }
+
+    private static func failingAddresses(_ directory: Directory) -> [AlertingView.FailingTarget] {
+        directory.alertedAddresses.sorted().compactMap { address in
+            let last = directory.targets.lastDelivery(to: TargetOutcome.name(ofMailTo: address))
+            return last?.outcome.error.flatMap {
+                MailFailure.concernsAddress($0) ? .init(address, error: $0) : nil
+            }
+        }
+    }
+
+    private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
+        var seen: Set<String> = []
+        return book.owed.filter { $0.isSetAside && seen.insert($0.order.recipient).inserted }.map {
+            mail in
+            .init(
+                mail.order.target?.name ?? mail.order.recipient,
+                error: book.notifications.last { $0.mail == mail.id }?.reason ?? "see Daybook's log"
+            )
+        }
     }
 
     /// Only one gateway evaluates the monitors. The others learn of its trouble from the log.

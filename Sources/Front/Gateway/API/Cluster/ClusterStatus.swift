@@ -67,6 +67,10 @@ package enum ClusterStatus {
         }
         if let mail {
             let due = mail.owed.first { owed in
+                // A refused message has a finding of its own, and one without a monitor is no longer wanted.
+                guard !owed.isSetAside,
+                    owed.isKept || !owed.order.isOfIncidents || !mail.keepsNotices
+                else { return false }
                 guard let monitors, let zones else { return true }
                 return !heldMail.contains(owed.id)
                     && !QuietMail.isWhollyMuted(owed, monitors, zones, now: time)
