@@ -59,6 +59,10 @@ package enum DismissCommand {
 
         init(_ requests: ScriptRequests, _ page: JSONAnswer, row: Int) throws {
             (self.requests, self.page, self.row) = (requests, page, row)
+            try Self.requireComplete(page)
+        }
+
+        static func requireComplete(_ page: JSONAnswer) throws {
             guard page.isTrue("complete", page.document.root) else {
                 throw CommandFailure(
                     .notReady, "not all runs could be read, so nothing was changed")
@@ -191,6 +195,7 @@ package enum DismissCommand {
         let page = try requests.overview([
             ("search", host), ("days", "1"), ("application", arguments.value("application")),
         ])
+        try Script.requireComplete(page)
         let scripts = try page.elements("scripts", page.document.root)
             .filter { row in
                 arguments.value("file").map { $0 == page.text("file_name", row) } ?? true

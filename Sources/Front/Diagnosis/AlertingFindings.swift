@@ -39,7 +39,7 @@ enum AlertingFindings {
                 Finding(
                     .messageRefused, subject: target.name,
                     problem:
-                        "\(target.name) did not accept a message about a job: \(target.error).",
+                        "\(target.name) has not confirmed a message about a job: \(target.error).",
                     meaning:
                         "Look at the incidents, because you may have missed one. Later messages pass "
                         + "this one. It is retried hourly, and at once after `daybook monitor test NAME`.",

@@ -1,10 +1,18 @@
 import Bytes
+import Records
 
 /// The seeded runs of a job that a scheduler starts, though they may fit no pattern. Times are seconds.
 struct SteadyJob {
-    enum Kind: CaseIterable { case randomDelay, varyingLength, monthly, punctual, firstDays }
+    enum Kind: CaseIterable {
+        case randomDelay, varyingLength, monthly, punctual, firstDays
+    }
 
     private static let day = 86_400
+
+    /// Day 4 is 1 January 2027.
+    private static let firstsOfMonths = (0..<130).map {
+        CivilTime.day(2027 + $0 / 12, $0 % 12 + 1, 1) - CivilTime.day(2027, 1, 1) + 4
+    }
 
     let kind: Kind
     private(set) var starts: [Int] = []
@@ -38,30 +46,23 @@ struct SteadyJob {
         switch kind {
         case .randomDelay:
             let period = dice.pick([day / 4, day / 2, day, 7 * day])
-            let delay = dice.pick([period / 4, period / 2, period])
+            let delay = min(dice.pick([period / 4, period / 2, period]), day)
             return (0..<400).map { time + $0 * period + dice.number(0...delay - 1) }
         case .varyingLength:
-            let weekdays = dice.pick([[0, 1, 2, 3, 4], [0, 2, 4], [1, 3], Array(0..<7)])
+            let weekdays = dice.pick([[0, 1, 2, 3, 4], [0, 2, 4], [1, 3], [0, 1], Array(0..<7)])
+            let longest = dice.pick([7_200, 6 * 3_600])
             return (0..<700).filter { weekdays.contains($0 % 7) }.map {
-                time + $0 * day + dice.number(600...7_200)
+                time + $0 * day + dice.number(600...longest)
             }
         case .monthly:
-            // Day 4 is 1 January 2027.
-            var date = 4
             let delay = dice.pick([0, 1_800, 6 * 3_600])
-            return (0..<130).map { month in
-                defer {
-                    date +=
-                        [
-                            31, month / 12 % 4 == 1 ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30,
-                            31,
-                        ][month % 12]
-                }
-                return time + date * day + dice.number(0...delay)
-            }
+            return firstsOfMonths.map { time + $0 * day + dice.number(0...delay) }
         case .firstDays:
-            return (0..<700).filter { $0 % 30 < 3 }.flatMap {
-                [$0 * day + 28_800, $0 * day + 61_200]
+            let (times, delay) = dice.pick([([28_800, 61_200], 0), ([28_800], 6 * 3_600)])
+            return firstsOfMonths.flatMap { first in
+                (first..<first + 3).flatMap { date in
+                    times.map { date * day + $0 + dice.number(0...delay) }
+                }
             }
         case .punctual: return (0..<400).map { time + $0 * day }
         }

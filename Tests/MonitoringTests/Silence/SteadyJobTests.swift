@@ -58,6 +58,7 @@ struct SteadyJobTests {
         for seed in seeds {
             let job = SteadyJob(seed: seed)
             let runs = job.starts.map { WrittenRuns.run(MonitorBench.origin + $0) }
+            // The first pause between two months' busy days looks like an outage.
             for count in runs.indices.dropFirst(10)
             where job.starts[count] != job.resumedAt && (job.kind != .firstDays || count > 12) {
                 let due = LooseSchedule(lastResortFor: runs[..<count], zone: .utc)?.due(
@@ -132,6 +133,13 @@ struct SteadyJobTests {
         for _ in 0..<3 { bench.wait(60) }
         bench.takeOver()
         #expect(bench.incidents == ["overdue withdrawn"] && bench.messageCount == 1)
+    }
+
+    @Test func `a few attempts and one run weeks later are no job`() {
+        let runs = [0, 50, 130, 21 * day + 9_000].map {
+            WrittenRuns.run(MonitorBench.origin + 36_000 + $0)
+        }
+        #expect(JobSchedule(learnedFrom: runs[...], zone: .utc) == nil)
     }
 
     @Test func `one skipped run of a five-minute job is no incident`() {

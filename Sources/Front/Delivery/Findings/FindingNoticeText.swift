@@ -23,14 +23,18 @@ struct FindingNoticeText {
         statusURL = console.map { "\($0)#/cluster" }
     }
 
-    var subject: String {
-        Self.title(items[0]) + (items.count > 1 ? " (and \(items.count - 1) more)" : "")
+    var subject: String { subject(isWhole: false) }
+
+    private func subject(isWhole: Bool) -> String {
+        Self.title(items[0], isWhole: isWhole)
+            + (items.count > 1 ? " (and \(items.count - 1) more)" : "")
     }
 
-    private static func title(_ item: FindingNotice.Item) -> String {
+    /// `isWhole`: with a long reason too, for programs.
+    private static func title(_ item: FindingNotice.Item, isWhole: Bool = false) -> String {
         let end = isClearedByRestart(item) ? "no longer seen" : "resolved"
         return (item.endedAt == nil ? "Daybook: " : "Daybook, \(end): ")
-            + split(item.finding.problem).title
+            + (isWhole ? item.finding.problem : split(item.finding.problem).title)
     }
 
     private static func split(_ problem: String) -> (title: String, reason: String?) {
@@ -140,7 +144,7 @@ struct FindingNoticeText {
         var body: [UInt8] = []
         var object = JSONObjectWriter(to: &body)
         object.member("id", id, to: &body)
-        object.member("subject", subject, to: &body)
+        object.member("subject", subject(isWhole: true), to: &body)
         object.name("incidents", to: &body)
         var array = JSONArrayWriter(to: &body)
         for item in items {
@@ -162,7 +166,7 @@ struct FindingNoticeText {
         var object = JSONObjectWriter(to: &body)
         object.member("news", news, to: &body)
         object.member("monitor", "", to: &body)
-        object.member("subject", title(item), to: &body)
+        object.member("subject", title(item, isWhole: true), to: &body)
         object.member("id", id(of: finding.key), to: &body)
         object.member("problem", ScriptProblem.failing.slug, to: &body)
         object.member("state", item.endedAt == nil ? "open" : "closed", to: &body)
@@ -172,7 +176,6 @@ struct FindingNoticeText {
             object.member("ending", IncidentEnding.recovered.slug, to: &body)
         }
         object.member("run_missing", "unread", to: &body)
-        if let reason = split(finding.problem).reason { object.member("reason", reason, to: &body) }
         object.member("finding", finding.key.kind, to: &body)
         if let node = UInt64(finding.key.node) { object.member("node", node, to: &body) }
         object.member("meaning", finding.meaning, to: &body)

@@ -196,7 +196,7 @@ package struct SMTPDialogue: Sendable {
     /// server's state nor a missing login.
     static func isAboutRecipient(_ reason: String) -> Bool {
         [Step.recipient, .data, .message].contains { reason.hasSuffix(" to \($0.rawValue))") }
-            && ![421, 530].contains { reason.contains("(SMTP \($0) ") }
+            && ![421, 432, 530].contains { reason.contains("(SMTP \($0) ") }
     }
 
     /// A refusal in plain words.

@@ -42,11 +42,11 @@ struct JobMoment {
     /// The same for every monitor, so that they share one message.
     var latestEndOfOutage: Timestamp { time.resumedAt.advanced(byMicroseconds: Self.outageWait) }
 
-    /// Whether a job became overdue while Daybook was running, over a day before it last resumed. Only an
-    /// older release leaves such a job without an incident.
+    /// Whether a job became overdue while this monitor was watching, over a day before Daybook last
+    /// resumed. An older release may have left such a job without an incident.
     func isOldSilence(after run: TrackedRun?, since start: Timestamp) -> Bool {
         max(start, run?.recordedAt ?? .never).microseconds(until: time.resumedAt)
-            > MonitorPeriod.day
+            > MonitorPeriod.day && criteria.watch.changedAt < time.resumedAt
             && criteria.book.unjudged.outage(from: start, through: start) == nil
     }
 

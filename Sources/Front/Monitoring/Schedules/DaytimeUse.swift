@@ -1,3 +1,4 @@
+import Records
 import Times
 
 /// The runs of a script that starts during the working day, so that people may be starting it.
@@ -15,7 +16,7 @@ struct DaytimeUse {
     }
 
     /// Whether the runs keep no times of day, and come on irregular days or in irregular clusters.
-    /// A timer does neither, whatever its random delay.
+    /// A timer with a random delay of up to a day keeps its weekdays or its days of the month.
     var isManual: Bool {
         let times = readings.map(Seconds.ofDay).quartiles
         let slots = Set(readings.map { Seconds.ofDay($0) / (5 * Seconds.minute) })
@@ -24,7 +25,12 @@ struct DaytimeUse {
         else { return false }
         let days = Dictionary(grouping: readings, by: Seconds.dayNumber)
         let dayGaps = Array(days.keys.sorted().gaps.sorted().dropLast())
-        if let longest = dayGaps.last, longest > max(5, 2 * dayGaps.quartiles.lower) { return true }
+        let dates = Set(readings.map { CivilTime(Timestamp(seconds: $0)).day })
+        if let longest = dayGaps.last, longest > max(6, 2 * dayGaps.quartiles.lower),
+            dates.count > min(2 * days.count / 3, 8)
+        {
+            return true
+        }
         let (counts, gaps) = (days.values.map(\.count).quartiles, days.values.flatMap(\.gaps))
         return gaps.count >= 8 && counts.lower != counts.upper
             && 3 * gaps.quartiles.lower < gaps.quartiles.upper

@@ -31,7 +31,8 @@ package enum AlertingStatus {
         }
         view.failingTargets.sort { $0.name < $1.name }
         if !failures.isEmpty { view.failingAddresses = failingAddresses(directory) }
-        view.refusingTargets = refusingTargets(directory.mail)
+        let failing = Set((view.failingTargets + view.failingAddresses).map(\.name))
+        view.refusingTargets = refusingTargets(directory.mail).filter { !failing.contains($0.name) }
         return view
     }
 
@@ -46,8 +47,9 @@ package enum AlertingStatus {
 
     private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
         var seen: Set<String> = []
-        return book.owed.filter { $0.isSetAside && seen.insert($0.order.recipient).inserted }.map {
-            mail in
+        return book.owed.filter {
+            $0.isSetAside && $0.isKept && seen.insert($0.order.recipient).inserted
+        }.map { mail in
             .init(
                 mail.order.target?.name ?? mail.order.recipient,
                 error: book.notifications.last { $0.mail == mail.id }?.reason ?? "see Daybook's log"
