@@ -9,7 +9,7 @@ package enum HistoryCommand {
             words: ["history"], operands: "UNIQUE_ID", operandCount: 1,
             summary: "show who changed an event, when, and what they changed",
             details: """
-                Lists every version (revision) of the event.
+                Lists every revision of the event.
                 `daybook search` finds the UNIQUE_ID.
                 """,
             flags: [

@@ -8,9 +8,9 @@ package enum ExportCommand {
             words: ["export"],
             summary: "save events to a file, such as a month's runs for a spreadsheet",
             details: """
-                Each version (revision) of an event is a row, so a run can have two rows: its start
+                Each revision of an event is a row, so a run can have two rows: its start
                 and its end. For one row for each event, add --revisions newest. --revisions history
-                selects the same events as newest, and adds all their earlier versions.
+                selects the same events as newest, and adds all their earlier revisions.
 
                 The file's last line counts the rows, and says INCOMPLETE if some may have been
                 deleted. Rows beyond a spreadsheet's limit continue in a second file. Daybook records
@@ -40,7 +40,7 @@ package enum ExportCommand {
                 .toggle(
                     "no-closing-row", "leave out the last line, for tools such as DuckDB and pandas"
                 ),
-                .toggle("include-removed", "also list deleted versions, without their content"),
+                .toggle("include-removed", "also list removed revisions, without their content"),
                 .value(
                     "resource", "NAME",
                     "administration exports changes to Daybook instead of events; all exports both (default: audit_events_fmp)"

@@ -32,7 +32,7 @@ package enum ReplayCommand {
                 .value(
                     "fields", "NAMES", "only these members, with commas; `posted`: those of a post"
                 ).withoutVariable,
-                .toggle("include-removed", "also list deleted versions, without their content")
+                .toggle("include-removed", "also list removed revisions, without their content")
                     .withoutVariable,
                 .toggle("removals", "add rows that say which events to delete from a copy"),
                 .toggle("follow", "keep printing events as they are recorded"),

@@ -65,7 +65,7 @@ struct HistoryHints {
             hasText || !arguments.positional.isEmpty
         else { return }
         Warnings.print(
-            "hint: earlier versions of events were not searched; to include them, add "
+            "hint: earlier revisions of events were not searched; to include them, add "
                 + "--revisions any")
     }
 

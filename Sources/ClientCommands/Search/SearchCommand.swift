@@ -22,7 +22,7 @@ package enum SearchCommand {
                 .asOf, .writtenBy,
                 .value(
                     "revisions", "WHICH",
-                    "newest (default), or any: list each version that matches, also earlier ones"
+                    "newest (default), or any: list each revision that matches, also earlier ones"
                 ).withoutVariable,
                 .value("limit", "N", "show at most N events, 0 for all (default: 50)"),
                 .toggle("count", "print only the number of matches"), .json,

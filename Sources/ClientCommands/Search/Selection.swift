@@ -27,7 +27,7 @@ extension Flag {
     ).withoutVariable
 
     static let writtenBy: Flag = .value(
-        "written-by", "ID", "only versions that the token with this id wrote"
+        "written-by", "ID", "only revisions that the token with this id wrote"
     ).withoutVariable
 
     /// `--search`, where a command has no operand for it.

@@ -126,7 +126,7 @@ enum ServerCommandTable {
 
     private static let compactEvery = Flag.value(
         "compact-every", "TIME",
-        "how often old data is cleaned up, such as 24h or 7d (default: never)")
+        "how often a compaction runs, such as 24h or 7d (default: never)")
     private static let compactPolicy = Flag.value(
         "compact-policy", "POLICY", "latest, newer-than:DAYS or expire:DAYS", standard: "latest")
     private static let segmentBytes = Flag.value(

@@ -73,7 +73,7 @@ class TestRows:
             status = page.locator("form [role=status]")
             for choice, promise, rows in (
                 ("newest", "will have 2 events.", 2),
-                ("history", "2 events, and any earlier versions", 3),
+                ("history", "2 events, and any earlier revisions", 3),
             ):
                 page.get_by_label("Rows").select_option(choice)
                 expect(status).to_contain_text(promise)

@@ -200,7 +200,7 @@ class TestFirstAttempts:
         with visit.page(visit.server.admin_token, "#/events") as page:
             earlier = page.locator("#earlier-matches")
             look_for(page, "lea")
-            expect(earlier).to_contain_text("1 more event has a match in an earlier version")
+            expect(earlier).to_contain_text("1 more event has a match in an earlier revision")
             expect(earlier.get_by_role("link")).to_contain_text("order-3")
             visit.look_twice(page, "earlier-matches")
             look_for(page, "user:maria")

@@ -48,11 +48,11 @@ def test_every_revision_says_who_changed_what(scene):
     later = [{**third, "step": step} for step in range(4)]
     scene.server.append([order("order-7", **members) for members in (first, second, third, *later)])
     scene.open(query="order-7")
-    expect(scene.row("order-7")).to_contain_text("7 versions")
+    expect(scene.row("order-7")).to_contain_text("7 revisions")
     scene.row("order-7").click()
     lines = page.locator(LINES)
     expect(lines).to_have_count(7)
-    expect(lines.nth(6)).to_contain_text(re.compile("user: ana.*First version"))
+    expect(lines.nth(6)).to_contain_text(re.compile("user: ana.*First revision"))
     expect(lines.nth(5).locator(".who")).to_contain_text("user: bensent by founding administrator (")
     expect(lines.nth(5).locator(".what")).to_have_text("price 100 → 10")
     expect(lines.nth(4).locator(".what > div")).to_have_text(
@@ -76,7 +76,7 @@ def test_a_change_is_found_among_thousands_also_in_json_inside_a_text(scene):
     scene.server.append([event("busy", notes=[note]) for note in notes])
     scene.open(path="event/busy")
     expect(page.locator(LINES)).to_have_count(20)
-    page.get_by_role("button", name="Show 500 earlier versions").click()
+    page.get_by_role("button", name="Show 500 earlier revisions").click()
     expect(page.locator(LINES)).to_have_count(520)
     page.get_by_label("Find a change").fill("Price")
     expect(page.locator(f"{LINES} .what > div")).to_have_text(["price 100 → 10", "step 4 → 5"])
@@ -89,7 +89,7 @@ def test_a_history_that_is_too_long_for_one_response_is_shown(scene):
         scene.server.append([order("large", text="a" * 25_000 + f" {step} " + "b" * 25_000)])
     assert scene.server.ask("GET", "/v1/events/large?history=true").status == 400
     scene.open(path="event/large")
-    expect(scene.page.locator("#history h2")).to_contain_text("260 versions")
+    expect(scene.page.locator("#history h2")).to_contain_text("260 revisions")
     expect(scene.page.locator(f"{LINES} ins").first).to_have_text(re.compile("^…a+ 259 b+…$"))
 
 

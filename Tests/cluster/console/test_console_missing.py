@@ -1,4 +1,4 @@
-"""The console says when a clean-up may have changed what it shows."""
+"""The console says when a compaction may have changed what it shows."""
 
 import pytest
 from playwright.sync_api import expect
@@ -14,10 +14,10 @@ def test_events_scripts_and_erasures_mention_compacted_events(browsing, cluster)
     record(cluster, "recent")
     cluster.run("compact", "--policy", "newer-than:30", "--wait")
     with visit.page(cluster.admin_token, "#/events") as page:
-        expect(page.locator("#may-lack")).to_contain_text("a clean-up has removed")
+        expect(page.locator("#may-lack")).to_contain_text("a compaction has removed")
         visit.save(page, "missing-events")
         page.evaluate("location.hash = '#/'")
-        expect(page.locator("main")).to_contain_text("A clean-up has removed old runs")
+        expect(page.locator("main")).to_contain_text("A compaction has removed old runs")
         visit.save(page, "missing-runs")
         page.evaluate("location.hash = '#/retention'")
         press(page, "Erase events")

@@ -158,7 +158,7 @@ def test_a_link_from_before_the_language_still_has_a_literal_text(scene):
     # As a query, these two words would be found.
     scene.open(q="48213 order")
     expect(scene.page.get_by_text("Nothing matches.")).to_be_visible()
-    expect(scene.page.get_by_text("looks only at the newest version of each event")).to_be_visible()
+    expect(scene.page.get_by_text("looks only at the newest revision of each event")).to_be_visible()
     # As a query, this would not be valid.
     scene.open(q='hi" (a OR')
     scene.shows("odd")

@@ -150,7 +150,7 @@ def test_a_compacted_event_says_when_and_why_it_went(scene):
     until(lambda: first_revision().get("compacted"), 60, "the first revision is removed")
     scene.open(path="event/twice")
     expect(page.locator(".history tbody tr")).to_contain_text(
-        ["Oldest version available", "1 earlier version was removed to save space."]
+        ["Oldest revision available", "1 earlier revision was removed to save space."]
     )
 
     # No event is a day old here. The stub and the removal record are real, with the times of a run by age.
@@ -172,7 +172,7 @@ def test_a_compacted_event_says_when_and_why_it_went(scene):
     scene.open(path="event/twice")
     expect(page.get_by_role("heading", level=1)).to_have_text("This event was removed")
     expect(page.locator("#lead")).to_contain_text(
-        re.compile("clean-up of 15 Feb 2025.*recorded before 15 Jan 2025")
+        re.compile("compaction of 15 Feb 2025.*recorded before 15 Jan 2025")
     )
     expect(page.locator("main")).not_to_contain_text("undefined")
     scene.take("compacted")

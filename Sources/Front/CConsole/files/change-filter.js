@@ -19,7 +19,7 @@ const KINDS = {
   erasures: ["Erasures and retention", "audit_events_fmp/erase", "audit_events_fmp/remove", "compactions/*", "retention/*"],
   holds: ["Holds", "holds/*", "case_holds/*"],
   monitors: ["Monitors and alerts", "monitors/*", "incidents/*", "scripts/*", "alerts/*", "mail/*", "notifications/*"],
-  sinks: ["Forwarding and subscriptions", "sinks/*", "subscriptions/*"],
+  sinks: ["Sinks and subscriptions", "sinks/*", "subscriptions/*"],
   exports: ["Exports and recorded backups", "events/export", "cluster/backup", "backups/*"],
   cluster: ["Server and cluster", "cluster/*", "members/*", "nodes/*"],
 };

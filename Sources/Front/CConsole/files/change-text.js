@@ -18,10 +18,10 @@ const ROUTINE = /^sessions\/create(_sso)?$|\/(index|read|history|replay)$/;
 /** @type {Record<string, string>} */
 const ACTIONS = {
   "sessions/create": "Logged in", "sessions/delete": "Ended a session", "users/change_password": "Changed a password", "users/client_register": "Registered a client",
-  "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Cleaned up", "audit_events_fmp/index": "Searched events",
+  "audit_events_fmp/erase": "Erased an event", "audit_events_fmp/remove": "Compacted", "audit_events_fmp/index": "Searched events",
   "audit_events_fmp/read": "Read an event", "audit_events_fmp/history": "Read an event", "events/replay": "Read a list of events", "events/export": "Exported events",
   "holds/create": "Placed a hold", "holds/delete": "Released a hold", "case_holds/create": "Placed a case hold", "case_holds/delete": "Released a case hold",
-  "compactions/create": "Started a clean-up", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
+  "compactions/create": "Started a compaction", "retention/set": "Set the retention schedule", "retention/clear": "Cleared the retention schedule",
   "scripts/dismiss": "Dismissed a problem", "scripts/undismiss": "Undid a dismissal",
   "scripts/retire": "Stopped watching a job", "scripts/unretire": "Resumed watching a job", "alerts/update": "Changed the alert rules",
   "notifications/read": "Marked a notification as read", "cluster/settings": "Changed settings", "cluster/backup": "Started a backup",
@@ -206,7 +206,7 @@ function exportText({ format, complete, revisions, columns, ...conditions }) {
   const { since, until_time: until, recorded_since: first, recorded_until: last, ...others } = conditions;
   const isPlain = [since, until, first, last].every((time) => !time || TIME.test(time));
   const periods = isPlain ? [periodText(since, until), (first || last) && `that were sent to Daybook or imported ${periodText(first, last)}`].filter(Boolean).join(" ") : "";
-  return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${periods && ` of events ${periods}`}${revisions === "history" ? ", with earlier versions" : ""}`,
+  return [`${complete ? "A complete signed archive" : EXPORT_FORMATS[format]}${periods && ` of events ${periods}`}${revisions === "history" ? ", with earlier revisions" : ""}`,
     facts({ ...isPlain ? others : conditions, "extra columns": columns !== "outcome,reason" && columns })].filter(Boolean).join(" · ");
 }
 
@@ -233,13 +233,13 @@ function removal({ cause, time_bound: bound, applications = {}, ranges = [] }) {
   if (!ranges.length) return bound ? "Listed removed events for programs that keep a copy." : "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
-    latest: "Deleted earlier versions of events, if there were any",
+    latest: "Deleted earlier revisions of events, if there were any",
     "newer-than": `Deleted the content of events recorded before ${bound && whole(bound)}, if there were any`,
     expire: `Deleted events recorded before ${bound && whole(bound)}, if there were any`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",
-    "outputs-lost": "Recorded removals again after clean-ups were undone",
+    "outputs-lost": "Recorded removals again after compactions were undone",
   };
   return `${causes[cause] ?? `Removed events (${cause})`}.${Object.entries(applications).map(([slug, time]) => ` For ${slug}, the limit was ${whole(time)}.`).join("")}`;
 }

@@ -29,7 +29,7 @@ export function searchesEarlierVersions({ text, filters }) {
 /** @param {Row} row */
 function matchLine(row) {
   return make("li", null, make("a", { href: eventAddress(row.unique_id) }, `${row.script_name}: ${row.unique_id}`), " ",
-    make("span", { class: "soft" }, `version ${row.revision}, recorded ${moment(row.recorded_at)}`));
+    make("span", { class: "soft" }, `revision ${row.revision}, recorded ${moment(row.recorded_at)}`));
 }
 
 /**
@@ -43,15 +43,15 @@ export async function earlierMatches(query, found, signal) {
   try {
     page = await search({ ...bodyParameters(query), revisions: "any", view: "list", "page.size": READ_LIMIT, "sort.order": "desc" }, signal);
   } catch (error) {
-    return signal.aborted ? null : make("p", { class: "warn" }, `Earlier versions of events could not be searched. ${errorText(error)}`);
+    return signal.aborted ? null : make("p", { class: "warn" }, `Earlier revisions of events could not be searched. ${errorText(error)}`);
   }
   // Oldest first, so that the map keeps the last match of each event.
   const rows = /** @type {Row[]} */ (page.results).reverse();
   const isNewerThanSearch = (/** @type {Row} */ row) => Date.parse(row.recorded_at) > Date.parse(query.time ?? "");
   const events = new Map(rows.filter((row) => !found.has(row.unique_id) && !isNewerThanSearch(row)).map((row) => [row.unique_id, row]));
-  if (!events.size) return !page.next ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier versions of events. To search them too, choose a shorter period.");
+  if (!events.size) return !page.next ? null : make("p", { class: "soft" }, "There are too many matches to search all earlier revisions of events. To search them too, choose a shorter period.");
   const count = `${page.next ? "At least " : ""}${plural(events.size, found.size ? "more event" : "event")}`;
   return make("details", { id: "earlier-matches", open: events.size <= UNFOLDED_EVENTS },
-    make("summary", null, `${count} ${events.size === 1 ? "has" : "have"} a match in an earlier version`),
+    make("summary", null, `${count} ${events.size === 1 ? "has" : "have"} a match in an earlier revision`),
     make("ul", null, [...events.values()].sort((one, other) => other.sequence - one.sequence).map(matchLine)));
 }

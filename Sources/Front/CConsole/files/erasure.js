@@ -39,7 +39,7 @@ const BATCH_IDS = 500;
 /** Lines of one list in the dialog. The rest is in the download. */
 const SHOWN_LINES = 100;
 
-const NOT_SEARCHED = "Versions that a clean-up has removed could not be searched. An event that matched only in such a version stays: erase it by its ID, or by a text that it still has.";
+const NOT_SEARCHED = "Revisions that a compaction has removed could not be searched. An event that matched only in such a revision stays: erase it by its ID, or by a text that it still has.";
 const INSIDE_WORDS = 'The search also finds parts of words, so "berg" finds "Berger" and "Lindberg".';
 const OLD_ALERTS_STAY = "Daybook did not erase the text from its old copies of your alert settings.";
 const OTHER_COPIES = "Daybook cannot erase copies that were exported or forwarded to other systems.";
@@ -49,7 +49,7 @@ const UNKNOWN_BACKUPS = "Your backups still contain the erased events. To get ri
 export function erase(linked, signal) {
   const ids = make("label", null, `Event IDs, one on each line, up to ${LIMITS.listed.toLocaleString("en")}`, make("textarea", { name: "ids", rows: 4, required: true, spellcheck: "false", class: "mono" }, linked.ids));
   const query = make("div", null, field("query", "Search for", linked.query, { required: true, autocomplete: "off", placeholder: 'ada@example.com OR "Ada Lovelace"' }),
-    notes([INSIDE_WORDS, "Earlier versions of events are searched too, so this can find more than the Events page.",
+    notes([INSIDE_WORDS, "Earlier revisions of events are searched too, so this can find more than the Events page.",
       "To also find a name that is only part of an event ID, write your search like this: `berg OR id:*berg*`",
       "Other spellings of a name are not found, so search for each of them."], "soft"));
   const mode = radios("mode", "Which events", [{ value: "ids", title: "By event ID", hint: "Enter the IDs of the events to erase." },

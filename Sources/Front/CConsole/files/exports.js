@@ -72,10 +72,10 @@ async function promise(query, choice, signal) {
   const isExact = complete && !isPast && !(isTar(choice) && (query.text || !query.filters.every(isEdge)));
   if (!count) {
     const isEmpty = isExact || (complete && !asOf(query) && may("events/replay") && !(await list(`/v1/events?${replayParameters(query)}&newest=1`, signal)).length);
-    const searched = query.text && !isTar(choice) ? " The search looks only at the newest version of each event." : "";
+    const searched = query.text && !isTar(choice) ? " The search looks only at the newest revision of each event." : "";
     return isEmpty ? `There are no events to export.${searched}` : "Daybook cannot tell in advance how many events the file will have.";
   }
-  const versions = isTar(choice) || choice.revisions === "history" ? ", and any earlier versions of changed events" : "";
+  const versions = isTar(choice) || choice.revisions === "history" ? ", and any earlier revisions of changed events" : "";
   return `The file will have ${isExact && (choice.format !== "complete" || may("events/replay")) ? "" : "at least "}${plural(count, "event")}${choice.format === "complete" && query.filters.length ? " from this period" : ""}${versions}.${isPast && !isTar(choice) ? " They appear as they were at the end of the period." : ""}`;
 }
 
@@ -127,7 +127,7 @@ function choiceLists(isNarrowed, isPast) {
   return [
     choices("format", [["csv", "Spreadsheet (CSV)"], ["ndjson", "JSON, one event per line"], ["json", "JSON, one document"],
       ["tar", "Signed archive (unchanged events)"], ["complete", "Signed archive (unchanged and complete)"]]),
-    choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier versions of each event"]]),
+    choices("revisions", [["newest", "One for each event"], ["history", "Also the earlier revisions of each event"]]),
   ];
 }
 
@@ -227,7 +227,7 @@ function describeMissing({ left_out: counts, expired, may_lack: reasons, isCut }
   const kinds = Object.entries(counts).filter(([, count]) => count > 0).map(([kind, count]) => `${count.toLocaleString("en")} ${REMOVALS[kind]}`);
   if (reasons?.includes("erased") && !kinds.length) return "The file may be incomplete: events were erased after that moment.";
   if (expired && expired.in_period !== false && !kinds.length) return "The file may be incomplete: events of this period may have been deleted because of their age.";
-  return kinds.length ? `The file may be incomplete. Some events or earlier versions are no longer stored (${kinds.join(", ")}), so Daybook cannot tell whether they belong in it.` : "";
+  return kinds.length ? `The file may be incomplete. Some events or earlier revisions are no longer stored (${kinds.join(", ")}), so Daybook cannot tell whether they belong in it.` : "";
 }
 
 /**

@@ -96,7 +96,7 @@ function differences(earlier, later) {
 
 /** @param {number} count @param {Row[]} stubs the rows that remain of them */
 function gapRemark(count, stubs) {
-  const versions = `${plural(count, "earlier version")} ${count === 1 ? "was" : "were"}`;
+  const versions = `${plural(count, "earlier revision")} ${count === 1 ? "was" : "were"}`;
   if (!stubs.length) return `${versions} removed or cannot be shown to you.`;
   return `${versions} ${stubs.some((stub) => stub.erased) ? "erased" : "removed to save space"}. Who changed what there is no longer known.`;
 }
@@ -124,7 +124,7 @@ function historyLines(revisions) {
     const changes = earlier ? differences(earlier, values) : [];
     const person = [...values.values()].reverse().find((member) => member.path && PERSON.test(plainName(member.name)) && valueText(member));
     const others = changes.filter((change) => change.name !== person?.name);
-    const remark = !earlier ? (missing ? "Oldest version available" : "First version") : missing ? "Compared with the last version available:" : changes.length ? "" : "No value changed";
+    const remark = !earlier ? (missing ? "Oldest revision available" : "First revision") : missing ? "Compared with the last revision available:" : changes.length ? "" : "No value changed";
     lines.push({ row, person, changes: others.length ? others : changes, remark });
     [earlier, revision, stubs] = [values, row.revision, []];
   }
@@ -161,8 +161,8 @@ function mentions({ row, person, changes }, wanted) {
 export function historySection(revisions) {
   const newest = revisions[revisions.length - 1];
   if (revisions.length === 1 && newest.revision === 1) return null;
-  const title = make("h2", null, `Who changed what (${plural(Math.max(newest.revision, revisions.length), "version")})`);
-  if (!may("audit_events_fmp/history")) return make("section", { id: "history" }, title, make("p", { class: "soft" }, "You may see only the newest version. An administrator can see the earlier ones."));
+  const title = make("h2", null, `Who changed what (${plural(Math.max(newest.revision, revisions.length), "revision")})`);
+  if (!may("audit_events_fmp/history")) return make("section", { id: "history" }, title, make("p", { class: "soft" }, "You may see only the newest revision. An administrator can see the earlier ones."));
   const lines = historyLines(revisions);
   const [body, more] = [make("tbody"), make("div", { class: "actions" })];
   const search = /** @type {HTMLInputElement} */ (make("input", { type: "search", "aria-label": "Find a change", placeholder: "Find a field, value or person", oninput: () => draw(FIRST_LINES) }));
@@ -170,7 +170,7 @@ export function historySection(revisions) {
     const found = lines.filter((line) => mentions(line, search.value.trim().toLowerCase()));
     const hidden = found.length - count;
     body.replaceChildren(...found.slice(0, count).map(lineRow));
-    more.replaceChildren(hidden > 0 ? make("button", { onclick: () => draw(count + MORE_LINES) }, `Show ${plural(Math.min(hidden, MORE_LINES), "earlier version")}`)
+    more.replaceChildren(hidden > 0 ? make("button", { onclick: () => draw(count + MORE_LINES) }, `Show ${plural(Math.min(hidden, MORE_LINES), "earlier revision")}`)
       : found.some((line) => line.row) ? "" : "No change matches.");
   };
   draw(FIRST_LINES);

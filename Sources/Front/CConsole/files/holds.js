@@ -74,7 +74,7 @@ export async function holdsSection(button, signal) {
   return [sectionHead("Legal holds", button("holds/create", "Hold an event", () => holdEvent("")), button("holds/create", "Hold many events", () => holdCase(signal))),
     make("p", { class: "admin prose" }, "A legal hold protects events from deletion, for example during an audit."),
     holds.length + cases.length === 0 && make("p", { id: "no-holds", class: "soft" }, "No event is on hold."), holds.length > 0 && list,
-    cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Versions of events", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
+    cases.length > 0 && make("div", { id: "cases" }, table(["Case", "Covers", "Revisions", "Reason", "Since", ""], cases.map((/** @type {Row} */ hold) => [
       hold.name, scopeText(hold), countCell(hold, signal), hold.reason, moment(hold.since),
       button("holds/delete", "Release", () => release("case-holds", hold.name, `Release the hold “${hold.name}”?`, "Its events"))]), ""))];
 }
@@ -181,7 +181,7 @@ async function planCase(scope, signal) {
 function planParts({ count, isEmpty }) {
   return [make("p", null, make("b", { class: isEmpty || !count ? "warn" : null },
     !count ? "The events could not be counted." : isEmpty ? "The search finds no event to protect. Check the script's name and the dates." : `This protects ${count} from deletion.`)),
-  make("p", null, "The hold also protects matching events that arrive or are imported later, and events of which an earlier version matches.")];
+  make("p", null, "The hold also protects matching events that arrive or are imported later, and events of which an earlier revision matches.")];
 }
 
 /** @param {AbortSignal} signal */

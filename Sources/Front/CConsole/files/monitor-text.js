@@ -12,7 +12,7 @@ import { currentZone, intervalText, lengthText, shownClock, whole } from "./time
 
 /** @typedef {import("./api.js").Row} Row */
 
-export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see Status in Settings.";
+export const NOT_EVALUATED = "Daybook is not checking its monitors right now, so it sends no alerts. If this lasts more than a minute, see the Cluster tab.";
 const NO_MAIL = "This server cannot send mail yet. Somebody with full access can set that up under Mail on the Alerts page.";
 
 /**

@@ -38,7 +38,7 @@ async function explainCompaction({ sequence, recorded_at: recorded }, signal) {
     && ranges.some((/** @type {Row} */ { first, count }) => first <= sequence && sequence < first + count);
   const record = await firstRecord("audit_events_fmp/remove", sequence, covers, signal);
   if (!record) return "It was removed because of its age. No record that you can read says when.";
-  return `It was removed because of its age. The clean-up of ${whole(record.recorded_at)} `
+  return `It was removed because of its age. The compaction of ${whole(record.recorded_at)} `
     + `removed the events recorded before ${whole(record.details.time_bound)} that were not on hold.`;
 }
 

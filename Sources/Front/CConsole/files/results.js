@@ -27,7 +27,7 @@ const ORDER = ", last recorded first";
 
 /** A sentence for each reason in `may_lack`. Expiry has its own, with a date, below the last row. */
 export const MAY_LACK = {
-  compacted: "Events may be missing here, because a clean-up has removed old events or versions.",
+  compacted: "Events may be missing here, because a compaction has removed old events or revisions.",
   erased: "Events may be missing here, because some were erased after that moment.",
   damaged: "Damaged events were skipped, so some may be missing here.",
 };
@@ -211,7 +211,7 @@ function noMatch(query) {
   // The page reads "error:timeout" as a member of the notes, but it may be pasted text.
   const member = /^notes\.(\w+:\S+)$/.exec(query.text)?.[1];
   return make("div", { class: "empty" }, make("p", null, "Nothing matches."),
-    (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, `The search looks only at the newest version of each event${asOf(query) ? " at that moment" : ""}.`),
+    (query.text || others.length > 0) && (session.asksOneNode || !searchesEarlierVersions(query)) && make("p", null, `The search looks only at the newest revision of each event${asOf(query) ? " at that moment" : ""}.`),
     edges.some((filter) => filter.startsWith("recorded_")) && make("p", null, "An event that was changed later is listed under the time of its last change.", may("audit_events_fmp/history") && !asOf(query) && " To see it as it was, use “As of”."),
     make("p", { class: "actions" }, member && link(`Look for the text “${member}”`, { ...query, text: quote(member) }),
       query.text && link(`Without “${query.text}”`, { ...query, text: "" }), others.map((filter) => link(`Without “${words(filter)}”`, removing(query, filter))),

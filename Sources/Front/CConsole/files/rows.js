@@ -92,7 +92,7 @@ export function eventRow(row, query) {
   (query.columns ?? []).map((column) => make("td", { class: "extra", "data-title": columnTitle(column) }, excerpt(columnText(column, row, members), wanted.notes).filter(Boolean))),
   make("td", { class: "notes soft" }, make("div", { class: "clamp" }, isFailed(row) && make("span", { class: "badge" }, "failed"),
     // An ordinary run has two: its start and its stop.
-    row.revision > 2 && make("span", { class: "badge versions" }, `last of ${row.revision.toLocaleString("en")} versions`),
+    row.revision > 2 && make("span", { class: "badge versions" }, `last of ${row.revision.toLocaleString("en")} revisions`),
     notesLine(row, members.filter((member) => !query.columns?.includes(columnOf(member))), wanted))),
   make("td", { class: "near" }, isFiltered && may("events/replay") && make("a", {
     href: `${address(query)}&around=${row.sequence}`, tabindex: -1, title: "Show all events just before and after this one (n)",

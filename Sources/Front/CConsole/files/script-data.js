@@ -40,7 +40,7 @@ export function notice(text) { return make("p", { class: "banner notice" }, text
 export function gapNotices(report) {
   return [
     !report.complete && notice(`${report.damaged ? "Damaged events were skipped" : "Not all runs could be read"}, so the numbers and problems on this page may be wrong.`),
-    report.may_lack?.includes("compacted") && make("p", { class: "soft expired" }, "A clean-up has removed old runs. They are not counted."),
+    report.may_lack?.includes("compacted") && make("p", { class: "soft expired" }, "A compaction has removed old runs. They are not counted."),
     report.expired && report.expired.in_period !== false && make("p", { class: "soft expired" }, `Runs recorded up to ${whole(report.expired.recorded_through)} may have expired or been dropped as damaged. Such runs are not counted.`),
   ];
 }

@@ -57,7 +57,7 @@ async function listWritten(id, place, signal) {
       for (const row of newest.results) current.add(row.sequence);
       for (const reason of all.may_lack ?? []) reasons.add(reason);
       const checkedFrom = newest.next ? newest.results.at(-1)?.sequence : 0;
-      place.replaceChildren(table(["Recorded", "Event", "Script", "Host", "Version"], rows.map((row) => [
+      place.replaceChildren(table(["Recorded", "Event", "Script", "Host", "Revision"], rows.map((row) => [
         moment(row.recorded_at), make("a", { href: eventAddress(row.unique_id) }, row.unique_id), row.script_name, row.host_name,
         `${row.revision}${row.sequence >= checkedFrom && !current.has(row.sequence) ? ", not the current one" : ""}`]), "Nothing that it wrote was found among the events that you may see."),
       notes(Object.entries(LACKS).map(([reason, text]) => reasons.has(reason) && text), "warn") || "",

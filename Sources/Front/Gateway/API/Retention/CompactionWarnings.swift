@@ -26,7 +26,7 @@ struct CompactionWarnings: BufferedReader {
         "an event's age counts from when Daybook recorded it, not from when it started. So imported "
         + "history stays for the whole period after its import. To delete it sooner, erase it by date"
     private static let pastNote: String =
-        "a search as of a past moment cannot show the earlier versions that this removes"
+        "a search as of a past moment cannot show the earlier revisions that this removes"
 
     private let policy: CompactionPolicy
     /// The sums of the caller's preview.
