@@ -61,7 +61,7 @@ struct CompactTests {
         #expect(summary.state == "completed")
         #expect(
             summary.text(.init())
-                == "run 7 (latest) completed: 3 segments, 5 revisions compacted away, "
+                == "compaction completed (policy latest): 3 segments, 5 revisions compacted away, "
                 + "0 erased, 100 bytes became 40\n")
         #expect(
             summary.json == "{\"run\":7,\"policy\":\"latest\",\"state\":\"completed\","
@@ -101,7 +101,7 @@ struct CompactTests {
         }
         #expect(
             sum.summary(policy: "latest", .init()).hasPrefix(
-                "2 segments: 6 revisions would go, 8 stay; nothing was changed\n"
+                "2 segments: 6 revisions would go, and 8 would stay, counting Daybook's own records; nothing was changed\n"
                     + "the segments would change by -60 B; "))
         #expect(sum.json("latest").contains("\"events_gone\":6,\"bytes_before\":100"))
     }

@@ -157,7 +157,7 @@ package enum StatusCommand {
         var parts: [String] = []
         if let run = log.run {
             parts.append(
-                "compaction \(run.id) (\(run.policy)) \(run.state): \(run.doneSegments) of "
+                "compaction \(run.state) (policy \(run.policy)): \(run.doneSegments) of "
                     + Counted.text(run.segments, "segment"))
         }
         if log.pendingErasures > 0 {

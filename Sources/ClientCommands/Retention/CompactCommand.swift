@@ -61,7 +61,7 @@ package enum CompactCommand {
             StandardStream.output.write(
                 arguments.isSet("json")
                     ? String(decoding: answer.bytes, as: UTF8.self) + "\n"
-                    : "run \(run) has begun; `daybook status` shows how far it is\n")
+                    : "the compaction has begun; `daybook status` shows its progress\n")
             return .done
         }
         // A segment that the run has passed over may be repaired before the run ends.
@@ -199,7 +199,7 @@ struct RunSummary {
     func text(_ advice: CompactionAdvice) -> String {
         let sizes = effect == nil ? ", \(before) bytes became \(after)" : ""
         let counts = Printable.text(
-            "run \(run) (\(policy)) \(state): \(Counted.text(segments, "segment")), "
+            "compaction \(state) (policy \(policy)): \(Counted.text(segments, "segment")), "
                 + "\(removed)\(EffectText.wholeEvents(effect, policy: policy)), \(erased) erased\(sizes)"
         )
         return "\(counts)\n\(effectLines(advice))"

@@ -150,7 +150,7 @@ struct EstimateSum {
         let counts =
             "\(Counted.text(rows.count, "segment")): \(Counted.text(gone, "revision")) would go"
             + "\(EffectText.wholeEvents(effect, policy: policy)), "
-            + "\(Counted.text(kept, "stays", "stay")); nothing was changed\n"
+            + "and \(kept) would stay, counting Daybook's own records; nothing was changed\n"
         guard let effect else {
             return counts + "the segments would change by \(EffectText.signed(segmentChange)); "
                 + "this server's release does not measure its other files\n"

@@ -12,7 +12,8 @@ enum EffectText {
     /// Follows a number of revisions. Nobody can tell to which events damaged revisions belong.
     static func wholeEvents(_ effect: CompactionEffectView?, policy: String) -> String {
         guard let effect, policy != "drop-damaged" else { return "" }
-        return " (\(Counted.text(effect.wholeEvents, "whole event")))"
+        guard effect.wholeEvents > 0 else { return " (all events remain)" }
+        return " (\(Counted.text(effect.wholeEvents, "event disappears", "events disappear")))"
     }
 
     static func directory(_ effect: CompactionEffectView, isPreview: Bool) -> String {
@@ -23,7 +24,7 @@ enum EffectText {
             + "index and tree \(signed(effect.derivedBytes))\n"
             + (effect.preallocatedBytes == 0
                 ? ""
-                : "apart from that, the unused part of the fixed reserve for new events: "
+                : "apart from that, the space preallocated for new events: "
                     + "\(signed(effect.preallocatedBytes))\n")
     }
 

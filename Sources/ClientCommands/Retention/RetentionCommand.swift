@@ -72,7 +72,7 @@ package enum RetentionCommand {
                     ? total.json(wanted.policy)
                     : Printable.lines("now: \(before)\nnew: \(wanted.text)\n")
                         + CompactionPreview.summary(total, policy: wanted.policy, client)
-                        + "repeat with --confirm to store the setting and begin the first run\n")
+                        + "repeat with --confirm to store the setting and begin the first compaction\n")
             CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
             return .done
         }
@@ -118,9 +118,9 @@ package enum RetentionCommand {
     /// A change of the setting does not stop a run that began before it.
     private static func runWarnings(_ status: ClusterView?) -> [String] {
         guard let run = status?.compaction?.run, run.state == "under-way" else { return [] }
-        let name = "\(run.id) (\(run.policy))"
+        let name = "a compaction with the policy \(run.policy)"
         return [
-            Printable.text("warning: run \(name) began earlier, and continues unchanged") + "\n"
+            Printable.text("warning: \(name) began earlier, and continues unchanged") + "\n"
         ]
     }
 

@@ -84,7 +84,7 @@ enum RetentionLines {
 
     private static func headline(_ summary: String, _ retention: RetentionView.Schedule) -> String {
         "retention: \(summary)"
-            + (retention.nextRunAt.map { "; next run \(RFC3339.text($0))" } ?? "")
+            + (retention.nextRunAt.map { "; next compaction \(RFC3339.text($0))" } ?? "")
     }
 
     private static func schedule(_ rule: RetentionView.Rule) -> String {

@@ -206,7 +206,7 @@ extension ClusterExamination {
                 problem: isRestored
                     ? "The retention setting is suspended since the restore."
                     : "The policy \(schedule.rule.policy ?? "-") waits for the end of the upgrade.",
-                meaning: "No scheduled run removes old events."
+                meaning: "No scheduled compaction removes old events."
                     + (isRestored
                         ? " Add missing legal holds, preview the setting, and repeat with --confirm."
                         : ""),

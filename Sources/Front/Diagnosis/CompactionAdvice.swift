@@ -8,7 +8,7 @@ package struct CompactionAdvice: StatusObject {
     package var ifLarger: String = ""
     /// The explanation for programs that report the growth of the whole directory.
     private var ifPreallocated: String =
-        "a run renews the preallocated space, which new events fill"
+        "a compaction renews the preallocated space, which new events fill"
 
     package init() {}
 

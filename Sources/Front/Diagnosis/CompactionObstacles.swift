@@ -87,13 +87,13 @@ package struct CompactionObstacles {
             policy == .dropDamaged ? [Self.priceOfDropping] : damageWarning.map { [$0] } ?? []
         if policy.isByAge, isLogAhead {
             warnings.append(
-                "a run would fail now and remove nothing: \(Self.logAheadText); "
+                "a compaction would fail now and remove nothing: \(Self.logAheadText); "
                     + "this dry run counts ages from the log's time")
         }
         if hasOlderLeader {
             warnings.append(
                 "the leader runs an older release, whose dry run leaves out the open segment: "
-                    + "a run may remove more than this")
+                    + "a compaction may remove more than this")
         }
         return warnings
     }

@@ -259,8 +259,8 @@ def test_the_commands_for_backup(terminal, server):
 
 def test_the_commands_for_retention(terminal, server):
     terminal.run(guide("365 --dry-run", "compaction"), "the data would")
-    terminal.run(guide("365 --wait", "compaction"), "(0 whole events)")
-    terminal.run(guide("the last run", "compaction"), "completed")
+    terminal.run(guide("365 --wait", "compaction"), "(all events remain)")
+    terminal.run(guide("the last compaction", "compaction"), "completed")
     terminal.run(guide("365 --dry-run", "runbooks"))
     terminal.run(guide("hold add nightly", "retention"), "case 4711")
     terminal.run(guide("erase nightly-import-17", "erasure") + guide("erase --search", "erasure"))

@@ -128,7 +128,7 @@ def test_a_released_store_is_told_that_it_would_grow_and_what_helps(start_cluste
     server, _ = filled(start_cluster, "start-and-stop", "released")
     settled_bytes(server, "0")
     text = server.run("compact", "--dry-run").stdout
-    for words in ("2400 revisions would go (0 whole events)", "would grow", "expire:DAYS", "upgrade finish"):
+    for words in ("2400 revisions would go (all events remain)", "would grow", "expire:DAYS", "upgrade finish"):
         assert words in text
     assert compare(server, "released", "latest", 0) > 0
 
@@ -141,7 +141,7 @@ def test_a_store_without_an_archive_is_told_why_nothing_is_freed(server):
     assert "grows by about" in server.run("status", "--space").stdout
     for flag, words in (("--dry-run", "would grow by about"), ("--wait", "grew by")):
         text = server.run("compact", flag).stdout
-        for expected in ("20 revisions", "(0 whole events)", words, "the fixed reserve"):
+        for expected in ("20 revisions", "(all events remain)", words, "preallocated"):
             assert expected in text
         assert "upgrade finish" not in text
         assert "sent again counts as new" in text

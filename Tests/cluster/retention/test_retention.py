@@ -221,7 +221,7 @@ def test_no_run_is_advised_while_the_log_is_ahead(cluster):
     jump_and_correct(cluster)
     text = cluster.run("status").stdout
     assert "catch up" not in text and "Retention is paused: the log's time" in text, text
-    warning = "a run would fail now and remove nothing"
+    warning = "a compaction would fail now and remove nothing"
     by_age = ("compact", "--policy", "newer-than:30", "--dry-run")
     assert warning in cluster.run(*by_age).stderr
     assert "warning" not in cluster.run("compact", "--dry-run").stderr
