@@ -145,6 +145,11 @@ import Testing
         #expect(refusal?.message.hasSuffix(" at byte 3.") == true)
     }
 
+    @Test func `a defect is named in words`() {
+        let refusal = #expect(throws: Refusal.self) { _ = try read("[,1]", isArray: true) }
+        #expect(refusal?.message.hasSuffix(": unexpected character at byte 1.") == true)
+    }
+
     @Test(arguments: ["{}", "7", "null", "\"x\""])
     func `JSON that is no array is refused whole`(body: String) {
         let refusal = #expect(throws: Refusal.self) { _ = try read(body, isArray: true) }

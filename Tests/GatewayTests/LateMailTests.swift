@@ -20,7 +20,8 @@ import Testing
         #expect(answer.code == 500 && answer.string("status") == "mandrill-email-failed")
         #expect(
             answer.text.hasPrefix(
-                "{\"code\":500,\"status\":\"mandrill-email-failed\",\"message\":\"It is done, "))
+                "{\"code\":500,\"status\":\"mandrill-email-failed\",\"message\":\"The event was recorded, "
+            ))
         #expect(answer.node("data", "sequence") != nil && answer.node("data", "salt") != nil)
         var line: [UInt8] = []
         ReceiptResponse.appendLine(receipt, uniqueID: [65], isMailLate: true, to: &line)

@@ -164,12 +164,9 @@ package enum EraseCommand {
         if arguments.isSet("json") {
             StandardStream.output.write(json(answer, files) + [0x0A])
         } else {
-            StandardStream.output.write(
-                StandardStream.output.isTerminal
-                    ? "erased 1 event: \(Counted.text(events, "revision is", "revisions are")) "
-                        + "hidden\(ending(files))"
-                    : "erased: \(Counted.text(events, "event is", "events are")) hidden\(ending(files))"
-            )
+            let start = StandardStream.output.isTerminal ? "erased 1 event" : "erased"
+            let revisions = Counted.text(events, "revision is", "revisions are")
+            StandardStream.output.write("\(start): \(revisions) hidden\(ending(files))")
         }
         BackupLines.printErasureNote(client)
         try saveReceipt(of: [id], files, client, arguments)
@@ -391,12 +388,10 @@ package enum EraseCommand {
                 + files.warnings(mayHave: bytes)
         }
         // Programs read the second form from a pipe.
-        let counts: String =
+        let ids =
             StandardStream.output.isTerminal
-            ? "\(Counted.text(result.ids, "event")): "
-                + Counted.text(result.events, "revision is", "revisions are")
-            : "\(Counted.text(result.ids, "unique_id")): "
-                + Counted.text(result.events, "event is", "events are")
+            ? Counted.text(result.ids, "event") : Counted.text(result.ids, "unique_id")
+        let counts = "\(ids): \(Counted.text(result.events, "revision is", "revisions are"))"
         StandardStream.output.write(
             quotes.result + "erased \(counts) hidden\(end)" + quotes.warnings)
     }

@@ -58,6 +58,24 @@ package struct JSONDefect: Error, Equatable, Sendable {
         case nesting
         /// More values than the document takes.
         case tooManyValues
+
+        /// The defect in words, for a message that goes on with its place.
+        package var text: String {
+            switch self {
+            case .empty: "no value"
+            case .unexpectedEnd: "unexpected end"
+            case .unexpectedByte: "unexpected character"
+            case .trailingBytes: "extra text after the value"
+            case .invalidUTF8: "invalid UTF-8"
+            case .controlCharacter: "unescaped line break or control character"
+            case .invalidEscape: "invalid escape sequence"
+            case .loneSurrogate: "unpaired surrogate"
+            case .invalidNumber: "invalid number"
+            case .repeatedName: "duplicate member name"
+            case .nesting: "too deep nesting"
+            case .tooManyValues: "too many values"
+            }
+        }
     }
 
     package let kind: Kind

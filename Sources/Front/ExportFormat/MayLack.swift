@@ -6,12 +6,12 @@ package import Records
 
 extension MissingEvents {
     private static let reasons: [(reason: MissingEvents, name: String, warning: String)] = [
-        (.compacted, "compacted", "a compaction has removed revisions that may belong here"),
+        (.compacted, "compacted", "results may be missing: a compaction has removed revisions"),
         (
             .expired, "expired",
-            "events that may belong here have expired or been dropped as damaged"
+            "results may be missing: events have expired or been dropped as damaged"
         ),
-        (.erased, "erased", "events that may belong here were erased after that moment"),
+        (.erased, "erased", "results may be missing: events were erased after that moment"),
         (.damaged, "damaged", "damaged events were skipped: run `daybook doctor`"),
     ]
 

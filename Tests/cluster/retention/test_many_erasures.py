@@ -144,7 +144,7 @@ class TestOperands:
 
     def test_operands_and_standard_input_are_erased(self, cluster):
         said = cluster.run("erase", "a", "b", "--at-most", "2", "--reason", "r").stdout
-        assert said.startswith("erased 2 unique_ids: 2 events are hidden"), said
+        assert said.startswith("erased 2 unique_ids: 2 revisions are hidden"), said
         assert erase(cluster, "--ids-from", "-", "--reason", "r", stdin="c\n").returncode == 0
         assert all(history(cluster, name)[0]["erased"] for name in "abc")
 

@@ -100,7 +100,7 @@ package enum Status: CaseIterable, Sendable {
         case .applicationCrash:
             "Something failed inside; nothing is half done. The request may be sent again."
         case .mandrillEmailFailed:
-            "It is done, but the mail that it owed has not been handed over. See the notifications."
+            "The request succeeded, but its mail was not sent. See the notifications."
         case .routeNonExistent: "There is no such route."
         case .routeNotFound: "The route is withdrawn at the moment."
         case .serviceNotFound: "The service of this route is withdrawn at the moment."

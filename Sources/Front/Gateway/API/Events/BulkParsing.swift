@@ -91,7 +91,7 @@ package struct BulkParsing: Sendable {
         } catch {
             throw Refusal(
                 .invalidEncodedParams,
-                "The body is not well-formed JSON: \(error.kind) at byte \(error.offset - body.lowerBound)."
+                "The body is not well-formed JSON: \(error.kind.text) at byte \(error.offset - body.lowerBound)."
             )
         }
     }

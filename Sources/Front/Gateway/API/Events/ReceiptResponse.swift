@@ -65,7 +65,9 @@ package enum ReceiptResponse {
     }
 
     private static func message(_ receipt: Receipt, _ status: Status) -> String {
-        if status == .mandrillEmailFailed { return status.message }
+        if status == .mandrillEmailFailed {
+            return "The event was recorded, but its alert mail was not sent. See the notifications."
+        }
         return switch receipt.verdict {
         case .appended: "Recorded."
         case .erased: "Not recorded: the event with this unique_id was erased."

@@ -87,7 +87,7 @@ struct ParameterSet {
         } catch {
             throw Refusal(
                 .invalidEncodedParams,
-                "The body is not well-formed JSON: \(error.kind) at byte "
+                "The body is not well-formed JSON: \(error.kind.text) at byte "
                     + "\(error.offset - body.lowerBound).")
         }
         guard document.kind(document.root) == .object else { return 0 }
