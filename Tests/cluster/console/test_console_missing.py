@@ -1,5 +1,7 @@
 """The console says when a compaction may have changed what it shows."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 from support.console_visit import Visit, press
@@ -19,6 +21,10 @@ def test_events_scripts_and_erasures_mention_compacted_events(browsing, cluster)
         page.evaluate("location.hash = '#/'")
         expect(page.locator("main")).to_contain_text("A compaction has removed old runs")
         visit.save(page, "missing-runs")
+        page.evaluate("location.hash = '#/changes'")
+        expect(page.locator("main")).to_contain_text(
+            re.compile(r"Deleted the content of events .*They were in \d+ segments?, between sequences \d+ and \d+")
+        )
         page.evaluate("location.hash = '#/retention'")
         press(page, "Erase events")
         page.get_by_role("radio", name="By search").check()

@@ -226,22 +226,29 @@ function alterations({ node, count, differences = [] }, isRepaired) {
 }
 
 /**
- * A removal record in words. Its digests are of use only to verifiers.
+ * A removal record in words. Its digests are of use only to verifiers, and it has no count of what went.
  * @param {Row} details
  */
 function removal({ cause, time_bound: bound, applications = {}, ranges = [] }) {
   if (!ranges.length) return bound ? "Listed removed events for programs that keep a copy." : "Finished recording earlier removals.";
   /** @type {Record<string, string>} */
   const causes = {
-    latest: "Deleted earlier revisions of events, if there were any",
-    "newer-than": `Deleted the content of events recorded before ${bound && whole(bound)}, if there were any`,
-    expire: `Deleted events recorded before ${bound && whole(bound)}, if there were any`,
+    latest: "Deleted earlier revisions of events",
+    "newer-than": `Deleted the content of events recorded before ${bound && whole(bound)}`,
+    expire: `Deleted events recorded before ${bound && whole(bound)}`,
     erasure: "Removed the content of erased events",
     "before-upgrade": "Recorded removals from before the upgrade",
     restored: "Recorded the removals of the restored log",
     "outputs-lost": "Recorded removals again after compactions were undone",
   };
-  return `${causes[cause] ?? `Removed events (${cause})`}.${Object.entries(applications).map(([slug, time]) => ` For ${slug}, the limit was ${whole(time)}.`).join("")}`;
+  const limits = Object.entries(applications).map(([slug, time]) => ` For ${slug}, the limit was ${whole(time)}.`).join("");
+  return `${causes[cause] ?? `Removed events (${cause})`}.${limits}${["latest", "newer-than", "expire"].includes(cause) ? ` ${extentText(ranges)}` : ""}`;
+}
+
+/** @param {Row[]} ranges one for each segment that lost revisions, in the order of the log */
+function extentText(ranges) {
+  const last = ranges[ranges.length - 1];
+  return `They were in ${plural(ranges.length, "segment")}, between sequences ${ranges[0].first} and ${last.first + last.count - 1}. Their number is not recorded.`;
 }
 
 /** @param {Row} details of the record of `drop-damaged` */
