@@ -49,7 +49,7 @@ struct PolicySavings {
 
     var text: String {
         var table = Table([
-            ("POLICY", .left), ("REVISIONS", .right), ("WHOLE EVENTS", .right),
+            ("POLICY", .left), ("REVISIONS", .right), ("EVENTS", .right),
             ("SEGMENTS", .right),
             ("ALL DATA", .left),
         ])

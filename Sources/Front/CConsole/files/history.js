@@ -1,4 +1,4 @@
-// An event's revisions, one a line: when, who, and what changed. The console calls them versions.
+// An event's revisions, one a line: when, who, and what changed.
 
 import { Refusal, list } from "./api.js";
 import { make, plural } from "./dom.js";
