@@ -72,7 +72,8 @@ package enum RetentionCommand {
                     ? total.json(wanted.policy)
                     : Printable.lines("now: \(before)\nnew: \(wanted.text)\n")
                         + CompactionPreview.summary(total, policy: wanted.policy, client)
-                        + "repeat with --confirm to store the setting and begin the first compaction\n")
+                        + "repeat with --confirm to store the setting and begin the first compaction\n"
+            )
             CompactionPreview.warn(policy: wanted.policy, isDryRun: true, client)
             return .done
         }

@@ -142,7 +142,9 @@ enum NodeMetrics {
         text.metric("daybook_node_compaction_failed", "1 while it takes no part in a compaction.") {
             $0.compaction.stage == .failed || $0.compaction.stage == .withheld ? 1 : 0
         }
-        text.metric("daybook_node_compaction_abandoned", "1 while the last compaction had no majority.") {
+        text.metric(
+            "daybook_node_compaction_abandoned", "1 while the last compaction had no majority."
+        ) {
             $0.compaction.run?.outcome == .noMajority ? 1 : 0
         }
         text.metric("daybook_node_compaction_settled", "1 when no replaced file is left.") {
