@@ -1,5 +1,6 @@
 import Linux
 import Records
+import Synchronization
 
 /// What a process tells its operator: one line an event on standard error.
 ///
@@ -14,12 +15,17 @@ package struct ServerLog: Sendable {
 
     /// Lines of this process that were not written.
     private static let dropped = Locked(0)
+    private static let isMuted: Atomic<Bool> = .init(false)
+
+    /// Stops or resumes all lines of this process, as while the demo records its samples.
+    package static func mute(_ isOn: Bool) { isMuted.store(isOn, ordering: .relaxed) }
 
     /// Writes one line. Values with spaces or quotes are quoted, and control characters are escaped.
     ///
     /// Loops write here, so it never waits for a reader that stands still: lines that find no room are
     /// dropped, and the next one that does comes behind their number.
     package func write(_ level: Level, _ event: String, _ fields: [(String, String)] = []) {
+        guard !Self.isMuted.load(ordering: .relaxed) else { return }
         let text = line(level, event, fields)
         Self.dropped.withLock { dropped in
             if dropped > 0 {

@@ -14,9 +14,10 @@ import Times
     func `the samples have one script with each problem`(origin: Int) throws {
         let samples = SampleRuns(origin: origin)
         let scripts = Dictionary(
-            grouping: samples.events(in: samples.firstSecond..<origin), by: \.script)
+            grouping: samples.revisions(in: samples.firstSecond..<origin), by: \.script)
         var problems: [String: Set<ScriptProblem>] = [:]
-        for (name, runs) in scripts {
+        for (name, revisions) in scripts {
+            let runs = Dictionary(revisions.map { ($0.start, $0) }) { $1 }.values
             let counted = runs.sorted { $0.start < $1.start }.enumerated().map { number, run in
                 CountedRun(
                     sequence: Sequence(UInt64(number)),
@@ -41,13 +42,13 @@ import Times
             ])
     }
 
-    @Test func `posting in steps finishes the same runs as posting at once`() {
+    @Test func `posting in steps gives the same revisions as posting at once`() {
         let samples = SampleRuns(origin: Self.origins[0])
-        let (start, end) = (samples.origin, samples.origin + 86_400)
-        let stepwise = stride(from: start, to: end, by: 120).flatMap {
-            samples.events(in: $0..<$0 + 120)
+        let (start, end) = (samples.origin, samples.origin + 7 * 86_400)
+        let stepwise = stride(from: start, to: end, by: 600).flatMap {
+            samples.revisions(in: $0..<$0 + 600)
         }
-        let atOnce = samples.events(in: start..<end).filter { $0.stop != nil }
-        #expect(stepwise.filter { $0.stop != nil } == atOnce && atOnce.count > 100)
+        #expect(stepwise == samples.revisions(in: start..<end))
+        #expect(stepwise.count(where: \.isCorrected) == 1)
     }
 }

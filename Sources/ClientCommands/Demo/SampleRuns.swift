@@ -5,16 +5,21 @@ import Records
 /// The invented runs of `daybook demo`. They follow from the demo's start alone, so it can go on
 /// posting them for as long as it runs. Schedules are in UTC.
 package struct SampleRuns: Sendable {
+    /// One revision of a run.
     struct Run: Equatable, Sendable {
         let script: String
         let file: String
         let host: String
         /// Seconds since 1970.
         let start: Int
-        /// nil if it hangs.
+        var postedAt: Int
+        /// nil while it runs.
         var stop: Int?
         var error: String?
         var rows: Int = 0
+        /// The number of notes that list a checked article.
+        var articleCount: Int = 0
+        var isCorrected: Bool = false
     }
 
     private enum Trouble {
@@ -41,6 +46,10 @@ package struct SampleRuns: Sendable {
         /// People start it: only some of its due times have a run, anywhere in the period.
         var isManual: Bool = false
         var trouble: Trouble = .none
+        /// Revisions between its start and its stop, each with longer notes.
+        var progressCount: Int = 0
+        /// Each week, somebody corrects Tuesday's count of rows.
+        var isCorrected: Bool = false
     }
 
     package static let days: Int = 42
@@ -71,7 +80,10 @@ package struct SampleRuns: Sendable {
             seconds: 6, isOfficeHours: true),
         Script(
             name: "Send invoices", file: "Invoices", host: "fms-2", period: day, phase: 9 * hour,
-            seconds: 85, isOfficeHours: true),
+            seconds: 85, isOfficeHours: true, isCorrected: true),
+        Script(
+            name: "Check stock", file: "Orders", host: "fms-2", period: day, phase: 22 * hour,
+            seconds: 900, progressCount: 4),
         Script(
             name: "Weekly report", file: "Orders", host: "fms-1", period: 7 * day,
             phase: 4 * day + 6 * hour, seconds: 150),
@@ -87,21 +99,43 @@ package struct SampleRuns: Sendable {
     /// When the demo started, in seconds since 1970.
     let origin: Int
 
-    var firstSecond: Int { origin - Self.days * Self.day }
+    package init(origin: Int) { self.origin = origin }
 
-    /// The runs to post for these seconds, in their order: each run that stopped in them, and
-    /// without its stop each that started in them and has not stopped.
-    func events(in seconds: Range<Int>) -> [Run] {
-        var events: [Run] = []
+    package var firstSecond: Int { origin - Self.days * Self.day }
+
+    /// The revisions to post in these seconds, in their order.
+    func revisions(in seconds: Range<Int>) -> [Run] {
+        var found: [Run] = []
         for (number, script) in Self.scripts.enumerated() {
-            let first: Int = (seconds.lowerBound - script.phase - Self.hour) / script.period
+            let first = (seconds.lowerBound - script.phase - Self.hour) / script.period
             for slot in first...(seconds.upperBound / script.period) {
-                guard var run = run(of: script, number: number, slot: slot) else { continue }
-                if let stop = run.stop, stop >= seconds.upperBound { run.stop = nil }
-                if seconds.contains(run.stop ?? run.start) { events.append(run) }
+                guard let run = run(of: script, number: number, slot: slot),
+                    run.start >= firstSecond
+                else { continue }
+                found += Self.revisions(of: run, script).filter { seconds.contains($0.postedAt) }
             }
         }
-        return events.sorted { ($0.stop ?? $0.start, $0.script) < ($1.stop ?? $1.start, $1.script) }
+        return found.sorted { ($0.postedAt, $0.script) < ($1.postedAt, $1.script) }
+    }
+
+    /// Its start, its progress, its stop and any correction.
+    private static func revisions(of run: Run, _ script: Script) -> [Run] {
+        let stepCount = script.progressCount + 1
+        guard let stop = run.stop else { return [run] }
+        var all = (0...stepCount).map { step in
+            var revision = run
+            revision.postedAt += (stop - run.start) * step / stepCount
+            revision.stop = step == stepCount ? stop : nil
+            revision.articleCount = script.progressCount == 0 ? 0 : 25 * step
+            return revision
+        }
+        if script.isCorrected, (stop / day + 3) % 7 == 1 {
+            var corrected = all[stepCount]
+            (corrected.postedAt, corrected.isCorrected) = (stop + 50 * 60, true)
+            corrected.rows += 2
+            all.append(corrected)
+        }
+        return all
     }
 
     private func run(of script: Script, number: Int, slot: Int) -> Run? {
@@ -112,7 +146,9 @@ package struct SampleRuns: Sendable {
             !script.isManual || random.below(5) < 2
         else { return nil }
         var length: Int = max(script.seconds * (85 + random.below(31)) / 100, 1)
-        var run = Run(script: script.name, file: script.file, host: script.host, start: start)
+        var run = Run(
+            script: script.name, file: script.file, host: script.host, start: start, postedAt: start
+        )
         run.rows = 1 + random.below(400)
         let age: Int = origin - start
         switch script.trouble {
@@ -150,10 +186,19 @@ extension SampleRuns.Run {
         object.member("file_name", "Sample \(file).fmp12", to: &output)
         object.member("host_name", "sample-\(host)", to: &output)
         object.member("start_time", time(start), to: &output)
-        if let stop {
-            object.member("stop_time", time(stop), to: &output)
+        if let stop { object.member("stop_time", time(stop), to: &output) }
+        if isCorrected { object.member("updated_in", "Accounting review", to: &output) }
+        if stop != nil || articleCount > 0 {
             object.name("notes", to: &output)
-            var notes = JSONArrayWriter(to: &output)
+            appendNotes(to: &output)
+        }
+        object.close(to: &output)
+        output.append(0x0A)
+    }
+
+    private func appendNotes(to output: inout [UInt8]) {
+        var notes = JSONArrayWriter(to: &output)
+        if stop != nil {
             notes.element(to: &output)
             var note = JSONObjectWriter(to: &output)
             note.member("outcome", error == nil ? "ok" : "failed", to: &output)
@@ -163,9 +208,14 @@ extension SampleRuns.Run {
                 note.member("rows", UInt64(rows), to: &output)
             }
             note.close(to: &output)
-            notes.close(to: &output)
         }
-        object.close(to: &output)
-        output.append(0x0A)
+        var random = RandomSource(seed: UInt64(start))
+        for _ in 0..<articleCount {
+            notes.element(to: &output)
+            let (article, count, bin) = (random.below(900_000), random.below(500), random.below(99))
+            JSONWriter.append(
+                "Article \(100_000 + article): \(count) in stock, in bin \(bin + 1)", to: &output)
+        }
+        notes.close(to: &output)
     }
 }

@@ -208,6 +208,21 @@ package enum StandardStream: Int32, Sendable {
         return unsafe String(cString: line)
     }
 
+    /// A line that was typed at the terminal within the time; nil without one. A process in the
+    /// background reads nothing, because that would stop it.
+    package static func typedLine(withinMilliseconds milliseconds: Int32) -> String? {
+        var state = pollfd(fd: input.rawValue, events: Int16(POLLIN), revents: 0)
+        guard unsafe poll(&state, 1, milliseconds) > 0 else { return nil }
+        var bytes = [UInt8](repeating: 0, count: 4_096)
+        let isInForeground = tcgetpgrp(input.rawValue) == getpgrp()
+        let count = isInForeground ? unsafe Glibc.read(input.rawValue, &bytes, 4_096) : 0
+        guard count > 0 else {
+            Thread.sleep(milliseconds: milliseconds)
+            return nil
+        }
+        return String(decoding: bytes[..<count].prefix { $0 != 0x0A }, as: UTF8.self)
+    }
+
     /// All bytes up to the end; throws EFBIG beyond `limit`.
     package func readAll(limit: Int) throws(SystemError) -> [UInt8] {
         try SmallFile.readAll(rawValue, limit: limit, "read standard stream \(rawValue)")

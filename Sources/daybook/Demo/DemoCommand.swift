@@ -2,66 +2,104 @@ import Bytes
 import ClientCommands
 import Crypto
 import Linux
+import Server
 
-/// `daybook demo`: a server with sample runs, in a directory that is deleted at its end.
-enum DemoCommand {
+/// `daybook demo`: a cluster with sample runs, in a directory that is deleted at its end.
+///
+/// This process first records the past, as a single server whose clock is set back. It then becomes
+/// the gateway of ordinary `daybook node` processes, which have the real time.
+struct DemoCommand {
     static let commands: [Command] = [
         Command(
             words: ["demo"], summary: "try Daybook with some weeks of sample data; nothing is kept",
             details: """
-                Starts a server, and prints a link that opens its console. One sample script fails,
-                one has stopped running, one hangs and one has become slower. Ctrl-C ends the demo
-                and deletes its data, also any that you added.
+                Starts a cluster, and prints a link that opens its console. One sample script fails,
+                one has stopped running, one hangs and one has become slower. There are outdated
+                revisions to compact, and a reader that is behind. Type a node's number to kill or
+                restart it. Ctrl-C ends the demo and deletes its data, also any that you added.
                 """,
             flags: [
-                .value("port", "PORT", "port on 127.0.0.1, or 0 for a free one (default: 7400)")
+                .value("port", "PORT", "port on 127.0.0.1, or 0 for a free one (default: 7400)"),
+                .value("nodes", "N", "nodes to run; with 3, any one may fail (default: 1)")
+                    .withoutVariable,
             ],
-            examples: ["daybook demo", "daybook demo --port 8080"], run: run)
+            examples: ["daybook demo --nodes 3", "daybook demo --port 8080"], run: run)
     ]
 
+    private let cluster: DemoCluster
+    private let ending: DemoEnding
+    private let samples: SampleRuns = .init(origin: Int(Clock.wallMicroseconds() / 1_000_000))
+
     static func run(_ arguments: Arguments) throws -> ExitCode {
-        let port: UInt64 = try arguments.number("port", in: 0...65_535) ?? 7_400
-        let parent: String = Environment.value("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
-        let directory: String = "\(parent)/daybook-demo-\(Hex.encode(RandomBytes.make(count: 8)))"
-        let words: [String] = [
-            "--data", directory, "--listen", "127.0.0.1:\(port)", "--console-application",
-            SampleFeed.application,
-        ]
-        let settings = try Arguments(
-            words, flags: CommandTable.find(["serve"])?.flags ?? [], environment: { _ in nil })
-        let failure: Locked<String?> = Locked(nil)
+        let listen = "127.0.0.1:\(try arguments.number("port", in: 0...65_535) ?? 7_400)"
+        let count = Int(try arguments.number("nodes", in: 1...9) ?? 1)
+        // A port that is in use should not be reported only after the samples are recorded.
+        _ = try ListeningSocket(try SocketAddress(listen))
+        let parent = Environment.value("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
+        let directory = "\(parent)/daybook-demo-\(Hex.encode(RandomBytes.make(count: 8)))"
+        let ending = try DemoEnding()
         try SmallFile.createDirectory(directory)
         defer { remove(directory) }
-        try ServeCommand.run(settings, isDemo: true) { url, tokenPath, stop in
-            let file: [UInt8] = try SmallFile.read(tokenPath, limit: 1_024)
-            let token = String(decoding: file.prefix { $0 != 0x0A }, as: UTF8.self)
-            let thread = try Thread.start(name: "samples") {
-                do {
-                    var feed = try SampleFeed(url: url, token: token)
-                    greet(runs: try feed.load(), url: url, token: token)
-                    feed.follow()
-                } catch {
-                    failure.withLock { $0 = "\(error)" }
-                    stop()
-                }
-            }
-            _ = consume thread
-        }
-        if let reason = failure.withLock({ $0 }) {
-            throw CommandFailure(.notReady, "the samples could not be loaded: \(reason)")
-        }
+        let demo = DemoCommand(
+            cluster: try DemoCluster(in: directory, count: count), ending: ending)
+        defer { demo.cluster.close() }
+        StandardStream.output.write("Recording \(SampleRuns.days) days of sample runs…\n")
+        ServerLog.mute(true)
+        if let runCount = try demo.recordPast() { try demo.serve(at: listen, runCount: runCount) }
+        try ending.check()
         return .done
     }
 
-    private static func greet(runs: Int, url: String, token: String) {
+    /// Returns the number of runs; nil if the demo ends before all are recorded.
+    private func recordPast() throws -> Int? {
+        let runCount = Locked<Int?>(nil)
+        Clock.setBack(toSecond: samples.firstSecond)
+        defer { Clock.setBack(toSecond: nil) }
+        try cluster.found()
+        let gateway = try cluster.gateway(at: "127.0.0.1:0")
+        try EmbeddedServer.run(try cluster.firstNode(), gateway) { [self] port, stop, _ in
+            let url = ServerCommands.url(of: gateway, port: port)
+            try ending.run(beside: stop) {
+                let feed = try SampleFeed(samples, url: url, token: cluster.token())
+                let count = try feed.recordPast(isCancelled: { ending.isDue }) {
+                    try cluster.backUp(from: url)
+                }
+                runCount.withLock { $0 = count }
+            }
+        }
+        return ending.isDue ? nil : runCount.withLock { $0 }
+    }
+
+    private func serve(at listen: String, runCount: Int) throws {
+        let gateway = try cluster.gateway(at: listen)
+        let server = try GatewayServer(gateway)
+        let url = ServerCommands.url(of: gateway, port: try server.localPort())
+        try ending.run(beside: server.stopper) { [self] in
+            let token = try cluster.token()
+            try cluster.startAll()
+            let feed = try SampleFeed(samples, url: url, token: token)
+            try feed.complete(adding: Array(cluster.members.dropFirst()))
+            greet(runCount: runCount, url: url, token: token)
+            ServerLog.mute(false)
+            _ = try Thread.start(name: "samples") { [samples] in
+                try? SampleFeed(samples, url: url, token: token).follow()
+            }
+            cluster.followTerminal()
+        }
+        try server.run()
+    }
+
+    private func greet(runCount: Int, url: String, token: String) {
+        let folder = ShellWord.quoted(SmallFile.parent(of: BoundProcess.program))
         StandardStream.output.write(
             """
-            This demo has \(runs) generated sample runs of the last \(SampleRuns.days) days.
+            This demo has \(runCount) generated sample runs of the last \(SampleRuns.days) days.
+            \(cluster.summary)
 
             Open \(url)/console/#/login?token=\(token)
 
             Or try the commands, in another terminal:
-              export DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
+              export PATH=\(folder):$PATH DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
               \(ShellWord.quoted(Process.name)) scripts
 
             Ctrl-C ends the demo and deletes its data.

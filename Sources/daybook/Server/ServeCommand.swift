@@ -7,11 +7,7 @@ import Server
 
 /// `daybook serve`: a node and its gateway in one process, alone or as a member of a cluster.
 struct ServeCommand {
-    typealias Ready = (_ url: String, _ tokenPath: String, _ stop: @escaping @Sendable () -> Void)
-        throws -> Void
-
     private let arguments: Arguments
-    private let isDemo: Bool
     private let directory: String
     private let flags: MemberFlags
     private let gatewayFlags: GatewayFlags
@@ -23,24 +19,13 @@ struct ServeCommand {
 
     static func run(_ arguments: Arguments) throws {
         let greeting = ServeGreeting(directory: try ServerCommands.required(arguments, "data"))
-        try run(arguments, isDemo: false, greeting: greeting) { url, _, _ in
-            greeting.print(url: url)
-        }
-    }
-
-    /// Runs until a signal or `stop` ends it. `ready` is called once the gateway listens, and no
-    /// request is served before it returns.
-    static func run(
-        _ arguments: Arguments, isDemo: Bool, greeting: ServeGreeting? = nil, ready: Ready
-    ) throws {
         let signals = try Signals.Watch()
-        try ServeCommand(arguments, isDemo: isDemo).serve(signals, greeting, ready)
+        try ServeCommand(arguments).serve(signals, greeting)
     }
 
     /// Checks the flags, and only then prepares the store and the certificates.
-    private init(_ arguments: Arguments, isDemo: Bool) throws {
+    private init(_ arguments: Arguments) throws {
         self.arguments = arguments
-        self.isDemo = isDemo
         directory = try ServerCommands.required(arguments, "data")
         let isMember = arguments.value("node-listen") != nil
         try UnitChoice.checkServe(directory, isMember: isMember)
@@ -52,7 +37,7 @@ struct ServeCommand {
         _ = try TargetKeyCommand.givenKey(arguments)
         replicaSettings = try ServerCommands.replicaSettings(arguments)
         _ = try SocketAddress.numeric(ServerCommands.listenAddress(arguments))
-        store = try StartCheck.prepareServe(directory, isDemo: isDemo, isMember: isMember)
+        store = try StartCheck.prepareServe(directory, isMember: isMember)
         certificates = HostCertificates(data: directory)
         renewal = try CertificateRenewal(
             certificates, names: certifiedNames, node: isMember ? store.node : nil,
@@ -63,14 +48,13 @@ struct ServeCommand {
         flags.configuredWeb ?? (flags.names.isEmpty ? nil : certificates.web)
     }
 
-    private func serve(_ signals: Signals.Watch, _ greeting: ServeGreeting?, _ ready: Ready) throws
-    {
+    private func serve(_ signals: Signals.Watch, _ greeting: ServeGreeting) throws {
         let gateway = try gateway()
         var node = NodeConfiguration(directory: store.path)
         node.listen = flags.nodeListen
         node.security = try security(certificates.node)
         // Only a leader checks the token, and a member may never lead.
-        if flags.nodeListen == nil { node.tokenCheck = greeting?.makeTokenCheck() }
+        if flags.nodeListen == nil { node.tokenCheck = greeting.makeTokenCheck() }
         node.settings = replicaSettings
         let peers = [node.security, gateway.security]
         try StartCheck.advising(on: directory) {
@@ -88,10 +72,8 @@ struct ServeCommand {
                     reload()
                 }
                 try renewal.start(reload: reload)
-                // Closing the terminal ends a demo.
-                if isDemo { signals.onHangUp(stopper) }
                 if let log = gateway.accessLog { signals.onHangUp { log.reopen() } }
-                try ready(url, "\(directory)/\(StoredFile.tokenName)", stopper)
+                greeting.print(url: url)
             }
         }
         // The handler of SIGHUP keeps the server published.
@@ -109,7 +91,7 @@ struct ServeCommand {
             arguments, clusterID: genesis.clusterID, members: [own], web: web, flags: gatewayFlags)
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
         configuration.fitToHost(loops: 1)
-        (configuration.isDemo, configuration.isRehearsal) = (isDemo, file.isRehearsal)
+        configuration.isRehearsal = file.isRehearsal
         configuration.fileSystem = FileSystemType.identity(of: store.path)
         configuration.plainClients = flags.plainClients
         configuration.security = try security(certificates.gateway)

@@ -160,6 +160,24 @@ enum ServerCommands {
         // In front of all else: the access log has a thread.
         let signals = try Signals.Watch()
         try UnitChoice.checkNodeOrGateway()
+        let configuration = try separateGateway(arguments)
+        let server = try GatewayServer(configuration)
+        try signals.stop(server.stopper)
+        let local = LocalServer()
+        defer { withExtendedLifetime(local) {} }
+        local.publish(url: url(of: configuration, port: try server.localPort()), configuration.web)
+        let (web, renewer) = (try webFiles(arguments), server.renewer)
+        signals.onHangUp { CertificateReload.web(web, renewer, publishing: local) }
+        signals.onHangUp { [security = configuration.security] in
+            CertificateReload.peers([security])
+        }
+        if let log = configuration.accessLog { signals.onHangUp { log.reopen() } }
+        Supervisor.present.ready("listens on \(configuration.listen)")
+        try server.run()
+    }
+
+    /// The configuration that the flags of `daybook gateway` give.
+    static func separateGateway(_ arguments: Arguments) throws -> GatewayConfiguration {
         let file = try GenesisFile(reading: try required(arguments, "genesis"))
         let genesis = file.genesis
         let given = try arguments.value("nodes").map { try nodes($0, of: genesis) }
@@ -178,19 +196,7 @@ enum ServerCommands {
         }
         configuration.share(descriptors: try Process.raiseDescriptorLimit())
         configuration.fitToHost(loops: try arguments.number("loops", in: 1...64).map { Int($0) })
-        let server = try GatewayServer(configuration)
-        try signals.stop(server.stopper)
-        let local = LocalServer()
-        defer { withExtendedLifetime(local) {} }
-        local.publish(url: url(of: configuration, port: try server.localPort()), configuration.web)
-        let (web, renewer) = (try webFiles(arguments), server.renewer)
-        signals.onHangUp { CertificateReload.web(web, renewer, publishing: local) }
-        signals.onHangUp { [security = configuration.security] in
-            CertificateReload.peers([security])
-        }
-        if let log = configuration.accessLog { signals.onHangUp { log.reopen() } }
-        Supervisor.present.ready("listens on \(configuration.listen)")
-        try server.run()
+        return configuration
     }
 
     /// Changes where `serve` and `gateway` listen by default. The image sets it: DAYBOOK_LISTEN would

@@ -9,7 +9,7 @@ import Server
 enum StartCheck {
     /// Returns the directory of the log, which is founded if `root` is new, and the number of its node.
     /// A member never founds: its disk is lost, and a new cluster would take its clients' events.
-    static func prepareServe(_ root: String, isDemo: Bool, isMember: Bool) throws -> (
+    static func prepareServe(_ root: String, isMember: Bool) throws -> (
         path: String, node: NodeID
     ) {
         let (joining, genesis) = (
@@ -27,7 +27,7 @@ enum StartCheck {
                     + StoreProblem.memberWithoutLog(root).text)
         case .new:
             let data = try found(in: root)
-            if !isDemo { announce("created a new, empty store in \(root)") }
+            announce("created a new, empty store in \(root)")
             return (data, Founding.singleMember.id)
         case .found(var directory):
             if let other = directory.serveRoot, other != root {

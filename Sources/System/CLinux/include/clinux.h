@@ -141,6 +141,10 @@ int64_t daybook_raise_file_limit(void);
 /// Runs `script` by bash with `pipefail`, and with `argument` as $1. Returns its exit status, or 128 and
 /// the signal that ended it.
 int daybook_run_script(const char *script, const char *argument);
+/// Starts `program` in a session of its own, without Daybook's variables, and returns its id. The kernel
+/// kills it when the calling thread ends. `words` has `count` texts in a row, its name first. Its output
+/// is appended to the file `output`.
+int daybook_spawn_bound(const char *program, const char *words, int count, const char *output);
 int daybook_processor_count(void);
 int daybook_terminal_columns(int descriptor);
 void daybook_name_thread(const char *name);
