@@ -207,7 +207,7 @@ let package = Package(
                 "Bytes", "ClusterClient", "Compression", "Crypto", "Delivery", "Diagnosis",
                 "ExportFormat",
                 "HTTPWire", "JSON", "Ledger", "Monitoring", "PeerWire", "Queries", "Records",
-                "Times", "Transparency",
+                "SegmentLog", "Times", "Transparency",
             ]),
         module(
             "ExportVerification",

@@ -39,6 +39,9 @@ static const unsigned char change_text_js[] = {
 static const unsigned char changes_js[] = {
 #embed "files/changes.js"
 };
+static const unsigned char cluster_css[] = {
+#embed "files/cluster.css"
+};
 static const unsigned char cluster_js[] = {
 #embed "files/cluster.js"
 };
@@ -47,6 +50,9 @@ static const unsigned char columns_js[] = {
 };
 static const unsigned char compaction_preview_js[] = {
 #embed "files/compaction-preview.js"
+};
+static const unsigned char compaction_section_js[] = {
+#embed "files/compaction-section.js"
 };
 static const unsigned char compaction_js[] = {
 #embed "files/compaction.js"
@@ -132,6 +138,9 @@ static const unsigned char history_js[] = {
 static const unsigned char holds_js[] = {
 #embed "files/holds.js"
 };
+static const unsigned char hosts_js[] = {
+#embed "files/hosts.js"
+};
 static const unsigned char incidents_js[] = {
 #embed "files/incidents.js"
 };
@@ -143,6 +152,9 @@ static const unsigned char json_js[] = {
 };
 static const unsigned char lists_js[] = {
 #embed "files/lists.js"
+};
+static const unsigned char log_picture_js[] = {
+#embed "files/log-picture.js"
 };
 static const unsigned char login_js[] = {
 #embed "files/login.js"
@@ -227,6 +239,9 @@ static const unsigned char provider_js[] = {
 };
 static const unsigned char query_js[] = {
 #embed "files/query.js"
+};
+static const unsigned char readers_js[] = {
+#embed "files/readers.js"
 };
 static const unsigned char recent_failures_js[] = {
 #embed "files/recent-failures.js"
@@ -340,9 +355,11 @@ static const struct daybook_console_file files[] = {
     FILE_OF(change_subjects_js, "change-subjects.js"),
     FILE_OF(change_text_js, "change-text.js"),
     FILE_OF(changes_js, "changes.js"),
+    FILE_OF(cluster_css, "cluster.css"),
     FILE_OF(cluster_js, "cluster.js"),
     FILE_OF(columns_js, "columns.js"),
     FILE_OF(compaction_preview_js, "compaction-preview.js"),
+    FILE_OF(compaction_section_js, "compaction-section.js"),
     FILE_OF(compaction_js, "compaction.js"),
     FILE_OF(completion_js, "completion.js"),
     FILE_OF(connect_js, "connect.js"),
@@ -371,10 +388,12 @@ static const struct daybook_console_file files[] = {
     FILE_OF(highlight_js, "highlight.js"),
     FILE_OF(history_js, "history.js"),
     FILE_OF(holds_js, "holds.js"),
+    FILE_OF(hosts_js, "hosts.js"),
     FILE_OF(incidents_js, "incidents.js"),
     FILE_OF(index_html, "index.html"),
     FILE_OF(json_js, "json.js"),
     FILE_OF(lists_js, "lists.js"),
+    FILE_OF(log_picture_js, "log-picture.js"),
     FILE_OF(login_js, "login.js"),
     FILE_OF(mail_js, "mail.js"),
     FILE_OF(main_js, "main.js"),
@@ -403,6 +422,7 @@ static const struct daybook_console_file files[] = {
     FILE_OF(provider_login_js, "provider-login.js"),
     FILE_OF(provider_js, "provider.js"),
     FILE_OF(query_js, "query.js"),
+    FILE_OF(readers_js, "readers.js"),
     FILE_OF(recent_failures_js, "recent-failures.js"),
     FILE_OF(refresh_js, "refresh.js"),
     FILE_OF(removal_js, "removal.js"),

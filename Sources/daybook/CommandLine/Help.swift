@@ -6,16 +6,15 @@ enum Help {
     static let everyday: [(name: String, task: String)] = [
         ("demo", "try Daybook with sample data; nothing is kept"),
         ("serve", "start the server and its web console"),
-        ("collect filemaker", "record the script runs in FileMaker Server's logs"),
+        ("host invite", "add hosts, so that any one may fail"),
+        ("replay", "read the history in order, from any point"),
+        ("compact", "free disk space by removing outdated revisions"),
         ("run", "run any job, and record whether it worked"),
+        ("collect filemaker", "record the script runs in FileMaker Server's logs"),
         ("append", "import events from a JSON, CSV or FileMaker file"),
-        ("scripts", "see which scripts failed, did not run, hang or got slower"),
         ("search", "find events, such as last night's failed runs"),
-        ("history", "see every change to one event, and who made it"),
-        ("export", "save events to a file, such as a CSV for an auditor"),
-        ("target create", "add a place to send alerts to, such as a Slack channel"),
+        ("scripts", "see which scripts failed, did not run, hang or got slower"),
         ("monitor create", "get an alert when a script fails or does not run"),
-        ("user create", "give a colleague a login"),
         ("token create", "make a token, which is a password for a script or program"),
         ("backup", "copy the server's events into a directory"),
         ("status", "check that the server is working"),
@@ -23,7 +22,8 @@ enum Help {
     ]
 
     private static let head: String = """
-        daybook: records what your scripts and jobs did, and tells you when one fails
+        Daybook is a replicated store for audit events.
+        It runs on several hosts, replays history, and compacts segments.
 
         usage: daybook COMMAND [FLAGS]
 

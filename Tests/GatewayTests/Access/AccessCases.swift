@@ -314,6 +314,7 @@ enum AccessCases {
         AccessCase(route: "POST /v1/cluster/members/promote", body: "{\"node\":4}"),
         AccessCase(route: "POST /v1/cluster/members/remove", body: "{\"node\":2}"),
         AccessCase(route: "POST /v1/cluster/upgrade"),
+        AccessCase(route: "GET /v1/cluster/segments"),
         AccessCase(route: "GET /v1/cluster/files", path: "?node=1&piece=manifest"),
         AccessCase(
             route: "POST /v1/compactions", meaning: "say what would go", body: "{\"dry_run\":true}"),

@@ -31,7 +31,7 @@ OF_THE_CLUSTER = (
     operations("POST /api/v1/", "applications/create applications/delete")
     | operations("POST /api/v1/services/", "index deploy withdraw")
     | operations("POST /api/v1/routes/", "index deploy withdraw")
-    | operations("GET /v1/", "sso mail retention cluster/settings cluster/members cluster/files")
+    | operations("GET /v1/", "sso mail retention cluster/settings cluster/members cluster/segments cluster/files")
     | operations("PUT /v1/", "sso mail")
     | operations("DELETE /v1/", "sso mail retention")
     | operations("POST /v1/", "sso/test mail/test compactions retention")

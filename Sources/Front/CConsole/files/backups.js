@@ -1,4 +1,4 @@
-// The Status page's section with the last backup of each destination.
+// The Cluster tab's section with the last backup of each destination.
 
 import { make } from "./dom.js";
 import { withCode } from "./forms.js";

@@ -1,20 +1,24 @@
-// The Status page and the header's warning: whether events are recorded, and what somebody has to do.
+// The Cluster tab and the header's warning: whether events are recorded, and what somebody has to do.
 
 import { ask, session, settings } from "./api.js";
 import { backupSection } from "./backups.js";
-import { find, make, plural, say } from "./dom.js";
-import { withCode } from "./forms.js";
+import { compactionSection } from "./compaction-section.js";
+import { find, make, say } from "./dom.js";
+import { pause, withCode } from "./forms.js";
+import { freeSpace, hostsSection, nodeList } from "./hosts.js";
+import { logSection } from "./log-picture.js";
 import { doNotAnswer, notice, unreached } from "./outage.js";
 import { ownProblemsSection } from "./own-problems.js";
+import { readersSection } from "./readers.js";
 import { PAUSED_BY_SELECTION, hasSelection } from "./refresh.js";
 import { may, who } from "./session.js";
-import { size, spaceSection } from "./space.js";
 
 /** @typedef {import("./api.js").Row} Row */
 
+const REFRESH_MILLISECONDS = 2000;
+
 /** The pages with details of the findings whose names begin so. */
-const PAGES = [{ prefix: "sink-", permission: "sinks/index", href: "#/sinks" },
-  { prefix: "mail-failing", permission: "monitors/index", href: "#/monitors" },
+const PAGES = [{ prefix: "mail-failing", permission: "monitors/index", href: "#/monitors" },
   ...["mail-", "notifications-"].map((prefix) => ({ prefix, permission: "notifications/index", href: "#/notifications" }))];
 
 /**
@@ -39,11 +43,11 @@ export function showHealth(cluster) {
 
 /** @param {AbortSignal} signal */
 export async function showCluster(signal) {
-  document.title = "Status – Daybook";
-  const { cluster: publicID } = await settings();
-  const space = spaceSection(signal);
-  const ownProblems = ownProblemsSection();
-  const [summary, backups, facts] = [make("div", { id: "status" }), make("div"), make("p", { class: "soft" })];
+  document.title = "Cluster – Daybook";
+  const { cluster: publicID, demo } = await settings();
+  const [hosts, log, compaction, readers, ownProblems] = [hostsSection(demo === "true"), logSection(signal), compactionSection(signal), readersSection(signal), ownProblemsSection()];
+  const [summary, backups, facts] = [make("div", { id: "status" }), make("div"), make("p", { class: "soft foot" })];
+  let isReading = false;
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     // A command that is being selected stays.
     if (!isFirst && hasSelection()) {
@@ -51,57 +55,35 @@ export async function showCluster(signal) {
     } else if ((isFirst || !document.hidden) && session.token) {
       const cluster = await ask("/v1/cluster", { signal });
       summary.replaceChildren(...summaryParts(cluster));
-      facts.replaceChildren(`Version ${cluster.version}. `, upkeep(cluster), publicID ? ` Public ID: ${publicID}` : "");
-      space.update(cluster);
+      facts.replaceChildren(`Version ${cluster.version}. `, upgradeText(cluster), publicID ? ` Public ID: ${publicID}` : "");
+      hosts.update(cluster, tasks(cluster));
+      compaction.update(cluster);
       ownProblems.update(cluster);
       backups.replaceChildren(backupSection(cluster));
-      if (!summary.isConnected) find("main").replaceChildren(summary, ownProblems.element, backups, make("details", { id: "technical" }, make("summary", null, "Technical details"), facts, space.element));
+      if (!summary.isConnected) find("main").replaceChildren(summary, hosts.element, log.element, compaction.element, readers.element, backups, ownProblems.element, facts);
       showHealth(cluster);
+      // Without a leader these requests are slow, and the status must not wait for them.
+      if (!isReading) {
+        isReading = true;
+        readers.update().then((found) => log.update(cluster, found)).finally(() => { isReading = false; });
+      }
     }
-    await new Promise((done) => { setTimeout(done, 5000); });
+    await pause(REFRESH_MILLISECONDS, signal);
   }
 }
+
+/** @param {Row} cluster */
+const upgradeText = ({ upgrade }) => (upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length ? `The upgrade waits: ${upgrade.waits_for.join("; ")}.` : "");
 
 /** @param {Row} cluster */
 function summaryParts(cluster) {
   const found = tasks(cluster);
   return [make("h1", null, sentence(cluster)), make("p", { class: "lead" }, withCode(outlook(cluster))),
-    found.length ? make("section", null, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : "",
-    isSingle(cluster) ? "" : make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster)))];
+    found.length ? make("section", null, make("h2", null, who().email && !may("members/index") ? "What to tell whoever runs Daybook" : "What to do"), make("ul", { class: "tasks" }, found.map(taskItem))) : ""];
 }
 
 /** @param {Row} cluster */
 const isSingle = (cluster) => cluster.nodes.length === 1;
-
-/** @param {Row} node */
-function freeSpace({ disk_free_bytes: free = 0, days_left: days }) {
-  return `${size(free)} free${days === undefined ? "" : `, enough for ${days > 90 ? "months" : plural(days, "day")}`}`;
-}
-
-/**
- * What goes on without anybody's help.
- * @param {Row} cluster
- */
-function upkeep({ compaction, upgrade }) {
-  const { run, pending_erasures: erasures } = compaction ?? {};
-  return [run?.state === "under-way" && `A clean-up has done ${run.done_segments} of ${plural(run.segments, "file")}.`, erasures && `${plural(erasures, "erasure")} still to be deleted from disk.`,
-    upgrade?.rules < upgrade?.newest_rules && upgrade.waits_for.length && `The upgrade waits: ${upgrade.waits_for.join("; ")}.`].filter(Boolean).join(" ");
-}
-
-/**
- * The gateway reaches the node, and the leader gets no responses from it.
- * @param {Row} node
- */
-const isCutOff = (node) => node.reachable && node.answers_leader === false && !node.disk_went_back;
-
-/**
- * The node runs, and only this gateway misses it.
- * @param {Row} node @param {Row} cluster
- */
-const isUnreached = (node, cluster) => !node.reachable && (node.answers_leader === true || node.id === cluster.unreached_leader);
-
-/** @param {number[]} ids */
-const nodeList = (ids, word = "and") => `node${ids.length > 1 && word === "and" ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, ` ${word} $1`)}`;
 
 /**
  * What happens next, or on the loss of another node.
@@ -115,7 +97,7 @@ function outlook(cluster) {
   if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are recorded.`;
   if (cluster.clients?.state === "failing") return "If a server fails, clients may be unable to send events to the others.";
   const unchecked = cluster.serve && cluster.clients?.state !== "usable" ? ` Whether clients can use each server is unchecked${cluster.clients?.unchecked ? `: ${cluster.clients.unchecked}` : ""}.` : "";
-  return cluster.survives_node_loss ? `Daybook runs on ${cluster.nodes.length} servers, called nodes. If any one fails, events are still recorded.${unchecked}`
+  return cluster.survives_node_loss ? `Daybook runs on ${cluster.nodes.length} hosts, each with a node. If any one fails, events are still recorded.${unchecked}`
     : "Not every node reports its connections, so it is unknown whether recording would continue if one failed.";
 }
 
@@ -128,37 +110,6 @@ function sentence(cluster) {
   const [first] = tasks(cluster);
   if (silent.length && first?.severity !== "critical") return `Events are recorded. ${doNotAnswer(silent)}.`;
   return first ? "Events are recorded, but something needs attention." : "Daybook is working normally.";
-}
-
-/** @param {Row} node @param {Row} cluster */
-function card(node, cluster) {
-  const total = node.disk_total_bytes || 1;
-  const free = node.disk_free_bytes || 0;
-  const meter = make("i");
-  meter.style.width = `${Math.round((1 - free / total) * 100)}%`;
-  const role = node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
-    : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
-  const isBad = !node.reachable || isCutOff(node);
-  const [gravest] = tasks(cluster).filter((task) => task.node === node.id);
-  const state = isBad || gravest?.severity === "critical" ? "bad" : gravest ? "warn" : "good";
-  return make("article", { class: `card ${isBad ? "bad" : ""}` },
-    make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
-    !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "Other nodes still reach it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
-    node.reachable && [make("dl", null,
-      make("dt", null, "Disk"), make("dd", { class: node.disk_low ? "bad" : "" }, freeSpace(node),
-        make("div", { class: "meter", title: "Disk used" }, meter)),
-      make("dt", null, "Copy"), make("dd", null, node.lag_entries ? `${plural(node.lag_entries, "record")} behind` : node.lag_entries === 0 ? "up to date" : "unknown"),
-      make("dt", null, "Hears"), make("dd", { class: node.does_not_hear?.length ? "bad" : "" }, links(node, cluster)),
-      node.address && [make("dt", null, "Address"), make("dd", { class: "mono" }, node.address)])]);
-}
-
-/**
- * Whom the node hears, whom not, and of whom that is unknown.
- * @param {Row} node @param {Row} cluster
- */
-function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
-  const unknown = cluster.nodes.map((/** @type {Row} */ peer) => peer.id).filter((/** @type {number} */ peer) => ![id, ...hears, ...missed].includes(peer));
-  return [hears.length && nodeList(hears), missed.length && `not ${nodeList(missed, "or")}`, unknown.length && `${nodeList(unknown)}: unknown`].filter(Boolean).join("; ");
 }
 
 /**

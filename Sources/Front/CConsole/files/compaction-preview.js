@@ -60,4 +60,4 @@ export async function previewWarnings(policy, total, signal) {
 }
 
 /** @param {Row} cluster */
-export const runningWarning = ({ compaction }) => compaction?.run?.state === "under-way" && "An earlier clean-up is still running, and continues unchanged.";
+export const runningWarning = ({ compaction }) => compaction?.run?.state === "under-way" && "An earlier compaction is still running, and continues unchanged.";

@@ -8,14 +8,14 @@ import { checkbox, field, formDialog, notes, radios, select, showFields } from "
 import { previewDialog } from "./preview.js";
 import { followCluster, uncheckedNodes } from "./settling.js";
 import { size } from "./space.js";
-import { duration, intervalText } from "./time.js";
+import { duration, intervalText, whole } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./preview.js").Report} Report */
 
 const POLICIES = [
   { value: "expire", title: "Delete old events", hint: "This frees the most disk space." },
   { value: "newer-than", title: "Delete old events, but remember their IDs", hint: "Choose this if deleted events must not come back when a log is imported again." },
-  { value: "latest", title: "Keep only each event's newest version", hint: "Earlier versions are deleted, so you can no longer see who changed what." },
+  { value: "latest", title: "Keep only each event's newest revision", hint: "Earlier revisions are deleted, so you can no longer see who changed what." },
 ];
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
@@ -23,7 +23,7 @@ const INTERVALS = [3600, 21_600, 86_400, 604_800];
 /** @param {string} policy */
 function policyText(policy) {
   const [kind, days] = policy.split(":");
-  if (kind === "latest") return "Daybook deletes the earlier versions of each event, and keeps the newest";
+  if (kind === "latest") return "Daybook deletes the earlier revisions of each event, and keeps the newest";
   return `Daybook deletes ${kind === "expire" ? "" : "the content of "}the events that it recorded more than ${plural(Number(days), "day")} ago`;
 }
 
@@ -53,13 +53,13 @@ function policyFields(policy, forExpiry) {
 const readPolicy = (given) => (given.get("policy") === "latest" ? "latest" : `${given.get("policy")}:${Number(given.get("days"))}`);
 
 /**
- * Ends a sentence that counts versions.
+ * Ends a sentence that counts revisions.
  * @param {Row | null | undefined} effect @param {string} grows @param {string} shrinks
  */
 function effectText(effect, grows, shrinks) {
   if (!effect) return ".";
   const [events, bytes] = [effect.whole_events_gone, dataBytes(effect)];
-  return ` (${plural(events, "whole event")}). The data ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}, not counting the fixed reserve for new events.`;
+  return ` (${events ? `${plural(events, "event")} in all` : "all events remain"}). The data ${bytes > 0 ? grows : shrinks} ${size(Math.abs(bytes))}, not counting the space preallocated for new events.`;
 }
 
 /**
@@ -67,25 +67,25 @@ function effectText(effect, grows, shrinks) {
  * @param {string} path @param {Row} body @param {Report} report @param {AbortSignal} signal
  */
 async function dryRun(path, body, report, signal) {
-  const total = await estimate(path, body, (segments) => report(`Counting: ${plural(segments, "file")} so far…`), signal);
+  const total = await estimate(path, body, (segments) => report(`Counting: ${plural(segments, "segment")} so far…`), signal);
   const removed = total.expired + total.compacted;
   return { removed, parts: [
-    make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "version")}` : "Nothing"} would be removed now`),
+    make("p", { id: "preview" }, make("b", null, `${removed ? `${removed.toLocaleString("en")} of ${plural(removed + total.kept, "revision")}` : "Nothing"} would be removed now`),
       removed > 0 ? effectText(total.effect, "would grow by about", "would shrink by about") : "."),
     notes(await previewWarnings(body.policy, total, signal), "warn"),
-    notes([removed > 0 && "Daybook saves a new version each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
+    notes([removed > 0 && "Daybook saves a new revision each time an event changes, such as when a run ends.", "Events on legal hold are not removed.",
       body.policy.startsWith("expire") && "Old records of logins, searches and exports are deleted too."], "soft")] };
 }
 
 /** @param {AbortSignal} pageSignal */
 export function compactOnce(pageSignal) {
-  return previewDialog("Clean up once", policyFields(""), async (given, report, signal) => {
+  return previewDialog("Compact", policyFields(""), async (given, report, signal) => {
     const policy = readPolicy(given);
     const { removed, parts } = await dryRun("/v1/compactions", { policy, dry_run: true }, report, signal);
-    const lead = make("p", null, `In this clean-up, ${policyText(policy)}.`);
+    const lead = make("p", null, `In this compaction, ${policyText(policy)}.`);
     if (!removed) return { parts: [lead, ...parts] };
     return { parts: [lead, ...parts], action: {
-      label: `Remove ${plural(removed, "version")}`,
+      label: `Remove ${plural(removed, "revision")}`,
       fields: [checkbox("agrees", "I understand that removed data cannot be brought back", false, { required: true })],
       run: async () => {
         const { run } = await ask("/v1/compactions", { body: { policy } });
@@ -102,39 +102,53 @@ function followRun(id, report, signal) {
     if (last !== text + details) report(make("p", { id: "result", class: style }, text), notes(details, "warn"));
     last = text + details;
   };
-  update("", "The clean-up has begun.", []);
+  update("", "The compaction has begun.", []);
   return followCluster((cluster, files) => {
     const run = cluster.compaction?.run;
     const unchecked = uncheckedNodes(files, "its old files");
     if (run?.id > id) {
-      update("", "The clean-up is over, and another has begun since. Settings > Changes lists what was removed.", unchecked);
+      update("", "The compaction is over, and another has begun since. Settings > Changes lists what was removed.", unchecked);
       return true;
     }
     const isMeasuring = cluster.nodes.some((/** @type {Row} */ node) => node.reachable && node.compaction?.measuring);
     if (run?.id !== id || run.state === "under-way" || !files.isSettled || isMeasuring) {
-      const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "has begun";
-      update("", `The clean-up ${progress}. You can close this window.`, [...files.waiting, ...unchecked]);
+      const progress = run?.id === id ? `has done ${run.done_segments} of ${plural(run.segments, "segment")}` : "has begun";
+      update("", `The compaction ${progress}. You can close this window.`, [...files.waiting, ...unchecked]);
       return false;
     }
     const { text, causes } = runResult(run, cluster.nodes);
     update(run.state !== "completed" ? "bad" : unchecked.length ? "" : "good", text, [...causes, ...unchecked]);
     return true;
-  }, (message) => update("", "The clean-up has begun, but its progress is not known.", [message]), signal);
+  }, (message) => update("", "The compaction has begun, but its progress is not known.", [message]), signal);
 }
 
 /**
- * The figures are those of the node that has seen most of the run.
+ * The figures are those of the node that has seen most of the run. A node forgets them when it restarts.
  * @param {Row} run @param {Row[]} nodes
  */
 function runResult(run, nodes) {
   const took = nodes.filter((node) => node.compaction?.run === run.id);
-  const [figures] = took.map((node) => node.compaction).sort((a, b) => b.bytes_before - a.bytes_before);
+  const [figures] = took.map((node) => node.compaction).filter(({ bytes_before: bytes }) => bytes > 0).sort((a, b) => b.bytes_before - a.bytes_before);
   const clocks = took.filter((node) => node.compaction.clock_ahead_ms !== undefined).map(({ id, compaction: { clock_ahead_ms: ahead } }) => (
     `Node ${id} took no part: its clock was ${duration(Math.abs(ahead) / 1000)} ${ahead < 0 ? "behind" : "ahead"}.`));
   const effect = took.find((node) => node.compaction.effect)?.compaction.effect;
   const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
-  return { text: `The clean-up ${ending}${figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "version")} removed` : ""}${effectText(effect, "grew by", "shrank by")}`,
+  const removed = figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "revision")} removed${effectText(effect, "grew by", "shrank by")}`
+    : ". No running node has figures of it. Settings > Changes lists the segments that it changed.";
+  return { text: `The compaction of ${whole(run.started_at)} ${ending}${removed}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
+}
+
+/**
+ * The progress or the result of the newest compaction; empty while no leader tells.
+ * @param {Row} cluster
+ */
+export function lastCompactionText({ compaction, nodes }) {
+  const run = compaction?.run;
+  if (!run) return compaction ? "There has been no compaction yet." : "";
+  if (run.state === "under-way") return `The compaction of ${whole(run.started_at)} has done ${run.done_segments} of ${plural(run.segments, "segment")}.`;
+  const { text, causes } = runResult(run, nodes);
+  return [text, ...causes].filter(Boolean).join(" ");
 }
 
 /**
@@ -156,7 +170,7 @@ export async function changeSetting(pageSignal) {
     make("div", { class: "side-by-side" }, slugs.map((slug) => field(`period:${slug}`, slug, periods.get(slug), { ...DAYS, placeholder: "as above" }))));
   const intervals = [...new Set([...INTERVALS, stored.every_seconds])].sort((a, b) => a - b);
   const [choice, days] = policyFields(stored.policy, shorter);
-  const every = select("every", "Clean up", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
+  const every = select("every", "Compact", intervals.map((seconds) => [String(seconds), `Every ${intervalText(seconds)}`]), String(stored.every_seconds));
   return previewDialog("How long events are kept", [choice, make("div", { class: "side-by-side" }, days, every), shorter], async (given, report, signal) => {
     const setting = { policy: readPolicy(given), every_seconds: Number(given.get("every")),
       periods: slugs.filter((slug) => given.get(`period:${slug}`)).map((slug) => `${slug}:${Number(given.get(`period:${slug}`))}`) };
@@ -164,8 +178,8 @@ export async function changeSetting(pageSignal) {
     const change = make("dl", null, make("dt", null, "Now"), make("dd", null, scheduleText(current)), make("dt", null, "New"), make("dd", null, scheduleText(setting)));
     return { parts: [change, ...parts], action: {
       label: "Save",
-      fields: [checkbox("agrees", removed ? `I understand that Daybook removes ${plural(removed, "version")} now and more later, and that they cannot be brought back`
-        : "I understand that each clean-up removes data for good, without asking again", false, { required: true })],
+      fields: [checkbox("agrees", removed ? `I understand that Daybook removes ${plural(removed, "revision")} now and more later, and that they cannot be brought back`
+        : "I understand that each compaction removes data for good, without asking again", false, { required: true })],
       run: async () => {
         await requireUnchanged(current);
         await ask("/v1/retention", { body: { ...setting, confirm: true } });
@@ -192,7 +206,7 @@ export async function clearSetting(current, signal) {
   const cluster = await ask("/v1/cluster", { signal });
   const flags = flagsAfterClearing(cluster.nodes);
   return formDialog("Remove the retention setting", "Remove", [make("p", null, scheduleText(current)), notes([...flags, runningWarning(cluster)], "warn"),
-    flags.length > 0 && checkbox("agrees", "I have previewed this with “Clean up once”", false, { required: true })],
+    flags.length > 0 && checkbox("agrees", "I have previewed this with “Compact” on the Cluster tab", false, { required: true })],
   () => (flags.length ? "Without the setting, the server's start options apply. They may remove events at once." : "From then on, all events are kept forever."),
   async () => {
     await requireUnchanged(current);

@@ -1,4 +1,4 @@
-// Four ways to get runs into Daybook, with the gateway's address filled in. The only secret on the page is a ping key that was just made.
+// Five ways to get runs into Daybook, with the gateway's address filled in. The only secret on the page is a ping key that was just made.
 
 import { baseURL } from "./api.js";
 import { copy, make, offer } from "./dom.js";
@@ -40,8 +40,8 @@ export async function showConnect(_, signal) {
     try {
       const address = parseAddress(input.value.trim());
       Object.assign(remark, { textContent: address.warning, className: "warn" });
-      ways.replaceChildren(address.to.startsWith("https:") ? trustNote() : "", way("ping", "Ping from any job", "You add a line to your job that tells Daybook each time it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
-        tokenSource(), collectorWay(address), jobWay(address), scriptsWay(templates, address));
+      ways.replaceChildren(address.to.startsWith("https:") ? trustNote() : "", tokenSource(), postWay(address), way("ping", "Ping from any job", "You add a line to your job that tells Daybook each time it runs. This works on Linux, macOS and Windows, with nothing to install.", pings(address)),
+        collectorWay(address), jobWay(address), scriptsWay(templates, address));
     } catch (error) {
       Object.assign(remark, { textContent: errorText(error), className: "bad" });
       ways.replaceChildren();
@@ -50,7 +50,7 @@ export async function showConnect(_, signal) {
   };
   input.oninput = update;
   update();
-  show("Connect a server or job", "Choose one of four ways to record runs.", make("div", { class: "connect admin" }, label, remark, ways));
+  show("Connect a server or job", "Choose one of five ways to record runs.", make("div", { class: "connect admin" }, label, remark, ways));
 }
 
 function trustNote() {
@@ -59,7 +59,7 @@ function trustNote() {
 }
 
 function tokenSource() {
-  return make("p", { id: "token-source" }, "The next three ways need a token instead of a key. A token is a password for a program. ", may("tokens/create") && may("users/index")
+  return make("p", { id: "token-source" }, "Except for pings, each way needs a token, which is a password for a program. ", may("tokens/create") && may("users/index")
     ? ["Make a token under ", make("a", { href: "#/people" }, "Settings > People"), "."] : "An administrator can make a token for you.");
 }
 
@@ -79,6 +79,14 @@ function foldedWay(id, title, summary, ...parts) {
 
 /** @param {Address} address */
 const connection = ({ to }) => `--to ${to.includes("[") ? shellQuoted(to) : to} --token-file /etc/daybook/token`;
+
+/** @param {Address} address */
+function postWay({ apiURL }) {
+  const event = { unique_id: "import-17", script_name: "Import", host_name: "fm1", file_name: "Orders.fmp12", start_time: `${new Date().toISOString().slice(0, 19)}Z`, token: "PASTE-TOKEN-HERE" };
+  return way("post", "Post to audit_events_fmp/create", "Any script or web application can send an event as JSON.",
+    commandBlock(`curl ${shellQuoted(`${apiURL}audit_events_fmp/create`)} -H 'Content-Type: application/json' -d '${JSON.stringify(event, null, 1).replaceAll("\n", "")}'`, "Post command", "post-command"),
+    notes(["When the script ends, post the same `unique_id` and members again, with `stop_time` and an array of `notes`. That becomes the event's next revision."]));
+}
 
 /** @param {Address} address */
 function collectorWay(address) {

@@ -5,6 +5,8 @@ import { copy, find, make, offer } from "./dom.js";
 import { compareWithEarlier, readEarlierRuns, runBars } from "./earlier-runs.js";
 import { backToEvents, lastSearch } from "./events.js";
 import { historySection, readHistory } from "./history.js";
+import { commandBlock, copyBlock } from "./forms.js";
+import { parseAddress } from "./gateway-address.js";
 import { heldText } from "./holds.js";
 import { indented } from "./json.js";
 import { notesTable } from "./notes-table.js";
@@ -15,8 +17,9 @@ import { explainRemoval } from "./removal.js";
 import { eventAddress, hasEnded, isLate, isLost, took } from "./rows.js";
 import { scriptAddress } from "./script-links.js";
 import { may } from "./session.js";
-import { clock, duration, moment, whole } from "./time.js";
+import { duration, moment, whole } from "./time.js";
 import { sender, tokenAddress } from "./token-text.js";
+import { shellQuoted } from "./tokens.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
@@ -40,7 +43,7 @@ export async function showEvent(id, signal) {
   const buttons = actions(row, path);
   find("main").replaceChildren(make("p", { class: "crumbs" }, backToEvents(), canSearch && make("a", { href: scriptAddress(row) }, "All runs of this script")),
     make("h1", null, heading(row), reason(row)), lead, (!isPlainRun && history) || "", runs,
-    make("div", { class: "pair" }, make("section", null, notesTable(row, lastSearch()), make("h2", null, "Details"), sent(row), buttons, proof(row)), around),
+    make("div", { class: "pair" }, make("section", null, notesTable(row, lastSearch()), make("h2", null, "Details"), sent(row), buttons, proof(row), replayFrom(row)), around),
     (isPlainRun && history) || "");
   const drawRuns = (/** @type {Row[]} */ earlier) => {
     if (!earlier.length) return;
@@ -116,7 +119,7 @@ function sent(row) {
   const parts = [["Event ID", make("span", { class: "mono" }, row.unique_id)], ["Script", only("script_name", row.script_name)],
     ["Host", only("host_name", row.host_name)], ["File", only("file_name", row.file_name)],
     ["Started", time("start_time", row.start_time_utc)], ["Ended", time("stop_time", row.stop_time_utc)],
-    ["Recorded", whole(row.recorded_at)], ["Sent by", [may("tokens/index") && row.written_by?.length === 16 ? make("a", { href: tokenAddress(row.written_by) }, sender(row)) : sender(row), row.application && make("small", null, `for the application ${row.application}`)]]];
+    ["Recorded", whole(row.recorded_at)], ["Sequence", make("span", { class: "mono", id: "sequence" }, row.sequence)], ["Sent by", [may("tokens/index") && row.written_by?.length === 16 ? make("a", { href: tokenAddress(row.written_by) }, sender(row)) : sender(row), row.application && make("small", null, `for the application ${row.application}`)]]];
   if (row.updated_in) parts.push(["Updated in", row.updated_in]);
   parts.push(["Outcome", explainOutcome(row)]);
   if (row.alerts_suppressed) parts.push(["Alerts", "This event was imported, and no alert was sent for it."]);
@@ -131,6 +134,19 @@ function actions(row, path) {
     make("button", { onclick: () => copy(curl, "Command") }, "Copy as curl"),
     may("holds/create") && make("a", { class: "button", href: `#/retention?hold=${encodeURIComponent(row.unique_id)}` }, "Put on hold …"),
     may("audit_events_fmp/erase") && make("a", { class: "button", href: `#/retention?erase=${encodeURIComponent(row.unique_id)}` }, "Erase …"));
+}
+
+/** @param {Row} row */
+function replayFrom({ sequence }) {
+  let to = "";
+  try {
+    to = ` --to ${shellQuoted(parseAddress(baseURL()).to)}`;
+  } catch {
+    // The command then asks the server on its own host.
+  }
+  return may("events/replay") && make("section", { id: "replay", class: "admin" }, make("h2", null, "Replay from here"),
+    make("p", { class: "soft" }, "Both give this revision and all later ones, in order. The command takes its token from ", make("code", null, "DAYBOOK_TOKEN"), ", and the URL needs it as a bearer token."),
+    commandBlock(`daybook replay --from ${sequence}${to}`, "Replay command", "replay-command"), copyBlock(`${baseURL()}/v1/events?from=${sequence}`, "Replay URL", "replay-url"));
 }
 
 /**
@@ -165,7 +181,7 @@ async function neighbours(row, place, signal) {
   place.append(make("h2", null, "Events recorded just before and after"),
     make("ol", { class: "around" }, found.filter((other) => other.unique_id && newest.get(other.unique_id) === other).map((other) => make("li", null,
     make("a", { href: eventAddress(other.unique_id), "aria-current": other.sequence === row.sequence ? "true" : null },
-      make("time", null, clock(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`,
+      make("time", null, moment(other.recorded_at)), make("span", null, other.compacted ? other.unique_id : `${other.script_name} on ${other.host_name}`,
         isLate(other) && make("div", { class: "soft" }, `started ${moment(other.start_time_utc)}`)),
       make("span", null, isFailed(other) && make("span", { class: "badge" }, "failed"), other.compacted ? "removed" : other.stop_time ? took(other) : "started"))))));
 }

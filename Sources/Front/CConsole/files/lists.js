@@ -1,15 +1,15 @@
-// Pages that are lists: notifications and sinks. Other pages use its table, heading and question too.
+// The page of notifications. Other pages use its table, heading and question too.
 
 import { ask, call } from "./api.js";
 import { tasks } from "./cluster.js";
-import { find, make, say } from "./dom.js";
+import { find, make } from "./dom.js";
 import { sectionHeading } from "./navigation.js";
 import { moment } from "./time.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {import("./dom.js").Child} Child */
 
 /**
- * @param {string[]} titles @param {Child[][]} rows @param {string} empty
+ * @param {string[]} titles @param {(Child | Child[])[][]} rows @param {string} empty
  */
 export function table(titles, rows, empty) {
   if (!rows.length) return make("p", { class: "empty" }, empty);
@@ -37,28 +37,6 @@ export async function showNotifications(signal) {
       moment(row.created_at), row.message, row.reason, row.sink ?? row.subscription ?? row.recipient,
       row.read_at ? "read" : make("button", { onclick: () => read(row) }, "Mark as read"),
     ]), "There is nothing to report."), next && make("p", { class: "soft foot" }, `These are the newest ${rows.length}.`));
-}
-
-/** @param {AbortSignal} signal */
-export async function showSinks(signal) {
-  const { sinks } = await ask("/v1/sinks", { signal });
-  const act = async (/** @type {Row} */ sink, /** @type {string} */ action) => {
-    const words = { pause: `Pause ${sink.name}? It gets the events that it missed when you resume it.`, resume: "", test: "" };
-    if (words[/** @type {keyof typeof words} */ (action)] && !await agreed(words[/** @type {keyof typeof words} */ (action)], "Pause")) return;
-    await ask(`/v1/sinks/${sink.name}/${action}`, { method: "POST" });
-    const tested = sink.kind === "syslog" ? "Sent a test event. Check on the syslog server that it arrived" : `${sink.name} accepted a test event`;
-    say(action === "test" ? tested : `${sink.name} is ${action}d`);
-    await showSinks(signal);
-  };
-  show(...sectionHeading("sinks"),
-    table(["Name", "Kind", "State", "Waiting", "Skipped", "Last delivery", "Address", ""], sinks.map((/** @type {Row} */ sink) => [
-      make("b", null, sink.name), sink.kind, [make("i", { class: `dot ${sink.state === "delivering" ? "good" : "warn"}` }), sink.state, sink.reason ? `: ${sink.reason}` : ""],
-      sink.behind.toLocaleString("en"), (sink.skipped ?? 0).toLocaleString("en"), sink.last_success_at ? moment(sink.last_success_at) : "none",
-      make("span", { class: "mono" }, sink.address),
-      make("span", { class: "actions" }, make("button", { onclick: () => act(sink, "test") }, "Test"),
-        make("button", { onclick: () => act(sink, sink.state === "paused" ? "resume" : "pause") }, sink.state === "paused" ? "Resume" : "Pause")),
-    ]), "No events are forwarded."),
-    make("p", { class: "soft foot" }, "Forwarding is set up on the command line. Whoever installed Daybook gets instructions with this command:", make("br"), make("code", null, "daybook sink create --help")));
 }
 
 /**

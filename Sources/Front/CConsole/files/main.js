@@ -8,7 +8,7 @@ import { copy, find, make, say } from "./dom.js";
 import { showEvent } from "./event.js";
 import { showEvents } from "./events.js";
 import { showExport } from "./exports.js";
-import { showNotifications, showSinks } from "./lists.js";
+import { showNotifications } from "./lists.js";
 import { showMonitors } from "./monitors.js";
 import { mayOpen, showNavigation, showSettings, startPage } from "./navigation.js";
 import { isOut, onOutage, outage, tell } from "./outage.js";
@@ -43,7 +43,7 @@ const PAGES = {
   "sign-in": (_, signal) => showProvider(signal),
   retention: showRetention,
   changes: showChanges,
-  sinks: (_, signal) => showSinks(signal),
+  sinks: (_, signal) => showCluster(signal),
   notifications: (_, signal) => showNotifications(signal),
   cluster: (_, signal) => showCluster(signal),
   welcome: showWelcome,

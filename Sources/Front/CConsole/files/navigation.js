@@ -1,4 +1,4 @@
-// The four tabs, the sections of Settings, and the page that lists those sections.
+// The tabs, the sections of Settings, and the page that lists those sections.
 
 import { find, make } from "./dom.js";
 import { may } from "./session.js";
@@ -16,9 +16,7 @@ const SECTIONS = [
   { name: "people", title: "People", needs: ["users/index"], also: ["sign-in", "token"], purpose: "Choose which people and programs may use Daybook." },
   { name: "retention", title: "Retention", needs: RETAINING, purpose: "Choose how long events are kept, protect them from deletion, or erase personal data." },
   { name: "changes", title: "Changes", needs: ["administration/replay"], purpose: "See who changed settings, and who exported or erased events." },
-  { name: "sinks", title: "Forwarding", needs: ["sinks/index"], purpose: "See which other systems, such as Splunk, get a copy of new events." },
   { name: "notifications", title: "Notifications", needs: ["notifications/index"], purpose: "See warnings from Daybook itself, such as an alert that could not be delivered." },
-  { name: "cluster", title: "Status", purpose: "See whether Daybook itself is working, and how much disk space is left." },
 ];
 
 /** Of two entries with one title, the first that the user may see is the tab. @type {Entry[]} */
@@ -27,6 +25,7 @@ const TABS = [
   { name: "events", title: "Events", needs: ["audit_events_fmp/index"], also: ["event", "export"] },
   { name: "export", title: "Events", needs: ["events/export"] },
   { name: "monitors", title: "Alerts", needs: ["monitors/index"] },
+  { name: "cluster", title: "Cluster", also: ["sinks"] },
   { name: "settings", title: "Settings", also: SECTIONS.flatMap(({ name, also = [] }) => [name, ...also]) },
 ];
 
@@ -87,5 +86,6 @@ export async function showSettings() {
   document.title = "Settings – Daybook";
   find("main").replaceChildren(make("h1", null, "Settings"), make("ul", { class: "cards sections" }, offered(SECTIONS).map(({ name, title, purpose }) => (
     make("li", { class: "card" }, make("h2", null, make("a", { href: `#/${name}` }, title)), make("p", { class: "soft" }, purpose))))),
+  offered(SECTIONS).length ? "" : make("p", { class: "lead" }, "Your access does not include any settings."),
   may("tokens/create") ? make("p", { class: "lead" }, "To record your first run, or to tell Daybook which time zone your servers use, open ", make("a", { href: "#/welcome" }, "First steps"), ".") : "");
 }

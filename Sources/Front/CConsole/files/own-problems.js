@@ -1,4 +1,4 @@
-// The Status page's section that says and changes who hears of Daybook's own problems.
+// The Cluster tab's section that says and changes who hears of Daybook's own problems.
 
 import { ask, send } from "./api.js";
 import { make } from "./dom.js";

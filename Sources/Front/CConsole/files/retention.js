@@ -1,7 +1,7 @@
 // The page of retention, holds and erasure. `?erase=ID`, `?query=Q` and `?hold=ID` open a dialog, which changes nothing by itself.
 
 import { ask } from "./api.js";
-import { changeSetting, clearSetting, compactOnce, scheduleText } from "./compaction.js";
+import { changeSetting, clearSetting, lastCompactionText, scheduleText } from "./compaction.js";
 import { make, plural, say } from "./dom.js";
 import { erase } from "./erasure.js";
 import { errorText, notes, pause, sectionHead } from "./forms.js";
@@ -45,7 +45,7 @@ async function render(activity, signal) {
   showActivity(activity, cluster);
   show(...sectionHeading("retention"),
     sectionHead("How long events are kept", mayChange && button("compactions/create", "Set how long", () => changeSetting(signal)),
-      setting?.source === "setting" && button("compactions/create", "Remove the setting", () => clearSetting(setting, signal)), button("compactions/create", "Clean up once", () => compactOnce(signal))),
+      setting?.source === "setting" && button("compactions/create", "Remove the setting", () => clearSetting(setting, signal)), may("compactions/create") && make("a", { href: "#/cluster" }, "Compact once, on the Cluster tab")),
     make("div", { id: "schedule", class: "admin prose" }, schedule ? describeSchedule(schedule, cluster) : make("p", null, "The setting cannot be read at the moment."), activity),
     ...holds,
     may(ERASE) && sectionHead("Erase personal data", mayPreviewErasure() && button(ERASE, "Erase events", () => erase({}, signal))),
@@ -60,23 +60,18 @@ function describeSchedule(schedule, cluster) {
   const oldest = cluster.retention?.oldest_event;
   const differing = source === "setting" ? [] : /** @type {Row[]} */ (cluster.nodes).filter((node) => node.retention && scheduleText(node.retention) !== scheduleText(schedule));
   return [make("p", null, scheduleText(schedule), periodCount > 0 && ` Shorter periods apply to ${plural(periodCount, "application")}.`),
-    make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next clean-up is on ${whole(next)}. `, policy && oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
+    make("p", { class: "soft" }, source === "flags" && policy && "This is set in the server's start options. ", next && `The next compaction is on ${whole(next)}. `, policy && oldest && `The oldest event was recorded on ${whole(oldest.recorded_at)}.`),
     notes([suspendedBy === "restore" && "Nothing is removed since a backup was restored. Add any holds that are missing, then use “Set how long” to resume.",
       suspendedBy === "upgrade" && "Old events are not deleted until you run `daybook upgrade finish`.",
       isPaused && "The newest event was recorded more than 5 minutes ahead of the server's clock. No old events are removed until the clock has caught up.",
       schedule.held_back && `The clock jumped or Daybook was off for a while. As a precaution, only events from before ${whole(schedule.time_bound)} are removed for now.`,
-      schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "save the setting again" : "use “Clean up once” with the same choice"}.`,
+      schedule.held_back && !isPaused && `If the clock is right, catch up: ${source === "setting" ? "save the setting again" : "use “Compact” on the Cluster tab with the same choice"}.`,
       ...differing.map((node) => `Node ${node.id} has other start options, which apply when it leads the cluster. ${scheduleText(node.retention)}`)], "warn")];
 }
 
 /** @param {HTMLElement} activity @param {Row} cluster */
-function showActivity(activity, { compaction }) {
-  const { run, pending_erasures: erasures } = compaction ?? {};
-  const began = run && whole(run.started_at);
-  setActivity(activity, [
-    run && (run.state === "completed" ? `Daybook last looked for old data to delete on ${began}.`
-      : `The clean-up that began on ${began} ${run.state === "under-way" ? `has done ${run.done_segments} of ${plural(run.segments, "file")}` : "did not complete. Settings > Status says what to do"}.`),
-    erasures > 0 && "Daybook is still deleting erased data from disk."]);
+function showActivity(activity, cluster) {
+  setActivity(activity, [cluster.compaction?.run && lastCompactionText(cluster), cluster.compaction?.pending_erasures > 0 && "Daybook is still deleting erased data from disk."]);
 }
 
 /**

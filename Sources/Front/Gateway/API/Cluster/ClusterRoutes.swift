@@ -5,7 +5,9 @@ import Records
 
 /// Routes about the cluster as a whole: its status, settings, leader and files.
 enum ClusterRoutes {
-    static let all: [Route] = [status, readSettings, updateSettings, transfer, seal, files]
+    static let all: [Route] = [
+        status, readSettings, updateSettings, transfer, seal, segments, files,
+    ]
 
     static let status: Route = .init(
         [.get, .head], "/v1/cluster", summary: "Show the cluster's status as this gateway sees it",
@@ -56,6 +58,11 @@ enum ClusterRoutes {
     ) { request, _, _, _ throws(Refusal) in
         .cluster(.seal, author: request.credential.id)
     }
+
+    static let segments: Route = .init(
+        [.get, .head], "/v1/cluster/segments", summary: "List the archived segments",
+        permission: ("compactions", "index"), response: .json(SegmentList.schema)
+    ) { _, _, _, _ in .readLog(SegmentList()) }
 
     static let files: Route = .init(
         [.get], "/v1/cluster/files", summary: "Read a piece of a node's archive, for a backup",
