@@ -96,7 +96,7 @@ extension Directory {
     /// The first moment at which the session is expired; nil for one that lasts.
     package func expiry(of session: SessionRow) -> Timestamp? {
         let preference = user(session.user)?.remembersMe
-        // Nobody's session lasts for ever by the wish of a request alone.
+        // The wish of a login counts only while the user's preference is on.
         let mayLast = !knowsOwners || preference ?? false
         let remembers = mayLast && session.remembersMe ?? preference ?? false
         guard !remembers || session.endsAt != nil else { return nil }

@@ -76,6 +76,11 @@ extension Directory {
             if authority.user.flatMap(user)?.needsProvider == true { throw .noPassword }
             return
         }
+        if case .directory(.updateUser(let update)) = change,
+            update.onlyStopsRemembering(authority.user)
+        {
+            return
+        }
         try authorize(change, authority)
         switch change {
         case .createToken(let row):

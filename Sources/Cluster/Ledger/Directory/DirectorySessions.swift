@@ -58,6 +58,34 @@ extension Directory {
         for id in ids { indexExpiry(of: id) }
     }
 
+    /// The next change that the leader has to commit before `change`; nil if none is left.
+    ///
+    /// A login that asks to be remembered saves the preference. The preference would lengthen the user's
+    /// other sessions, and no entry can limit a session, so a login first ends those. An administrator's
+    /// change ends only the expired ones.
+    package func prerequisite(of change: DirectoryChange, at now: Timestamp) -> DirectoryChange? {
+        switch change {
+        case .createSession(let row, _) where row.remembersMe == true:
+            guard knowsOwners, user(row.user)?.remembersMe == false else { return nil }
+            if let id = sessionIDs(followingPreferenceOf: row.user).first {
+                return .deleteSession(id)
+            }
+            var saving = UserChange(id: row.user)
+            saving.remembersMe = true
+            return .updateUser(saving)
+        case .updateUser(let update) where update.remembersMe == true:
+            let ids = sessionIDs(followingPreferenceOf: update.id)
+            return ids.first { standing(of: $0, at: now) == .expired }
+                .map { DirectoryChange.deleteSession($0) }
+        default: return nil
+        }
+    }
+
+    private func sessionIDs(followingPreferenceOf user: UserID) -> [TokenID] {
+        sessionTable.rows(in: .user(user)).filter { $0.remembersMe != false && !$0.isOfProvider }
+            .map(\.id)
+    }
+
     /// The session's user must still be in the directory.
     mutating func removeSession(_ id: TokenID) {
         unindexExpiry(of: id)
@@ -81,5 +109,14 @@ extension Directory {
     private mutating func unindexExpiry(of id: TokenID) {
         guard let row = session(id), let time = expiry(of: row) else { return }
         sessionExpiries.remove(id, from: time)
+    }
+}
+
+extension UserChange {
+    /// Whether it turns this user's `remember_me` off, and does nothing else.
+    package func onlyStopsRemembering(_ user: UserID?) -> Bool {
+        var alone = UserChange(id: id)
+        alone.remembersMe = false
+        return id == user && self == alone
     }
 }

@@ -213,7 +213,9 @@ package struct GatewayCore {
                     isNative
                     ? credential.acting(on: route, incoming, raw, state)
                     : try authenticator.acting(credential, parameters, state)
-                try Authorization.authorize(credential, for: route)
+                if !UserRoutes.authorizesInHandler(route, credential, parameters) {
+                    try Authorization.authorize(credential, for: route)
+                }
             }
         }
         if isNative {

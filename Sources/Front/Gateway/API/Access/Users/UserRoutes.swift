@@ -103,6 +103,10 @@ enum UserRoutes {
         given.readAssignedRolesOnly(&request.parameters, state)
         try given.readSubject(&request, state)
         let stops = request.parameters.flag(.stopAtLockout) ?? false
+        let isSelfService =
+            given.change.onlyStopsRemembering(request.credential.authority.user)
+            && given.password == nil && request.parameters.faults.isEmpty
+        if !isSelfService { try Authorization.authorize(request.credential, for: request.route) }
         try validateAllowingUnknownUser(request.parameters)
         guard given.password == nil || id != request.credential.authority.user else {
             throw Refusal(
@@ -126,6 +130,14 @@ enum UserRoutes {
         let command = DirectoryPlan.command(
             .directory(.deleteUser(id)), subject: id.description, &request, bytes, state)
         return DirectoryPlan.reporting(command, request, state)
+    }
+
+    /// Whether the request may be one that needs no permission: users turn their own `remember_me` off.
+    static func authorizesInHandler(
+        _ route: Route, _ credential: Credential, _ parameters: ParameterSet
+    ) -> Bool {
+        credential.session != nil && route.label == update.label
+            && parameters[.rememberMe] != .absent
     }
 
     /// The user with this id or email address.
