@@ -54,6 +54,7 @@ struct AccessWords {
     private func text(role name: String) -> String {
         let parts = name.split(separator: "/")
         if parts.count == 2, parts[1] == AuditorRole.slug { return "auditor of \(parts[0])" }
+        if parts.count == 2, parts[1] == AuditorRole.clusterSlug { return "cluster-auditor" }
         guard let role = roles.first(where: { "\($0.application)/\($0.slug)" == name }),
             let level = role.level
         else { return "role \(name)" }

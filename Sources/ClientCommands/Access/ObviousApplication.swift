@@ -15,7 +15,11 @@ enum ObviousApplication {
                 slugs += rows.map { page.text("slug", $0) }
             }
             let used: [String] = slugs.filter { !spares.contains($0) }
-            if used.count == 1 { return used[0] }
+            // A cluster auditor reads all applications from any of them.
+            let isAnyRight = arguments.value("access") == "cluster-auditor"
+            if let first = used.first, used.count == 1 || isAnyRight {
+                return used.contains("planox2") ? "planox2" : first
+            }
         }
         guard slugs.count == 1 else {
             throw UsageError(

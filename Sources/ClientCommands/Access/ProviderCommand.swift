@@ -11,7 +11,8 @@ package enum ProviderCommand {
             details: """
                 Only the given settings change. With --issuer, --client-id or --new-secret, the client
                 secret is read from a prompt or standard input. Requires an administrator token.
-                --map takes a role, or else a level: viewer, auditor, editor or administrator.
+                --map takes a role, or else a level: viewer, auditor, cluster-auditor, editor or
+                administrator.
                 For a provider inside your network, first start the gateways with --sink-allow HOST,
                 and with --sink-ca FILE if its certificate is from a private authority.
                 """,

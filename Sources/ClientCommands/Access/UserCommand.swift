@@ -11,8 +11,9 @@ package enum UserCommand {
                 --access says what the person may do. A viewer reads and searches events. An editor
                 also records and corrects them. An administrator also erases them, and manages
                 tokens, roles and settings. An auditor is a viewer who also follows and exports events,
-                and sees who changed settings.
-                The access is for one application, which is a group of events with its own users.
+                and sees who changed settings. A cluster-auditor does so in all applications, and
+                also sees the changes of the whole cluster.
+                Any other access is for one application, which is a group of events with its own users.
                 If you have added no application, leave out --application: the built-in planox2 is used.
                 On a terminal, --access asks for the password unless you give --password-file.
                 Daybook sends no invitation: tell the person the password yourself.
@@ -77,7 +78,8 @@ package enum UserCommand {
     private static let userFlags: [Flag] = [
         .value(
             "access", "LEVEL",
-            "viewer, auditor, editor or administrator; none removes all rights and blocks logins"
+            "viewer, auditor, cluster-auditor, editor or administrator; none removes all rights and "
+                + "blocks logins"
         )
         .withoutVariable,
         .value("application", "SLUG", "the application that --access is for, such as planox2"),
@@ -161,8 +163,8 @@ package enum UserCommand {
             arguments.value("application") == nil
         else { return arguments }
         let slug: String = try ObviousApplication.find(arguments, isNewUser: isNew)
-        Warnings.print(
-            "note: the access is for the application \(slug); --application chooses another")
+        let use = level == "cluster-auditor" ? "the user logs in to" : "the access is for"
+        Warnings.print("note: \(use) the application \(slug); --application chooses another")
         return arguments.setting("application", to: slug)
     }
 
@@ -235,7 +237,8 @@ package enum UserCommand {
     }
 
     private static func explainAccess(_ arguments: Arguments) {
-        guard arguments.value("access") ?? "none" != "none" else { return }
+        guard let level = arguments.value("access"), level != "none", level != "cluster-auditor"
+        else { return }
         if let slug = arguments.value("application"), lacksTheEvents(slug, arguments) {
             Warnings.print(
                 "warning: the user will see no events yet: \(slug) has none. The stored events "
@@ -311,9 +314,10 @@ package enum UserCommand {
             if namesApplication { throw UsageError("--application needs --access") }
             return nil
         }
-        guard ["viewer", "auditor", "editor", "administrator", "none"].contains(level) else {
+        let levels = ["viewer", "auditor", "cluster-auditor", "editor", "administrator"]
+        guard level == "none" || levels.contains(level) else {
             throw UsageError(
-                "--access must be viewer, auditor, editor, administrator or none, not \"\(level)\"")
+                "--access must be \(levels.joined(separator: ", ")) or none, not \"\(level)\"")
         }
         let others: [String] = ["record", "role", "cluster-administrator", "assigned-roles-only"]
         if let other = others.first(where: { !arguments.all($0).isEmpty }) {

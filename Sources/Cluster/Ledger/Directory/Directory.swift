@@ -83,8 +83,10 @@ package struct Directory: Equatable, Sendable {
     /// A stored role, or the application's `AuditorRole`.
     package func role(_ assignment: RoleAssignment) -> RoleRow? {
         if let offset = offset(of: assignment) { return roles[offset] }
-        guard assignment.role == AuditorRole.slug else { return nil }
-        return application(assignment.application).map { AuditorRole.row(of: $0.slug) }
+        guard AuditorRole.slugs.contains(assignment.role),
+            application(assignment.application) != nil
+        else { return nil }
+        return AuditorRole.rows(of: assignment.application).first { $0.slug == assignment.role }
     }
 
     /// Where `roles` has this one.

@@ -5,6 +5,9 @@ package import Records
 
 extension Directory {
     func grant(_ role: RoleRow, _ author: Authority) throws(DirectoryObjection) {
+        guard role.slug != AuditorRole.clusterSlug || author.administersCluster else {
+            throw .beyondAuthor
+        }
         try grant(role.permissions, role.reach, in: [role.application], author)
     }
 

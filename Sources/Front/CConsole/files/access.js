@@ -4,13 +4,18 @@ import { applicationName } from "./directory.js";
 
 /** @typedef {import("./api.js").Row} Row @typedef {{ level: string, application?: string }} Access */
 
-/** Every application has this role, and the server does not list it. */
-const AUDITOR_ROLE = "built-in-auditor";
+/**
+ * The levels of the roles that every application has, and that the server does not list.
+ * @type {Map<string, string>}
+ */
+const BUILT_IN_ROLES = new Map([["built-in-auditor", "auditor"], ["built-in-cluster-auditor", "cluster-auditor"]]);
 
-/** The levels that are for one application. */
+export const CLUSTER_AUDITOR = { value: "cluster-auditor", title: "Cluster auditor", hint: "Like an Auditor, but reads the events of every application, and sees all changes." };
+/** The levels that stand for a role of one application. */
 export const LEVELS = [
   { value: "viewer", title: "Viewer", hint: "Can look at the scripts and events of one application, but cannot change anything." },
   { value: "auditor", title: "Auditor", hint: "Like a Viewer, but can also export events, and see who changed settings." },
+  CLUSTER_AUDITOR,
   { value: "editor", title: "Editor", hint: "Like a Viewer, but can also add and correct events." },
   { value: "administrator", title: "Administrator", hint: "Like an Editor, but can also erase the application's events, and let other people see them." },
 ];
@@ -36,7 +41,7 @@ export function accessOf(user, roles) {
 /** @param {string} name `application/role` @param {Row[]} roles */
 function findRole(name, roles) {
   const [application, slug] = name.split("/");
-  return slug === AUDITOR_ROLE ? { application, slug, access: "auditor" } : roles.find((role) => role.application === application && role.slug === slug);
+  return BUILT_IN_ROLES.has(slug) ? { application, slug, access: BUILT_IN_ROLES.get(slug) } : roles.find((role) => role.application === application && role.slug === slug);
 }
 
 /**
@@ -44,7 +49,7 @@ function findRole(name, roles) {
  * @param {Row[]} roles the stored ones
  */
 export function roleNames(roles) {
-  return [...new Set(roles.flatMap(({ application, slug }) => [`${application}/${slug}`, `${application}/${AUDITOR_ROLE}`]))].sort();
+  return [...new Set(roles.flatMap(({ application, slug }) => [slug, ...BUILT_IN_ROLES.keys()].map((name) => `${application}/${name}`)))].sort();
 }
 
 /**
@@ -54,5 +59,6 @@ export function roleNames(roles) {
 export function roleText(name, roles, applications) {
   const role = findRole(name, roles);
   const level = findLevel(role?.access);
+  if (level === CLUSTER_AUDITOR) return `${level.title} of every application`;
   return level ? `${level.title} of ${applicationName(role?.application, applications)}` : name;
 }

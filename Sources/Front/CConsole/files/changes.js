@@ -6,10 +6,11 @@ import { conditions, filterForm, isFiltered, readFilter } from "./change-filter.
 import { erasureText, groupRecords } from "./change-groups.js";
 import { Subjects } from "./change-subjects.js";
 import { ACTION_TEXTS, actionText, changeTexts, detailsText, isByProvider, isRoutine } from "./change-text.js";
-import { listAll } from "./directory.js";
+import { listAll, readAuthority } from "./directory.js";
 import { make, plural } from "./dom.js";
 import { show, table } from "./lists.js";
 import { sectionHeading } from "./navigation.js";
+import { who } from "./session.js";
 import { moment, whole } from "./time.js";
 import { sender } from "./token-text.js";
 
@@ -79,8 +80,9 @@ export async function showChanges(parameters, signal) {
   const filter = readFilter(parameters);
   const subjects = new Subjects();
   // Names need a majority of the nodes.
-  const [applications, roles] = session.asksOneNode ? [[], []]
-    : await Promise.all([listAll("applications", signal).catch(() => []), listAll("roles", signal).catch(() => []), subjects.load(signal)]);
+  const [applications, roles, authority] = session.asksOneNode ? [[], []]
+    : await Promise.all([listAll("applications", signal).catch(() => []), listAll("roles", signal).catch(() => []), readAuthority(signal).catch(() => undefined), subjects.load(signal)]);
+  const seesAll = authority?.reachesAll("administration/replay") ?? who().may_export_complete;
   const roleName = (/** @type {string} */ name) => roleText(name, roles, { rows: applications });
   const content = make("div", { class: "changes" });
   /** @type {Row[]} */
@@ -100,6 +102,8 @@ export async function showChanges(parameters, signal) {
   if (signal.aborted) return;
   const focused = document.querySelector(".change-filter :focus")?.id;
   show(...sectionHeading("changes"),
+    !seesAll && make("p", { class: "warn", id: "partial-changes" }, seesAll === undefined ? "Daybook cannot tell just now whether you may see all changes."
+      : `You see only a part of the changes: those of ${who().application || "your application"}. Changes of the whole cluster, such as retention, compactions and exports with Full access, are missing. A Cluster auditor sees them all.`),
     filterForm(filter, [...applications.map(({ slug }) => slug), ...shown.map(({ application }) => application)]), content);
   if (focused) document.getElementById(focused)?.focus();
 }

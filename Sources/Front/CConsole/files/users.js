@@ -1,7 +1,7 @@
 // Adding, changing and deleting users.
 
 import { accessSummary, changeAccess, showAccessChanges } from "./access-changes.js";
-import { CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel, roleNames } from "./access.js";
+import { CLUSTER_AUDITOR, CUSTOM, EVERYTHING, LEVELS, NONE, accessOf, findLevel, roleNames } from "./access.js";
 import { call, list } from "./api.js";
 import { applicationName, applicationsNote } from "./directory.js";
 import { make, say } from "./dom.js";
@@ -43,6 +43,7 @@ function describe(user, given, members, { roles, provider }) {
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
   return [members.records?.length === 0 && `${name} cannot log in until you tick a box under “Kind of user”.`,
+  level === CLUSTER_AUDITOR.value && `${name} logs in to ${application}, and can read and export the events of every application.`,
   user && title && "This replaces the access that they were given here, in all applications.",
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",
   user && user.email === who().email && level !== before?.level && "This is your own user: you may be unable to undo this.",
@@ -123,7 +124,7 @@ export async function editUser(user, people) {
   // Whoever changes only roles cannot suspend, so nothing but those roles may give the user access.
   const mayEnd = user && (changesAll || (user.assigned_roles_only && !user.cluster_administrator && !user.mapped_roles?.length && user.roles.every((/** @type {string} */ name) => names.includes(name))));
   const offered = [...LEVELS, EVERYTHING, NONE, CUSTOM].filter((choice) => choice.value === before.level || choice === CUSTOM
-    || (choice === EVERYTHING ? authority.administersCluster : choice === NONE ? mayEnd : mayChoose));
+    || (choice === EVERYTHING || choice === CLUSTER_AUDITOR ? authority.administersCluster : choice === NONE ? mayEnd : mayChoose));
   const emptiness = make("p", { class: "warn", id: "no-events", "aria-live": "polite" });
   const application = make("div", null, select("application", "Application", applications.options, before.application ?? applications.usual), applicationsNote(applications), emptiness);
   let checking = new AbortController();
@@ -150,6 +151,7 @@ export async function editUser(user, people) {
     user?.mapped_roles?.length > 0 && make("p", { class: "soft" }, `Single sign-on also gives ${listText(user?.mapped_roles)}. To change that, change the person's groups at your provider.`),
   ], (given) => {
     showFields(application, Boolean(findLevel(given.get("level"))));
+    emptiness.hidden = given.get("level") === CLUSTER_AUDITOR.value;
     showFields(custom, given.get("level") === CUSTOM.value);
     // `given` lacks the fields that have just appeared.
     const form = custom.closest("form");

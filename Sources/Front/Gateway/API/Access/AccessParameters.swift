@@ -8,7 +8,7 @@ enum AccessParameters {
         guard let slug = parameters.text(.slug) else { return nil }
         if Permission.isWord(Substring(slug)) { return slug }
         let detail =
-            slug == AuditorRole.slug
+            AuditorRole.slugs.contains(slug)
             ? "this is a built-in role, which cannot be changed"
             : "lower-case letters, digits and underscores"
         parameters.fault(.slug, .notAllowed, detail)

@@ -46,7 +46,7 @@ enum DirectoryScope {
     /// The users for whom `sees` is true.
     func users(in directory: Directory) -> RowSelection<UserRow> {
         let groups = slugs.map {
-            Directory.groups(holding: roles(in: directory) + $0.map(AuditorRole.row))
+            Directory.groups(holding: roles(in: directory) + $0.flatMap(AuditorRole.rows))
         }
         return RowSelection(directory.userTable, in: groups)
     }

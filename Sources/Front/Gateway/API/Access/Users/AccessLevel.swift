@@ -1,14 +1,15 @@
 import Ledger
 import Records
 
-/// Viewer, auditor, editor or administrator of one application: a plain name for one of its roles.
+/// A plain name for one of an application's roles. Only the cluster auditor's reaches other applications.
 enum AccessLevel: String, CaseIterable {
     case viewer, auditor, editor, administrator
+    case clusterAuditor = "cluster-auditor"
 
     /// nil if the role is no level, or was changed to allow more than its level promises.
     init?(_ role: RoleRow) {
         guard let level = Self.allCases.first(where: { $0.roleSlug == role.slug }),
-            role.reach == .own, !level.allowsMore(role)
+            role.reach == .own || level == .clusterAuditor, !level.allowsMore(role)
         else { return nil }
         self = level
     }
@@ -17,6 +18,7 @@ enum AccessLevel: String, CaseIterable {
         switch self {
         case .viewer: "liaison"
         case .auditor: AuditorRole.slug
+        case .clusterAuditor: AuditorRole.clusterSlug
         case .editor: "employee"
         case .administrator: "administrator"
         }
@@ -29,7 +31,7 @@ enum AccessLevel: String, CaseIterable {
         guard let role = state.directory?.role(assignment)
         else { return "\(rawValue) stands for the role \(name), which does not exist" }
         if let obstacle = assignment.upgradeObstacle(state) { return obstacle }
-        if role.reach == .all {
+        if role.reach == .all, self != .clusterAuditor {
             return "\(rawValue) stands for the role \(name), which reaches all applications. "
                 + "Limit it first: daybook role update \(name) --reach own"
         }
@@ -38,7 +40,7 @@ enum AccessLevel: String, CaseIterable {
             + "If that is intended, assign the role itself"
     }
 
-    /// An administrator may hold any permission, such as `monitors/*` by name. The auditor's role is fixed.
+    /// An administrator may hold any permission, such as `monitors/*` by name. The auditors' roles are fixed.
     private func allowsMore(_ role: RoleRow) -> Bool {
         guard self == .viewer || self == .editor else { return false }
         let first: RoleRow? = Directory.rolesWithReach(of: role.application)
@@ -48,9 +50,9 @@ enum AccessLevel: String, CaseIterable {
 }
 
 extension RoleAssignment {
-    /// Why the role cannot be given yet; nil if it can. Older releases do not know the auditor's role.
+    /// Why the role cannot be given yet; nil if it can. Older releases do not know the auditors' roles.
     func upgradeObstacle(_ state: GatewayState) -> String? {
-        role == AuditorRole.slug && state.logRules < .v6
+        AuditorRole.slugs.contains(role) && state.logRules < .v6
             ? "run `daybook upgrade finish` first" : nil
     }
 }

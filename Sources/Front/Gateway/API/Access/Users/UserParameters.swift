@@ -44,7 +44,7 @@ struct UserParameters {
         var change = change
         // Without a record, an auditor would have to register as a client, and could then write.
         if change.records == nil,
-            change.roles?.contains(where: { $0.role == AuditorRole.slug }) == true
+            change.roles?.contains(where: { AuditorRole.slugs.contains($0.role) }) == true
         {
             (change.records, change.hasAssignedRolesOnly) = (.liaison, true)
         }
