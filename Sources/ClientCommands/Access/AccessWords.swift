@@ -43,7 +43,7 @@ struct AccessWords {
         let (response, row): (JSONAnswer, Int) = (user.response, user.object)
         if response.isTrue("suspended", row) { return "no access" }
         let records: [String] = response.texts("records", row)
-        if records.isEmpty { return "none yet" }
+        if records.isEmpty { return "none yet, may still register" }
         if response.isTrue("cluster_administrator", row) { return "full access" }
         let granting: [String] = response.isTrue("assigned_roles_only", row) ? [] : records
         let given: [String] = response.texts("roles", row) + response.texts("mapped_roles", row)

@@ -70,10 +70,14 @@ package enum CanCommand {
     /// Formats the permissions for a terminal: all that are granted, or those that were asked for.
     static func describe(_ answer: JSONAnswer, isWhole: Bool) -> String {
         let texts = parts(answer).map { describe($0, answer, isWhole: isWhole) }
-        guard texts.isEmpty else { return texts.joined(separator: "\n") }
-        return Printable.text(
-            "user \(answer.text("email", answer.document.root)) has no role in any application")
-            + "\n"
+        let root = answer.document.root
+        let registration =
+            answer.isTrue("may_register", root)
+            ? "The user may still register as a client, which gives the role client in every application.\n"
+            : ""
+        guard texts.isEmpty else { return texts.joined(separator: "\n") + registration }
+        return Printable.text("user \(answer.text("email", root)) has no role in any application")
+            + "\n" + registration
     }
 
     private static func describe(_ part: Int, _ answer: JSONAnswer, isWhole: Bool) -> String {

@@ -221,9 +221,7 @@ package enum UserCommand {
             let email = answer.optionalText("email", data).map { ": \($0)" } ?? ""
             StandardStream.output.write("user \(answer.text("id", data))\(email)\n")
         }
-        if !isShown, action == "update" || StandardStream.error.isTerminal {
-            AccessChanges.show(answer, arguments)
-        }
+        if !isShown { AccessChanges.show(answer, arguments) }
         if !arguments.isSet("json"), arguments.origins["record"] != nil,
             arguments.all("record").contains(where: { $0 != "none" })
         {

@@ -46,16 +46,16 @@ extension GatewayServer {
         return bytes.equals(path.utf8Span.span, in: head.path)
     }
 
-    /// Refuses a preflight from a disallowed origin. Browsers hide that response from the page, so
-    /// it is also logged, once a minute.
+    /// Refuses a preflight from a disallowed origin. Browsers hide every response from such a page,
+    /// so its requests are logged, once a minute.
     private func refusalOfOrigin(_ connection: ClientConnection, now: Instant) -> Response? {
-        guard connection.http.head.method == .options else { return nil }
         let (head, bytes) = (connection.http.head, connection.http.bytes)
-        guard let advice = CrossOrigin.advice(head, bytes.span, .standard) else { return nil }
+        guard let advice = CrossOrigin.advice(head, bytes.span) else { return nil }
         if nextOriginWarning.map({ $0 <= now }) ?? true {
             nextOriginWarning = now.advanced(byNanoseconds: 60_000_000_000)
-            log.write(.warning, "refused a preflight request", [("why", advice)])
+            log.write(.warning, "a request's origin is not allowed", [("why", advice)])
         }
+        guard CrossOrigin.preflight(head, bytes.span, .standard) != nil else { return nil }
         return core.state.refuse(
             Refusal(.permissionDenied, advice),
             on: Route.Surface(ofPath: head.path, in: bytes.span),

@@ -21,6 +21,9 @@ const SUPPRESS_ALERTS = "events/suppress_alerts";
 /** An application's token can use no others: it never administers or erases. */
 const FOR_APPLICATIONS = [POST, "audit_events_fmp/revise", ...READ, "events/export", "events/subscribe", SUPPRESS_ALERTS];
 
+/** The permissions of a token that was made without naming any. */
+const DEFAULT = ["audit_events_fmp/*", "events/*"];
+
 const PRESETS = [
   { value: "post", title: "Post events", hint: "For a FileMaker server or a job that reports its runs.", permissions: [POST] },
   { value: "read", title: "Read and search", hint: "For reports and dashboards that only read events.", permissions: READ },
@@ -47,8 +50,9 @@ export const presetOf = (permissions, isAdministrative = false) => PRESETS.find(
 export function tokenPurpose({ kind, permissions }) {
   if (kind === "ping") return "Ping key";
   const preset = presetOf(permissions, kind === "admin");
-  return preset ? make("span", { title: permissions.join(", ") }, preset.title)
-    : make("details", null, make("summary", null, "Custom"), permissions.join(", "));
+  const title = preset?.title ?? (String([...permissions].sort()) === String(DEFAULT) ? "Post, read and export" : "");
+  return title ? make("span", { title: permissions.join(", ") }, title)
+    : make("details", null, make("summary", null, `Use ${plural(permissions.length, "permission")}`), permissions.join(", "));
 }
 
 /** @param {Row} token */

@@ -42,7 +42,9 @@ function describe(user, given, members, { roles, provider }) {
   if (level === NONE.value) return `${name} loses access at once${user?.email === who().email ? ". This is your own user" : ""}.`;
   const title = findLevel(level)?.title;
   const before = user && accessOf(user, roles);
-  return [members.records?.length === 0 && `${name} cannot log in until you tick a box under “Kind of user”.`,
+  const mayRegister = user && !user.suspended && !user.records?.length;
+  return [members.records?.length === 0 && (mayRegister ? `${name} may still register as a client of every application, unless you tick a box under “Kind of user” or choose No access.`
+    : `${name} cannot log in until you tick a box under “Kind of user”.`),
   level === CLUSTER_AUDITOR.value && `${name} logs in to ${application}, and can read and export the events of every application.`,
   user && title && "This replaces the access that they were given here, in all applications.",
   user && title && before?.application !== application && !members.password && "They may have to log in to Daybook again after this change.",

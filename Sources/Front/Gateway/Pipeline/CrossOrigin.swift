@@ -18,13 +18,17 @@ package enum CrossOrigin {
         return origins.first { bytes.equals($0.utf8Span.span, in: range) }
     }
 
-    /// Advice for a preflight whose origin is not allowed; nil for any other request.
-    package static func advice(_ head: HTTPHead, _ bytes: Span<UInt8>, _ router: Router) -> String?
-    {
-        guard preflight(head, bytes, router) != nil, let range = head.value("origin", in: bytes)
-        else { return nil }
-        // Anybody can send the header, and the advice may be pasted into a shell.
+    /// Advice for a request whose origin is not allowed; nil if it names none, or the gateway's own.
+    package static func advice(_ head: HTTPHead, _ bytes: Span<UInt8>) -> String? {
+        guard let range = head.value("origin", in: bytes) else { return nil }
         let origin = String(decoding: bytes.copy(range), as: UTF8.self)
+        // Browsers also name the origin in the console's posts, but never ask before those.
+        if head.method != .options {
+            if head.list("sec-fetch-site", in: bytes) == ["same-origin"] { return nil }
+            let hosts = head.list("host", in: bytes)
+            if hosts.contains(where: { origin.hasSuffix("://" + $0) }) { return nil }
+        }
+        // Anybody can send the header, and the advice may be pasted into a shell.
         let isQuotable =
             range.count <= originBytes && origin.hasPrefix("http")
             && origin.allSatisfy {

@@ -115,9 +115,13 @@ package enum Authorization {
                     + "\(permission.resource)/\(permission.action).")
         }
         guard authority.permits(permission.resource, permission.action) else {
+            let name = "\(permission.resource)/\(permission.action)"
             throw Refusal(
                 .permissionDenied,
-                "The token does not hold \(permission.resource)/\(permission.action).")
+                authority.user != nil && authority.permissions.isEmpty
+                    && !authority.application.isEmpty
+                    ? "The user has no role in \(authority.application) that allows \(name)."
+                    : "The token does not hold \(name).")
         }
         if ObjectReach.needsAll(permission.resource),
             authority.reach(permission.resource, permission.action) != .all

@@ -67,7 +67,7 @@ struct AccessSentences {
             switch row.login {
             case .password where row.user.records.isEmpty:
                 .init(
-                    "can only register as a client, which gives the role client in every application. To give access instead",
+                    "has no record, and may still register as a client, which gives the role client in every application. To give access instead",
                     command: giveAccess)
             case .password: .init("can log in with a password")
             case .provider:

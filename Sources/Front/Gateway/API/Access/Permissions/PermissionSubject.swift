@@ -16,6 +16,8 @@ struct PermissionSubject {
     /// If no application is named: one for each in which the user has a role.
     var perApplication: [Credential]?
     var isRevoked: Bool = false
+    /// Whether it is a user without a record, who can become a client without an administrator.
+    var mayRegister: Bool = false
 
     /// The subject that `who` names, or else the caller. Callers may ask about themselves, and about
     /// those whom they may list or read.
@@ -75,6 +77,7 @@ struct PermissionSubject {
         var subject = PermissionSubject(
             kind: .user, name: row.id.description, email: row.email,
             credential: imaginedSession(of: row, in: slug, at: now, directory))
+        subject.mayRegister = row.records.isEmpty && !directory.keepsOut(row)
         if slug.isEmpty, !row.standing.contains(.administersCluster) {
             subject.perApplication = directory.applications.map(\.slug)
                 .filter { !directory.roles(of: row, in: $0).isEmpty }

@@ -14,6 +14,7 @@ enum PermissionsJSON {
     private static let subjectMembers: [Schema.Member] = [
         .required("kind", .words(["token", "user", "role"])), .required("who", .text()),
         .optional("email", .text()), .required("administers_cluster", .flag),
+        .optional("may_register", .flag),
     ]
 
     private static let applicationMembers: [Schema.Member] = [
@@ -36,6 +37,7 @@ enum PermissionsJSON {
         if let email = subject.email { object.member("email", email, to: &body) }
         object.member(
             "administers_cluster", subject.credential.authority.administersCluster, to: &body)
+        if subject.mayRegister { object.member("may_register", true, to: &body) }
         if let credentials = subject.perApplication {
             object.name("applications", to: &body)
             var array = JSONArrayWriter(to: &body)
