@@ -271,7 +271,7 @@ import Testing
 
     // MARK: Sessions
 
-    @Test func `no request alone makes a session last for ever`() {
+    @Test func `a session lasts only while its user is remembered`() {
         let session = DirectoryTests.session(300, of: 10, remembers: true)
         var (old, new) = Self.both([.createSession(session)])
         #expect(old.standing(of: TokenID(300), at: DirectoryTests.time(24 * 30)) == .usable)

@@ -53,6 +53,18 @@ class TestLevels:
         token = log_in(server, "ada@example.com")["data"]["token"]
         assert abilities(server, token) == (["sold"], False, False)
 
+    def test_reports_say_that_a_user_without_access_may_still_register(self, server, password):
+        created = server.run("user", "create", "new@example.com", "--password-file", password)
+        assert "may still register" in created.stderr
+        assert "may still register" in server.run("can", "new@example.com").stdout
+        server.run("user", "update", "new@example.com", "--access", "none")
+        assert "register" not in server.run("can", "new@example.com").stdout
+
+    def test_a_refusal_names_the_application_in_which_a_role_is_missing(self, server):
+        token = log_in(server, "ada@example.com")["data"]["token"]
+        refused = server.ask("POST", "/api/v1/audit_events_fmp/index", {"application": "planox2"}, token)
+        assert "no role in planox2" in refused.json["message"]
+
     def test_only_the_right_password_shows_a_suspension(self, server):
         server.run("user", "update", "ada@example.com", "--access", "none", "--revoke-tokens")
         assert "has no access" in log_in(server, "ada@example.com")["message"]

@@ -113,6 +113,24 @@ class TestAuditor:
         api(server, "users/delete", id="bob@example.com")
         assert names("", boss) == [None]
 
+    def test_a_cluster_auditor_sees_every_change(self, server, auditor, scratch):
+        flags = ("--access", "cluster-auditor", "--password-file", scratch / "password")
+        created = server.run("user", "create", "all@example.com", *flags)
+        assert "gains access as cluster-auditor" in created.stderr
+        session = log_in(server, "all", "*")
+        everything = {row["sequence"] for row in server.replay("resource=administration")}
+        seen, own = ({row["sequence"] for row in server.replay("resource=administration", one)} for one in (session, auditor))
+        assert everything <= seen and not everything <= own
+        assert {"sold", "paid"} <= {row.get("unique_id") for row in server.replay("", session)}
+        assert server.call("GET", "/v1/self", token=session)["may_export_complete"]
+        assert "reach all" in server.run("can", "all@example.com", "administration/replay").stdout
+
+    def test_only_a_cluster_administrator_gives_the_cluster_level(self, server, auditor):
+        api(server, "roles/create", application="shop", slug="wide", permissions=["*"], reach="all")
+        wide = new_session(server, "wide", "shop/wide")
+        change = {"id": "audit@example.com", "access": "shop/cluster-auditor"}
+        assert server.ask("POST", "/api/v1/users/update", change, wide).status == 403
+
     def test_a_mapping_gives_the_level_unless_a_role_has_its_name(self, server, auditor, scratch):
         with MockProvider(scratch) as provider:
             server.gateway_flags += provider.flags

@@ -16,7 +16,10 @@ from support.releases import BY_VERSION, program
 PEOPLE = [f"{name}@example.test" for name in ("ada", "bob", "cy", "dee", "eve")]
 GROUPS = ("it", "staff", "temps")
 CLAIMS = ("groups", "teams")
-LEVELS = {"viewer": "liaison", "editor": "employee", "administrator": "administrator", "auditor": "auditor"}
+AUDITORS = ("auditor", "cluster-auditor")
+LEVELS = {"viewer": "liaison", "editor": "employee", "administrator": "administrator"} | {
+    name: name for name in AUDITORS
+}
 
 
 def repeated(flag, values):
@@ -91,7 +94,7 @@ def set_record(site):
 def assign_roles(site):
     email, user = draw_user(site)
     user.assigned = {draw_role(site) for _ in range(site.random.randint(0, 2))}
-    names = [role.replace("auditor", "built-in-auditor") for role in sorted(user.assigned)]
+    names = [role.replace("/", "/built-in-") if role.endswith(AUDITORS) else role for role in sorted(user.assigned)]
     site.run("user", "update", email, *repeated("--role", names))
 
 
@@ -201,6 +204,35 @@ def try_password(site):
     site.log_in(site.random.choice(list(site.model.users)))
 
 
+# remember_me
+
+
+def log_in_again(site):
+    email, _ = draw_user(site)
+    site.log_in(email, site.random.choice((True, True, False, None)))
+
+
+def set_preference(site):
+    email, user = draw_user(site)
+    user.is_remembered ^= True
+    site.cluster.call("POST", "/api/v1/users/update", {"id": email, "remember_me": user.is_remembered})
+
+
+def set_own_preference(site):
+    """Prefers remembered users. Only a cluster administrator's session may turn it on."""
+    sessions = [session for session in site.sessions if not session.has_ended]
+    remembered = [session for session in sessions if site.model.users[session.email].is_remembered]
+    if sessions:
+        session = site.random.choice(remembered or sessions)
+        user = site.model.users[session.email]
+        for wish in (True, False):
+            change = {"id": user.id, "remember_me": wish}
+            response = site.cluster.ask("POST", "/api/v1/users/update", change, session.token)
+            assert response.status == (403 if wish and not user.is_administrator else 200), response.body
+        user.is_remembered = False
+
+
+REMEMBERING = (*(log_in_again,) * 4, set_preference, set_own_preference)
 STEPS = (
     *(create_user, delete_user, suspend, set_record, toggle_administrator, set_password, delete_role),
     *(set_claim, move_issuer, delete_provider),
@@ -225,11 +257,13 @@ def walk(start_cluster, scratch, seed, rounds, **release):
         with contextlib.closing(AccessSite(cluster, provider, seed, has_reports=not release)) as site:
             site.claims = {email: draw_claims(site) for email in PEOPLE}
             for application in APPLICATIONS if release else ():
-                del site.model.roles[f"{application}/auditor"]
+                for name in AUDITORS:
+                    del site.model.roles[f"{application}/{name}"]
+            steps = STEPS if release else STEPS + REMEMBERING
             for step in (set_role, create_user, create_user):
                 take(site, step)
             for _ in range(rounds):
-                for step in site.random.sample(STEPS, len(STEPS)):
+                for step in site.random.sample(steps, len(steps)):
                     if not site.model.issuer:
                         take(site, set_up_provider)
                     take(site, return_to_work)

@@ -51,7 +51,21 @@ class TestReaders:
             page.goto(visit.address("#/changes"))
             expect(row_with(page, "Exported events")).to_contain_text("audit@example.com")
             expect(page.locator(".changes")).to_contain_text("kim@example.com")
+            expect(page.locator("#partial-changes")).to_contain_text("only a part")
             visit.save(page, "auditor-changes")
+
+    def test_a_cluster_auditor_is_added_and_sees_all_changes(self, visit):
+        with visit.page(visit.server.admin_token, "#/people") as page:
+            press(page, "Add a user")
+            page.get_by_label("E-mail address").fill("all@example.com")
+            page.get_by_label("First password").fill(PASSWORD)
+            page.get_by_role("radio", name=re.compile("^Cluster auditor")).check()
+            press(page, "Add")
+            press(page, "Done")
+            expect(row_with(page, "all@example.com")).to_contain_text("Cluster auditor of every application")
+        with visit.page(visit.log_in("all@example.com"), "#/changes") as page:
+            expect(page.locator(".changes")).to_contain_text("all@example.com")
+            expect(page.locator("#partial-changes")).to_have_count(0)
 
     def test_times_are_shown_whole(self, visit):
         with visit.page(visit.server.admin_token, "#/events") as page:

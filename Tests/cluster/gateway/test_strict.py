@@ -138,6 +138,16 @@ def test_the_preflight_of_another_origin_names_the_flag_in_the_response_and_the_
     until(lambda: f"--allowed-origin {ORIGIN}" in server.log(), 60, "the refusal is logged")
 
 
+def test_a_request_without_a_preflight_is_logged_unless_the_origin_is_the_gateways(start_cluster):
+    server = start_cluster(serve=True)
+    for origin in ("http://own.example", ORIGIN):
+        site = "cross-site" if origin == ORIGIN else "same-origin"
+        headers = [("Origin", origin), ("Sec-Fetch-Site", site), ("Content-Type", "text/plain")]
+        assert ask(server.port, "POST", "/api/v1/sessions/create", b"e30=", headers).status == 400
+    until(lambda: f"--allowed-origin {ORIGIN}" in server.log(), 60, "the origin is logged")
+    assert "own.example" not in server.log()
+
+
 def test_the_held_response_is_bounded_and_its_status_covers_the_lines_left_out(cluster):
     before = resident_bytes(cluster.pid(GATEWAY))
     response = bulk(cluster, b"{}\n" * 400_000 + json_lines([event("d-0")]))

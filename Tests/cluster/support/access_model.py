@@ -13,6 +13,7 @@ FIRST_ROLES = {
     "employee": [READ, SEARCH, CREATE, REPLAY],
     "administrator": ["*"],
     "auditor": [READ, SEARCH, REPLAY],
+    "cluster-auditor": [READ, SEARCH, REPLAY],
 }
 
 
@@ -35,6 +36,7 @@ class User:
     has_password: bool
     is_suspended: bool = False
     is_administrator: bool = False
+    is_remembered: bool = False
     # The record that gives its role in every application.
     record: str | None = None
     assigned: set[str] = field(default_factory=set)
@@ -52,7 +54,7 @@ class AccessModel:
     def __init__(self) -> None:
         self.users: dict[str, User] = {}
         self.roles = {
-            f"{application}/{slug}": abilities(permissions, [])
+            f"{application}/{slug}": abilities(permissions, permissions if slug == "cluster-auditor" else [])
             for application in APPLICATIONS
             for slug, permissions in FIRST_ROLES.items()
         }

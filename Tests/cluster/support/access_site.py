@@ -40,6 +40,8 @@ class Session:
     application: str
     token: str = field(repr=False)
     has_ended: bool = False
+    # Whether it has no limits while its user is remembered.
+    may_last: bool = False
     streams: dict[str, Connection] = field(default_factory=dict, repr=False)
     # The abilities to replay with which the streams were opened.
     stream_rights: set[str] = field(default_factory=set)
@@ -78,18 +80,25 @@ class AccessSite:
 
     # Logins
 
-    def log_in(self, email: str) -> None:
+    def log_in(self, email: str, remember_me: bool | None = None) -> None:
         application = self.random.choice([slug for slug in APPLICATIONS if self.model.rights(email, slug)] or ["*"])
-        login = {"email": email, "password": PASSWORD, "application": application}
+        login: dict[str, object] = {"email": email, "password": PASSWORD, "application": application}
+        if remember_me is not None:
+            login["remember_me"] = remember_me
         response = sensitive(self.cluster.gateway_port(self.random.choice(GATEWAYS)), "sessions/create", login)
-        print(email, "logs in:", response.json["status"])
+        print(email, f"logs in, remember_me {remember_me}:", response.json["status"])
         assert response.status != 429
         assert (response.status == 200) == self.model.admits(email, by_provider=False), response.body
         if email in self.logins:
             assert (response.status == 200) == (self.logins[email] == "password"), self.logins
         if response.status == 200:
-            token = response.json["data"]["token"]
-            self.sessions.append(Session(email, False, self.application_of(token), token))
+            user, token = self.model.users[email], response.json["data"]["token"]
+            if remember_me and not user.is_remembered:
+                user.is_remembered = True
+                for session in self.sessions:
+                    session.has_ended |= session.email == email and session.may_last
+            may_last = user.is_remembered and remember_me is not False
+            self.sessions.append(Session(email, False, self.application_of(token), token, may_last=may_last))
 
     def sign_in(self, email: str) -> None:
         model, user = self.model, self.model.users.get(email)
@@ -149,8 +158,11 @@ class AccessSite:
         for session in self.sessions:
             path = f"/v1/events/{session.application}" if session.has_ended else "/v1/self"
             for gateway in GATEWAYS:
-                status = self.cluster.ask("GET", path, token=session.token, to=gateway).status
-                assert status == (401 if session.has_ended else 200), f"wrong access: {session} to {path}"
+                response = self.cluster.ask("GET", path, token=session.token, to=gateway)
+                assert response.status == (401 if session.has_ended else 200), f"wrong access: {session} to {path}"
+                if not session.has_ended:
+                    lasts = session.may_last and self.model.users[session.email].is_remembered
+                    assert (response.json["expires_at"] is None) == lasts, f"wrong expiry: {session}"
         for session in newest.values():
             for application in APPLICATIONS:
                 self.check_requests(session, application)
