@@ -38,9 +38,7 @@ package struct SampleFeed {
             samples.origin - Self.readerAge, samples.origin - Self.backupAge
         )
         try record(samples.firstSecond..<subscribedAt)
-        var subscription = Self.request("/v1/subscriptions", #"{"name":"sample-warehouse"}"#)
-        subscription.headers = [("Daybook-Application", Self.application)]
-        try repeating(subscription)
+        try repeating(Self.request("/v1/subscriptions", #"{"name":"sample-warehouse"}"#))
         try record(subscribedAt..<backedUpAt)
         if !isCancelled() { try backUp() }
         try record(backedUpAt..<samples.origin)

@@ -73,8 +73,8 @@ package struct SampleRuns: Sendable {
             name: "Rebuild search index", file: "Customers", host: "fms-1", period: day,
             phase: 4 * hour, seconds: 20, trouble: .slowing),
         Script(
-            name: "Poll mailbox", file: "Customers", host: "fms-1", period: 900, seconds: 4,
-            trouble: .rareFailures(150, "Error 1502: the mail server refused the connection")),
+            name: "Poll mailbox", file: "Customers", host: "fms-1", period: hour, seconds: 4,
+            trouble: .rareFailures(100, "Error 1502: the mail server refused the connection")),
         Script(
             name: "Update exchange rates", file: "Invoices", host: "fms-2", period: 1_800,
             seconds: 6, isOfficeHours: true),

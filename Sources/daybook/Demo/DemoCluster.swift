@@ -6,8 +6,11 @@ import Server
 
 /// The demo's nodes: their files and their processes.
 final class DemoCluster: Sendable {
-    /// Small segments show the log's structure with few events.
-    private static let segmentFlags: [String] = ["--segment-bytes", "262144"]
+    /// Small segments show the log's structure with few events. Uncompressed, they show what a
+    /// compaction frees.
+    private static let segmentFlags: [String] = [
+        "--segment-bytes", "196608", "--uncompressed-segments", "all",
+    ]
 
     let members: [Member]
     private let directory: String
@@ -51,7 +54,8 @@ final class DemoCluster: Sendable {
 
     func firstNode() throws -> NodeConfiguration {
         var node = NodeConfiguration(directory: data(of: members[0]))
-        node.settings = try ServerCommands.replicaSettings(Self.parse("node", Self.segmentFlags))
+        let flags = try Self.parse("node", ["--data", node.directory] + Self.segmentFlags)
+        node.settings = try ServerCommands.replicaSettings(flags)
         node.settings.signer = try LogKeyFile.read(for: node.directory)
         return node
     }

@@ -1,11 +1,14 @@
 """`daybook demo`: its samples, its monitor, and that it leaves nothing behind."""
 
+import os
 import re
 import signal
 import socket
 import subprocess
 
-from support.harness import until
+import pytest
+from support.demo import is_running, running_demo
+from support.harness import BINARY, until
 from support.program import Daybook, daybook
 from support.wire import ask, bearer
 
@@ -59,3 +62,26 @@ def test_the_demo_says_that_its_port_is_in_use_and_leaves_nothing(scratch):
     assert done.returncode != 0
     assert "in use" in done.stderr
     assert list(scratch.iterdir()) == []
+
+
+@pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGINT])
+def test_no_node_outlives_the_demo(tmp_path, ending):
+    with running_demo([BINARY, "demo", "--port", "0", "--nodes", "2"], tmp_path, os.environ) as demo:
+        first, second = demo.node_processes
+        os.kill(second, signal.SIGKILL)
+        until(lambda: "Node 2 has stopped" in demo.output, 60, "the demo notices")
+        for line in ("7", "2"):
+            demo.type(line)
+        until(lambda: len(demo.node_processes) == 3, 60, "the node restarts")
+        assert "from 1 to 2" in demo.output and is_running(first) and is_running(demo.node_processes[2])
+        demo.process.send_signal(ending)
+        assert demo.process.wait(60) == (0 if ending == signal.SIGINT else -ending)
+        until(lambda: not any(map(is_running, demo.node_processes)), 60, "all nodes end")
+    assert ending == signal.SIGKILL or list((tmp_path / "data").iterdir()) == []
+
+
+def test_the_demo_ends_cleanly_while_it_records_its_past(tmp_path):
+    with Daybook("demo", "--port", "0", "--nodes", "3", environment=variables(tmp_path)) as demo:
+        until(lambda: "Recording" in demo.said(), 60, "the demo begins")
+        assert demo.end() == 0
+    assert list(tmp_path.iterdir()) == []

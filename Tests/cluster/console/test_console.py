@@ -326,25 +326,19 @@ class TestOutage:
 
 
 @pytest.mark.usefixtures("sample_runs")
-def test_the_cluster_page_shows_the_space_and_previews_policies_only_on_request(console):
+def test_the_cluster_page_shows_the_space_and_previews_only_on_request(console):
     with console.page(console.cluster.admin_token) as page:
         requests = []
         page.on("request", lambda request: requests.append(request.url))
         page.goto(f"{console.url}#/cluster")
-        page.get_by_text("Technical details").click()
         section = page.locator("#space")
         expect(section.locator("tbody tr")).to_have_count(3)
         expect(section.locator("tbody tr").first).to_contain_text("unknown")
-        assert [url for url in requests if "compactions" in url] == [], "dry runs before the click"
-        section.get_by_label("Keeping").fill("30")
-        section.get_by_role("button", name="Show what a clean-up would free").click()
-        policies = section.locator("table").nth(1).locator("td:first-child")
-        expect(policies).to_have_text(
-            ["Keep only newest versions", "Delete old events, but remember their IDs", "Delete old events"]
-        )
+        expect(page.locator("#compaction button")).to_have_text("Compact …")
+        assert [url for url in requests if "compactions" in url] == [], "dry runs without a click"
         accessible(page, "the section on space", "#space")
         console.take(page, "cluster-space")
     with console.page(console.cluster.token) as page:
         page.goto(f"{console.url}#/cluster")
         expect(page.locator("#space tbody tr")).to_have_count(3)
-        expect(page.locator("#space button")).to_have_count(0)
+        expect(page.locator("#compaction button")).to_have_count(0)

@@ -68,7 +68,8 @@ class TestFirstAttempts:
 
     def test_no_way_of_removing_events_is_chosen_for_the_user(self, visit):
         with visit.page(visit.server.admin_token, "#/retention") as page:
-            for button in ("Clean up once", "Set how long"):
+            for address, button in (("#/cluster", "Compact …"), ("#/retention", "Set how long")):
+                page.goto(visit.address(address))
                 press(page, button)
                 expect(page.get_by_role("radio")).to_have_count(3)
                 expect(page.get_by_role("radio", checked=True)).to_have_count(0)
@@ -179,9 +180,9 @@ class TestFirstAttempts:
 
     def test_the_retention_preview_says_why_imported_events_stay(self, visit, march):
         visit.server.append(march)
-        with visit.page(visit.server.admin_token, "#/retention") as page:
+        with visit.page(visit.server.admin_token, "#/cluster") as page:
             dialog = page.get_by_role("dialog")
-            page.get_by_role("button", name="Clean up").click()
+            press(page, "Compact …")
             page.get_by_role("radio", name="frees the most disk space").check()
             page.locator("[name=days]").fill("180")
             press(page, "Preview")

@@ -45,11 +45,11 @@ PAGES = {
     "event/a%2Fb%3Fc%23d%20%252F": ("Events", ODD_ID),
     "export?query=host%3Afm2": ("Events", "host:fm2"),
     "monitors": ("Alerts", "nightly"),
-    "settings": ("Settings", "Forwarding"),
-    "cluster": ("Settings", "Technical details"),
+    "settings": ("Settings", "Retention"),
+    "cluster": ("Cluster", "Add or replace a host"),
     "changes?all": ("Settings", "Created a monitor"),
     "notifications": ("Settings", "nothing to report"),
-    "sinks": ("Settings", "No events are forwarded"),
+    "sinks": ("Cluster", "There is no sink"),
     "people": ("Settings", "founding administrator"),
     "sign-in": ("Settings", "provider"),
     "retention": ("Settings", "All events are kept"),
@@ -114,8 +114,8 @@ def test_a_user_who_may_only_export_gets_there_by_the_events_tab(visit, server):
     token = {"name": "auditor", "application": "planox2", "permissions": ["events/export"]}
     secret = server.call("POST", "/api/v1/tokens/create", token)["data"]["token"]
     with visit.page(secret, "#/settings") as page:
-        expect(page.locator("#nav a")).to_have_text(["Events", "Settings"])
-        expect(page.locator("main").get_by_role("link")).to_have_text(["Status"])
+        expect(page.locator("#nav a")).to_have_text(["Events", "Cluster", "Settings"])
+        expect(page.locator("main")).to_contain_text("does not include any settings")
         page.get_by_role("link", name="Events").click()
         expect(page).to_have_url(visit.address("#/export"))
         expect(page.locator("#nav [aria-current]")).to_have_text("Events")

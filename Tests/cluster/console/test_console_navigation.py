@@ -49,12 +49,12 @@ def test_the_root_leads_browsers_to_the_console_and_stays_a_404_for_programs(ser
         assert (response.status, response.header("location")) == expected, f"{method} {path}"
 
 
-def test_a_healthy_server_does_not_speak_of_a_cluster_and_only_a_demo_has_its_banner(scene):
+def test_a_healthy_server_does_not_speak_of_nodes_and_only_a_demo_has_its_banner(scene):
     page = scene.page
     scene.open(path="cluster")
     expect(page.get_by_role("heading", level=1)).to_have_text("Daybook is working normally.")
     expect(page.locator("#health")).to_be_hidden()
-    assert not re.search("(?i)cluster|leader|node|7401", page.locator("body").inner_text())
+    assert not re.search("(?i)leader|node|7401", page.locator("body").inner_text())
     expect(page.locator("#demo")).to_have_count(0)
     page.route("**/settings.json", lambda route: route.fulfill(json={"demo": "true"}))
     for path in ("events", "cluster"):
@@ -177,12 +177,12 @@ def test_the_first_screen_of_a_phone_has_every_tab_and_whole_rows(scene):
 
 def use_every_page(page, server):
     tabs = page.locator("#nav a")
-    expect(tabs).to_have_text(["Scripts", "Events", "Alerts", "Settings"])
+    expect(tabs).to_have_text(["Scripts", "Events", "Alerts", "Cluster", "Settings"])
     for tab in tabs.all():
         tab.click()
         expect(tab).to_have_attribute("aria-current", "page")
         expect(page.locator("main > .old")).to_have_count(0)
-    for title in ("People", "Retention", "Changes", "Forwarding", "Notifications", "Status"):
+    for title in ("People", "Retention", "Changes", "Notifications"):
         open_section(page, title)
         expect(page).to_have_title(re.compile(f"{title} – Daybook$"))
     tabs.get_by_text("Events").click()

@@ -1,4 +1,4 @@
-"""The Status page says and changes who hears of Daybook's own problems."""
+"""The Cluster tab says and changes who hears of Daybook's own problems."""
 
 from playwright.sync_api import expect
 from support.console_visit import press

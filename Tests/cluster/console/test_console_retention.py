@@ -272,22 +272,25 @@ def test_a_compaction_removes_what_it_previewed_and_names_a_reader_that_lags(vis
     def revisions():
         return sum(row.get("unique_id") in ids for row in server.ask("GET", "/v1/events").lines)
 
-    with visit.page(server.admin_token, "#/retention") as page:
-        press(page, "Clean up once")
-        page.get_by_role("radio", name="Keep only each event's newest version").check()
+    with visit.page(server.admin_token, "#/cluster") as page:
+        press(page, "Compact …")
+        page.get_by_role("radio", name="Keep only each event's newest revision").check()
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text(re.compile(r"^2 of [\d,]+ versions would be removed"))
+        expect(page.locator("#preview")).to_contain_text(re.compile(r"^2 of [\d,]+ revisions would be removed"))
         expect(page.get_by_role("dialog")).to_contain_text("Subscription warehouse")
         visit.look(page, "compact")
-        press(page, "Remove 2 versions")
+        press(page, "Remove 2 revisions")
         expect(page.locator("input:invalid")).to_have_count(1)
         assert revisions() == 6, "revisions before the confirmation"
         page.get_by_label("I understand").check()
-        press(page, "Remove 2 versions")
-        expect(page.locator("#result")).to_contain_text("is complete: 2 versions removed")
+        press(page, "Remove 2 revisions")
+        expect(page.locator("#result")).to_contain_text("is complete: 2 revisions removed")
         visit.look(page, "compacted")
         assert revisions() == 4
         press(page, "Close")
+        expect(page.locator("#last-compaction")).to_contain_text("2 revisions removed")
+        page.goto(visit.address("#/retention"))
+        expect(page.locator("#activity")).to_contain_text("2 revisions removed")
         preview(page, ids="run-1")
         expect(page.locator("#preview")).to_contain_text("1 event would be erased.")
         page.clock.set_fixed_time(time.time() + 660)
@@ -345,18 +348,19 @@ def test_three_nodes_expire_what_was_previewed_and_a_silent_one_is_named_until_i
     cluster.call("POST", "/v1/holds", {"unique_id": "old-held", "reason": "audit"})
     cluster.advance(40)
     record(cluster, "recent", "private")
-    with visit.page(cluster.admin_token, "#/retention") as page:
-        press(page, "Clean up once")
+    with visit.page(cluster.admin_token, "#/cluster") as page:
+        press(page, "Compact …")
         page.get_by_role("radio", name="frees the most disk space").check()
         page.get_by_label("Days to keep").fill("30")
         press(page, "Preview")
-        expect(page.locator("#preview")).to_contain_text(re.compile(r"^3 of \d+ versions would be removed"))
+        expect(page.locator("#preview")).to_contain_text(re.compile(r"^3 of \d+ revisions would be removed"))
         page.get_by_label("I understand").check()
-        press(page, "Remove 3 versions")
-        expect(page.locator("#result")).to_contain_text("is complete: 3 versions removed")
+        press(page, "Remove 3 revisions")
+        expect(page.locator("#result")).to_contain_text("is complete: 3 revisions removed")
         expect(page.locator("#result")).to_contain_text(re.compile(r"The data (grew|shrank) by \d"))
         assert event_ids(cluster) == ["old-held", "recent", "private"], "what is left"
         press(page, "Close")
+        page.goto(visit.address("#/retention"))
 
         follower = next(node["id"] for node in cluster.running_rows() if node["role"] == "follower")
         cluster.kill(follower)

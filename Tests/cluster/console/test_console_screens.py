@@ -14,7 +14,7 @@ from support.wire import ask, bearer
 
 SCREENS = (
     *("scripts", "events", "monitors", "export", "connect", "welcome"),
-    *("settings", "people", "sign-in", "retention", "changes", "sinks", "notifications", "cluster"),
+    *("settings", "people", "sign-in", "retention", "changes", "notifications", "cluster"),
 )
 LOOKS = {"light": (1366, "light"), "dark": (1366, "dark"), "phone": (390, "dark")}
 # axe is slow. These two have both sizes and both colour schemes.

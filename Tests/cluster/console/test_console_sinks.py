@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 from support import receivers
 from support.console_accessibility import accessible
+from support.console_browser import open_section
 from support.harness import until
 from support.ports import allocate
 from support.wire import event
@@ -49,7 +50,7 @@ class TestSink:
         expect(row).to_contain_text("paused: HTTP 401")
         console.take(page, "sink-paused")
         accessible(page, "a sink")
-        page.get_by_role("link", name="Notifications").click()
+        open_section(page, "Notifications")
         button = row.get_by_role("button", name="Mark as read")
         expect(button).to_be_visible()
         console.take(page, "notification")
@@ -59,7 +60,7 @@ class TestSink:
 
     def test_a_sink_is_resumed_and_paused_on_a_telephone_too(self, page, console, receiver):
         receiver.answer = lambda _: 200
-        page.get_by_role("link", name="Forwarding").click()
+        page.get_by_role("link", name="Cluster", exact=True).click()
         page.set_viewport_size({"width": 390, "height": 800})
         page.get_by_role("button", name="Resume").click()
         until(lambda: "for-the-sink" in receiver.taken, 60, "the receiver gets what it missed")

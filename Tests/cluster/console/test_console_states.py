@@ -81,9 +81,9 @@ class TestSearching:
         assert cursors == [None, *"12345"]
 
     def test_a_missing_permission_is_named_with_who_gives_it(self, page, console):
-        page.goto(f"{console.url}#/sinks")
-        expect(page.locator("main")).to_contain_text(re.compile("may not see.*sinks/index.*An administrator"))
-        expect(page.get_by_role("link", name="Forwarding")).to_have_count(0)
+        page.goto(f"{console.url}#/notifications")
+        expect(page.locator("main")).to_contain_text(re.compile("may not see.*notifications/index.*An administrator"))
+        expect(page.get_by_role("link", name="Notifications")).to_have_count(0)
         console.take(page, "forbidden")
 
     def test_after_too_many_requests_the_page_waits_once(self, page, console):

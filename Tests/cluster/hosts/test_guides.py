@@ -1,8 +1,7 @@
-"""Runs the blocks of the README and of the guides that need only one machine, as they are printed."""
+"""Runs the blocks of the guides that need only one machine, as they are printed."""
 
 import json
 import re
-import signal
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
@@ -10,7 +9,7 @@ from pathlib import Path
 import pytest
 from support import receivers
 from support.guides import BY_HAND, guide, replaced
-from support.harness import BINARY, ROOT, is_ready, until
+from support.harness import BINARY, until
 from support.local_cluster import RUN, LocalCluster
 from support.ports import allocate
 from support.terminal import Terminal
@@ -32,21 +31,6 @@ def servers():
         yield stack
 
 
-def test_the_first_command_of_the_readme_opens_the_demo(terminal):
-    demo, checks = (line.partition("#")[0].strip() for line in guide("tools/demo", "README.md").splitlines())
-    assert (demo, checks) == ("tools/demo", "tools/test")
-    terminal.link("tools", Path(ROOT, "tools"))
-    terminal.variables["DAYBOOK_TEST_BINARY"] = BINARY
-    link = f"http://127.0.0.1:{terminal.port}/console/"
-    with terminal.started(f"exec {demo} --port {terminal.port}") as process:
-        until(lambda: link in terminal.output or process.poll() is not None, 300, "the demo prints a link")
-        assert process.poll() is None, terminal.output
-        assert is_ready(terminal.port)
-        # Only a demo that is asked to end deletes its data.
-        process.send_signal(signal.SIGTERM)
-        process.wait(60)
-
-
 class TestLocalCluster:
     @pytest.fixture(scope="class")
     @classmethod
@@ -63,11 +47,6 @@ class TestLocalCluster:
         terminal.link(".cluster/7400", local.directory)
         local.start()
         return terminal
-
-    def test_the_readme_posts_replays_and_compacts(self, terminal):
-        terminal.run(guide("cluster/run start", "README.md"), '"status":"action-successful"')
-        terminal.run(guide("daybook replay", "README.md"), "2026-11-02 06:00:00")
-        assert '"unique_id":"import-17"' in terminal.output
 
     def test_the_cluster_guide_repeats_a_post_and_loses_nodes(self, terminal):
         post = terminal.run(guide("cluster/run start", "cluster")).splitlines()[-1]

@@ -97,7 +97,7 @@ function outlook(cluster) {
   if (cluster.survives_node_loss === false) return `If ${nodeList(cluster.critical_nodes, "or")} fails, no events are recorded.`;
   if (cluster.clients?.state === "failing") return "If a server fails, clients may be unable to send events to the others.";
   const unchecked = cluster.serve && cluster.clients?.state !== "usable" ? ` Whether clients can use each server is unchecked${cluster.clients?.unchecked ? `: ${cluster.clients.unchecked}` : ""}.` : "";
-  return cluster.survives_node_loss ? `Daybook runs on ${cluster.nodes.length} hosts, each with a node. If any one fails, events are still recorded.${unchecked}`
+  return cluster.survives_node_loss ? `Daybook has ${cluster.nodes.length} nodes, each with a copy of the log. If any one fails, events are still recorded.${unchecked}`
     : "Not every node reports its connections, so it is unknown whether recording would continue if one failed.";
 }
 

@@ -57,7 +57,10 @@ function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
   return [hears.length && nodeList(hears), missed.length && `not ${nodeList(missed, "or")}`, unknown.length && `${nodeList(unknown)}: unknown`].filter(Boolean).join("; ");
 }
 
-/** The steps for hosts that run `daybook serve`. @param {boolean} isSingle */
+/**
+ * The steps for hosts that run the package's usual service.
+ * @param {boolean} isSingle
+ */
 function invitationSteps(isSingle) {
   return [make("p", null, `Install the Daybook package on two new hosts, because an odd number is safest. Then run this as root on ${isSingle ? "this" : "any working"} host:`),
     commandBlock(isSingle ? "daybook host invite db2.example.com db3.example.com --name audit.example.com" : "daybook host invite db4.example.com db5.example.com", "Command that invites", "invite-command"),
@@ -66,7 +69,10 @@ function invitationSteps(isSingle) {
       commandBlock("daybook host invite --replace db2.example.com", "Command that replaces", "replace-command")]];
 }
 
-/** The steps for separate nodes and gateways. @param {number} id of the next node */
+/**
+ * The steps for separate nodes and gateways.
+ * @param {number} id of the next node
+ */
 function memberSteps(id) {
   return [make("p", null, withCode("Add the node, start it on its host, and give it a vote once it has caught up. To replace one, first remove it with `daybook member delete`.")),
     commandBlock(`daybook member add ${id} --address db${id}.example.com:7401`, "Command that adds", "add-command"), commandBlock(`daybook member promote ${id}`, "Command that promotes", "promote-command"),

@@ -49,17 +49,16 @@ function caption(segments, bars) {
   if (!segments.length) return "All events are in the open segment. It is archived when it is full, or by a backup or a compaction.";
   const { count, bytes, compactedCount } = barOf(segments);
   return `${plural(count, "archived segment")} of ${size(bytes)} before compression, ${compactedCount.toLocaleString("en")} compacted. ${
-    bars[0].count > 1 ? `A bar stands for up to ${plural(bars[0].count, "segment")}, and the` : "The"} highest has ${size(Math.max(...bars.map((bar) => bar.bytes)))}.`;
+    bars[0].count > 1 ? `A bar stands for up to ${plural(bars[0].count, "segment")}, and the highest for` : "The largest has"} ${size(Math.max(...bars.map((bar) => bar.bytes)))}.`;
 }
 
-/** @param {Bar[]} bars */
-function chart(bars) {
-  const highest = Math.max(1, ...bars.map(({ bytes }) => bytes));
+/** @param {Bar[]} bars @param {number} highest the bytes of a bar of full height */
+function chart(bars, highest) {
   const drawn = bars.map((bar) => sized(make("div", { class: "segment", title: `${size(bar.bytes)}, sequences ${sequences(bar)}, until ${moment(bar.sealedAt)}` },
     sized(make("div", { class: "compacted" }), "height", bar.compactedBytes / Math.max(bar.bytes, 1))), "height", bar.bytes / highest));
-  const ticks = bars.length < 4 ? bars.slice(0, 1) : [bars[0], bars[Math.floor(bars.length / 2)]];
+  const ticks = [bars[0], bars.length > 3 && bars[Math.floor((bars.length - 1) / 2)]];
   return [make("div", { class: "segments", role: "img", "aria-labelledby": "log-caption" }, drawn, make("div", { class: "segment open", title: "The open segment" })),
-    make("div", { class: "ticks soft", "aria-hidden": "true" }, ticks.length ? ticks.map((bar) => make("span", null, `until ${moment(bar.sealedAt)}`)) : make("span"), make("span", null, "now"))];
+    make("div", { class: "ticks soft", "aria-hidden": "true" }, ticks.map((bar) => make("span", null, bar && `until ${moment(bar.sealedAt)}`)), make("span", null, "now"))];
 }
 
 /** @param {Row} cluster @param {Row[]} readers @returns {Lane[]} */
@@ -89,12 +88,15 @@ export function logSection(signal) {
   let bars = [];
   /** The state of the nodes' files for which the segments were read. */
   let files = "";
+  /** The scale stays while the page is open, so that a compaction visibly lowers the bars. */
+  let highest = 1;
 
   async function readSegments() {
     const { segments } = await ask("/v1/cluster/segments", { signal });
     bars = barsOf(segments);
     text.textContent = caption(segments, bars);
-    drawing.replaceChildren(...chart(bars));
+    highest = Math.max(highest, ...bars.map(({ bytes }) => bytes));
+    drawing.replaceChildren(...chart(bars, highest));
     figures.replaceChildren(table(["Sequences", "Recorded until", "Size", "Segments", "Compacted"], bars.map((bar) => [sequences(bar), moment(bar.sealedAt), size(bar.bytes), bar.count, bar.compactedCount]), ""));
     details.hidden = !bars.length;
   }

@@ -27,7 +27,7 @@ async function act(sink, action) {
 /** @param {Row} reader @param {() => Promise<unknown>} refresh */
 function cells(reader, refresh) {
   const { name, kind, state, reason, behind, skipped, last_success_at: deliveredAt } = reader;
-  const first = [make("b", null, name), isSink(reader) ? [`${kind} sink`, make("div", { class: "mono soft" }, reader.address)] : `subscription of ${reader.application}`,
+  const first = [make("b", null, name), isSink(reader) ? [`${kind} sink`, make("div", { class: "mono soft" }, reader.address)] : `subscription${reader.application && ` of ${reader.application}`}`,
     behind.toLocaleString("en"), make("span", { class: "mono" }, reader.next_sequence)];
   if (!isSink(reader)) return [...first, reader.read_until ? "being read" : "not being read", ""];
   const button = (/** @type {"test" | "pause" | "resume"} */ action, /** @type {string} */ text) => (
