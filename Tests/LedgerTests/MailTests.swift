@@ -41,7 +41,7 @@ import Testing
     /// A directory that follows the ledger as gateways do.
     private static func follow(_ ledger: inout Ledger, _ directory: inout Directory) {
         for change in ledger.takeChanges() {
-            let fits = directory.apply(change.change, at: change.time)
+            let fits = directory.apply(change)
             #expect(fits)
             #expect(directory.version == change.version)
         }

@@ -52,7 +52,7 @@ import Testing
         /// The state survives a restart, and gateways have the same directory.
         mutating func validate() throws {
             for change in ledger.takeChanges() {
-                let fits = follower.apply(change.change, at: change.time)
+                let fits = follower.apply(change)
                 #expect(fits)
             }
             #expect(follower == ledger.directory)

@@ -92,7 +92,7 @@ package enum UserCommand {
                 + "employee (does both and corrects), or none; may be repeated"),
         .repeated(
             "role", "APP/ROLE", "replaces the assigned roles; none removes all; may be repeated"),
-        .toggle("remember-me", "sessions from the user's next login on do not expire"),
+        .toggle("remember-me", "the user's sessions do not expire"),
         .toggle(
             "cluster-administrator",
             "give full access; --cluster-administrator=false takes it away"), .json,

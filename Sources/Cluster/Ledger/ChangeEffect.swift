@@ -64,7 +64,9 @@ package struct ChangeEffect {
             self.init(from: directory.user(user.id), to: changed.user(user.id))
         case .deleteUser(let id): self.init(from: directory.user(id), to: nil)
         case .createSession(let row, _):
-            self.init(row.application, to: [Setting("user", "\(row.user)")])
+            let isSaved = directory.userRemembered(by: .directory(change), rules: rules) != nil
+            let preference = isSaved ? [Setting("remember_me", true)] : []
+            self.init(row.application, to: [Setting("user", "\(row.user)")] + preference)
         case .deleteSession(let id):
             let row = directory.session(id)
             self.init(row?.application, from: row.map { [Setting("user", "\($0.user)")] })

@@ -15,15 +15,18 @@ package struct AppliedChange: Equatable, Sendable {
     package let time: Timestamp
     package let change: DirectoryCommand.Change
     package let endsLostAccess: Bool
+    /// Whether it turns a user's `remember_me` on, as rules 7 do it.
+    package let savesRememberMe: Bool
 
     package init(
         version: UInt64, time: Timestamp, change: DirectoryCommand.Change,
-        endsLostAccess: Bool = false
+        endsLostAccess: Bool = false, savesRememberMe: Bool = false
     ) {
         self.version = version
         self.time = time
         self.change = change
         self.endsLostAccess = endsLostAccess
+        self.savesRememberMe = savesRememberMe
     }
 }
 
@@ -355,15 +358,14 @@ package struct Ledger {
             if directory.losesSecret(by: change) { retention.deletedUsers(at: header.index) }
         }
         let alertRules: MailRules = directory.mail.rules
-        guard !command.endsLostAccess || rules.version >= .v6,
-            directory.apply(change, at: header.timestamp, endingLostAccess: command.endsLostAccess)
-        else {
+        let applied = AppliedChange(
+            version: directory.version + 1, time: header.timestamp, change: change,
+            endsLostAccess: command.endsLostAccess,
+            savesRememberMe: directory.userRemembered(by: change, rules: rules.version) != nil)
+        guard !command.endsLostAccess || rules.version >= .v6, directory.apply(applied) else {
             throw .malformed(header.index, offset: start)
         }
-        changes.append(
-            AppliedChange(
-                version: directory.version, time: header.timestamp, change: change,
-                endsLostAccess: command.endsLostAccess))
+        changes.append(applied)
         if case .directory(.mail(.rules)) = command.change {
             replacedAlertRules(alertRules, at: header.timestamp)
         }

@@ -25,8 +25,10 @@ package enum StateFormat: UInt32, Comparable, Sendable {
     case fifthRules = 8
     /// The format of logs with rules 6.
     case sixthRules = 9
+    /// The format of logs with rules 7; open until the next release.
+    case seventhRules = 10
 
-    package static let current = StateFormat.sixthRules
+    package static let current = StateFormat.seventhRules
 
     /// The state format for these rules. Every replica writes the same bytes, whatever its release.
     package init(of rules: LogRules) {
@@ -38,6 +40,7 @@ package enum StateFormat: UInt32, Comparable, Sendable {
             case .v4: .fourthRules
             case .v5: .fifthRules
             case .v6: .sixthRules
+            case .v7: .seventhRules
             }
     }
 

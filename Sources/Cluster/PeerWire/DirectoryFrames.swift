@@ -22,16 +22,23 @@ package enum DirectoryFrames {
 /// A change of the directory on its way to those who follow it: the version after it (8), the time of
 /// its entry (8), the change.
 extension AppliedChange {
+    /// The prefix for `savesRememberMe`. No change begins with this byte.
+    private static let rememberMeMark: UInt8 = 128
+
     package init(_ payload: Range<Int>, _ bytes: Span<UInt8>) throws(ByteDefect) {
         var cursor = ByteCursor(payload)
         let version: UInt64 = try cursor.integer(bytes)
         let time = Timestamp(microseconds: try cursor.integer(bytes))
+        let savesRememberMe = cursor.remaining > 0 && bytes[cursor.offset] == Self.rememberMeMark
+        if savesRememberMe { _ = try cursor.take(1) }
         let endsLostAccess = LostAccessMark.read(&cursor, bytes)
         let change = try DirectoryCommand.Change(&cursor, bytes)
         try cursor.finish()
         switch change {
         case .createToken, .revokeToken, .directory:
-            self.init(version: version, time: time, change: change, endsLostAccess: endsLostAccess)
+            self.init(
+                version: version, time: time, change: change, endsLostAccess: endsLostAccess,
+                savesRememberMe: savesRememberMe)
         case .compact, .addHold, .removeHold, .erase, .eraseRecords, .eraseBatch, .look,
             .setRetention, .addCaseHold, .removeCaseHold:
             throw ByteDefect(offset: payload.lowerBound)
@@ -41,6 +48,7 @@ extension AppliedChange {
     package func append(to payload: inout [UInt8]) {
         payload.append(littleEndian: version)
         payload.append(littleEndian: time.microseconds)
+        if savesRememberMe { payload.append(Self.rememberMeMark) }
         if endsLostAccess { payload.append(LostAccessMark.byte) }
         change.append(to: &payload)
     }

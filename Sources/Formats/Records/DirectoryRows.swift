@@ -234,8 +234,9 @@ package struct SessionRow: Equatable, Identifiable, Sendable {
     package let application: String
     /// SHA-256 of the secret half of its token.
     package let secretDigest: [UInt8]
-    /// What was asked for at its beginning; nil: as the user prefers.
-    package let remembersMe: Bool?
+    /// What was asked for at its beginning; nil: as the user prefers. From rules 7 on, it becomes
+    /// false where a preference must not lengthen the session.
+    package var remembersMe: Bool?
     package var createdAt: Timestamp
     /// The newest use that was recorded.
     package var usedAt: Timestamp

@@ -18,6 +18,8 @@ package enum PeerVersion: UInt16, CaseIterable, Comparable, Sendable {
     case v7 = 7
     /// Release 0.5.0 (docs/reference/versions.md).
     case v8 = 8
+    /// Open until the next release.
+    case v9 = 9
 
     package static let newest = allCases[allCases.count - 1]
     /// What this release speaks.
@@ -48,6 +50,8 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
     case v5 = 5
     /// Release 0.5.0.
     case v6 = 6
+    /// Open until the next release.
+    case v7 = 7
 
     package static let newest = allCases[allCases.count - 1]
 
@@ -60,6 +64,7 @@ package enum LogRules: UInt32, CaseIterable, Comparable, Sendable {
         case .v4: .v6
         case .v5: .v7
         case .v6: .v8
+        case .v7: .v9
         }
     }
 

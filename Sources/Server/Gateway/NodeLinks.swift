@@ -281,8 +281,7 @@ final class NodeLinks {
         guard let version = directory?.version else { return false }
         if applied.version <= version { return true }
         guard applied.version == version + 1 else { return false }
-        return directory?.apply(
-            applied.change, at: applied.time, endingLostAccess: applied.endsLostAccess) ?? false
+        return directory?.apply(applied) ?? false
     }
 
     private func note(_ reason: String, _ link: OutboundLink) {

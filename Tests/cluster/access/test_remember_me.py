@@ -27,8 +27,16 @@ def test_a_login_saves_the_preference_and_other_sessions_keep_their_limits(serve
     server.advance(8)
     server.restart()
     assert statuses(server, earlier, limited, remembered, later) == [401, 401, 200, 200]
-    changes = [row["action"] for row in server.replay("resource=administration") if row["subject"] == user]
-    assert changes.count("users/update") == 1
+    records = server.ask("GET", "/v1/events?resource=administration").lines
+    assert sum("remember_me" in str(row) for row in records if row["action"] == "sessions/create") == 1
+
+
+def test_an_administrator_lengthens_an_open_session_as_in_earlier_releases(server):
+    user = create_user(server, "dee")
+    token = log_in(server, "dee")
+    api(server, "users/update", id=user, remember_me=True)
+    server.advance(8)
+    assert statuses(server, token) == [200]
 
 
 def test_a_session_only_turns_its_own_preference_off(server):

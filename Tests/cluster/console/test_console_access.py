@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import go_live
+from support.console_visit import PASSWORD, press
 from support.restoring import restore
 from support.wire import event, replay
 
@@ -107,3 +108,22 @@ def test_a_live_page_stops_at_a_restored_log_and_shows_it_after_a_reload(browsin
         page.get_by_role("button", name="Reload").click()
         expect(page.locator("tbody")).to_contain_text("After the restore")
         expect(page.locator("tbody")).not_to_contain_text("Lost")
+
+
+def test_a_user_is_remembered_until_choosing_otherwise(visit):
+    def is_remembered():
+        return visit.server.call("POST", "/api/v1/users/read", {"id": "rae@example.com"})["data"]["remember_me"]
+
+    visit.add_user("rae@example.com")
+    with visit.page("", "#/events") as page:
+        page.get_by_label("E-mail address").fill("rae@example.com")
+        page.get_by_label("Password", exact=True).fill(PASSWORD)
+        page.get_by_label("Remember me").check()
+        press(page, "Log in")
+        page.locator("#user", has_text="rae@").click()
+        assert is_remembered()
+        press(page, "Stop remembering me")
+        visit.look(page, "stop-remembering")
+        press(page, "Stop")
+        expect(page.get_by_role("dialog")).to_have_count(0)
+        assert not is_remembered()

@@ -96,8 +96,8 @@ class AccessSite:
             if remember_me and not user.is_remembered:
                 user.is_remembered = True
                 for session in self.sessions:
-                    session.has_ended |= session.email == email and session.may_last
-            may_last = user.is_remembered and remember_me is not False
+                    session.may_last &= session.email != email
+            may_last = remember_me is not False
             self.sessions.append(Session(email, False, self.application_of(token), token, may_last=may_last))
 
     def sign_in(self, email: str) -> None:

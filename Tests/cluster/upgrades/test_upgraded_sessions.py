@@ -1,4 +1,4 @@
-"""Sessions of release 0.5.0 are never lengthened, and its nodes apply what a newer leader commits."""
+"""Sessions of release 0.5.0 are never lengthened, and new rights wait until the upgrade is finished."""
 
 import pytest
 from support.harness import BINARY, until
@@ -24,12 +24,18 @@ def test_neither_the_upgrade_nor_a_login_lengthens_a_session(start_cluster, wish
         cluster.binaries[member] = BINARY
         cluster.restart(member)
     cluster.make_leader(1)
+    during = log_in(remember_me=True)
+    auditor = {"email": "audit@example.com", "password": PASSWORD, "access": "planox2/cluster-auditor"}
+    assert b"upgrade finish" in cluster.ask("POST", "/api/v1/users/create", auditor).body
+    for member in (2, 3, "b"):
+        cluster.binaries[member] = BINARY
+        cluster.restart(member)
+    until(lambda: cluster.ask("POST", "/v1/cluster/upgrade").status == 200, 120, "the upgrade is finished", 0.5)
+    until(lambda: cluster.ask("POST", "/api/v1/users/create", auditor).status == 200, 60, "the level is known")
     assert read(old).json["expires_at"]
-    create_user(cluster, "audit", "planox2/built-in-cluster-auditor")
     new = log_in(remember_me=True)
     cluster.until_equal()
-    until(lambda: read(new, "b").status == 200, 60, "the older gateway knows the session")
+    until(lambda: read(new, "b").status == 200, 60, "the other gateway knows the session")
     for gateway in "ab":
         assert read(new, gateway).json["expires_at"] is None
-        assert read(limited, gateway).json["expires_at"]
-        assert read(old, gateway).status == 401
+        assert all(read(token, gateway).json["expires_at"] for token in (old, limited, during))

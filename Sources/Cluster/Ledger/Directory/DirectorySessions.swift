@@ -58,32 +58,35 @@ extension Directory {
         for id in ids { indexExpiry(of: id) }
     }
 
-    /// The next change that the leader has to commit before `change`; nil if none is left.
-    ///
-    /// A login that asks to be remembered saves the preference. The preference would lengthen the user's
-    /// other sessions, and no entry can limit a session, so a login first ends those. An administrator's
-    /// change ends only the expired ones.
-    package func prerequisite(of change: DirectoryChange, at now: Timestamp) -> DirectoryChange? {
-        switch change {
-        case .createSession(let row, _) where row.remembersMe == true:
-            guard knowsOwners, user(row.user)?.remembersMe == false else { return nil }
-            if let id = sessionIDs(followingPreferenceOf: row.user).first {
-                return .deleteSession(id)
+    /// The user whose `remember_me` the change turns on under these rules; nil if there is none. A
+    /// login does so from rules 7 on.
+    func userRemembered(by change: DirectoryCommand.Change, rules: LogRules) -> UserID? {
+        let id: UserID? =
+            switch change {
+            case .directory(.createSession(let row, _)) where row.remembersMe == true: row.user
+            case .directory(.updateUser(let update)) where update.remembersMe == true: update.id
+            default: nil
             }
-            var saving = UserChange(id: row.user)
-            saving.remembersMe = true
-            return .updateUser(saving)
-        case .updateUser(let update) where update.remembersMe == true:
-            let ids = sessionIDs(followingPreferenceOf: update.id)
-            return ids.first { standing(of: $0, at: now) == .expired }
-                .map { DirectoryChange.deleteSession($0) }
-        default: return nil
-        }
+        return rules >= .v7 && id.flatMap(user)?.remembersMe == false ? id : nil
     }
 
-    private func sessionIDs(followingPreferenceOf user: UserID) -> [TokenID] {
-        sessionTable.rows(in: .user(user)).filter { $0.remembersMe != false && !$0.isOfProvider }
-            .map(\.id)
+    /// Saves the preference before the change is applied. A login lengthens no other session, and an
+    /// update none that has expired.
+    private mutating func saveRememberMe(for change: DirectoryCommand.Change, at time: Timestamp) {
+        guard let user = userRemembered(by: change, rules: .v7) else { return }
+        let isLogin = if case .directory(.createSession) = change { true } else { false }
+        for id in sessionTable.ids(in: .user(user))
+        where isLogin || standing(of: id, at: time) == .expired {
+            // Its expiry stays the same, because the preference is still off.
+            sessionTable.update(id) { $0.remembersMe = false }
+        }
+        setRemembersMe(true, of: user)
+    }
+
+    /// Applies a change as the ledger did; false if it does not fit.
+    package mutating func apply(_ applied: AppliedChange) -> Bool {
+        if applied.savesRememberMe { saveRememberMe(for: applied.change, at: applied.time) }
+        return apply(applied.change, at: applied.time, endingLostAccess: applied.endsLostAccess)
     }
 
     /// The session's user must still be in the directory.

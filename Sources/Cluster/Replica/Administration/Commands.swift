@@ -15,11 +15,6 @@ extension Administration {
         _ turn: inout Turn
     ) -> Answer? {
         guard let result = log.refusal(of: command, &request.coverage, &turn) else {
-            // The command waits for that entry, and is then judged again.
-            if let first = log.prerequisite(of: command, at: turn.wall) {
-                _ = log.propose(first, &turn)
-                return nil
-            }
             if case .eraseBatch(let batch) = command.command.change {
                 request.stage = .erasing(ErasureProgress(batch, of: command, log.ledger))
                 turn.wantsTurn = true
@@ -152,27 +147,6 @@ extension ReplicatedLog {
             return refusal(ofErasing: id, request, checksOwner: true, &coverage, &turn)
         case .eraseBatch: return ledger.rules.version >= .v4 ? nil : .refused
         }
-    }
-
-    /// The directory's prerequisite of an allowed command, with a record in the name of the same author.
-    fileprivate func prerequisite(of request: CommandRequest, at now: Timestamp) -> CommandRequest?
-    {
-        guard case .directory(let wanted) = request.command.change,
-            let change = ledger.directory.prerequisite(of: wanted, at: now),
-            let cause = FiledRecord(request.record)
-        else { return nil }
-        var filed: FiledRecord
-        switch change {
-        case .deleteSession(let id): filed = cause.other("sessions/delete", subject: "\(id)")
-        case .updateUser(let update): filed = cause.other("users/update", subject: "\(update.id)")
-        default: preconditionFailure("\(change) is no prerequisite")
-        }
-        filed.origin = RecordOrigin(at: 0, in: request.record.span)
-        guard let record = filed.stored else { return nil }
-        let command = DirectoryCommand(
-            request: Identifier(high: 0, low: catalogue.lastIndex.next.value),
-            author: request.command.author, change: .directory(change))
-        return CommandRequest(id: request.id, record: record, command: command)
     }
 
     /// Why a change that the directory allows is not proposed.

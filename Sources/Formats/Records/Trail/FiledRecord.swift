@@ -42,13 +42,6 @@ package struct FiledRecord: Sendable {
         return part
     }
 
-    /// A record of another action by the same author.
-    package func other(_ action: String, subject: String) -> FiledRecord {
-        var record = FiledRecord(action, subject: subject, writtenBy: writtenBy)
-        record.acting = acting
-        return record
-    }
-
     /// Values that do not fit into a record are left out. nil if it is too long even so.
     package var stored: [UInt8]? {
         guard var record = encoded(hasValues: true) ?? encoded(hasValues: false) else { return nil }

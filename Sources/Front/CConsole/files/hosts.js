@@ -26,19 +26,23 @@ const isUnreached = (node, cluster) => !node.reachable && (node.answers_leader =
 /** @param {number[]} ids */
 export const nodeList = (ids, word = "and") => `node${ids.length > 1 && word === "and" ? "s" : ""} ${ids.join(", ").replace(/, (\d+)$/, ` ${word} $1`)}`;
 
+/** @param {Row} node @param {Row} cluster */
+export function nodeState(node, cluster) {
+  return node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
+    : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
+}
+
 /** @param {Row} node @param {Row} cluster @param {Row[]} tasks */
 function card(node, cluster, tasks) {
   const total = node.disk_total_bytes || 1;
   const free = node.disk_free_bytes || 0;
   const meter = make("i");
   meter.style.width = `${Math.round((1 - free / total) * 100)}%`;
-  const role = node.id === cluster.leader ? "leads" : node.id === cluster.unreached_leader ? "leads, not reached" : isUnreached(node, cluster) ? "not reached"
-    : !node.reachable ? "does not answer" : isCutOff(node) ? "cut off" : node.role === "follower" ? "follows" : node.role;
   const isBad = !node.reachable || isCutOff(node);
   const [gravest] = tasks.filter((task) => task.node === node.id);
   const state = isBad || gravest?.severity === "critical" ? "bad" : gravest ? "warn" : "good";
   return make("article", { class: `card ${isBad ? "bad" : ""}` },
-    make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, role)),
+    make("h2", null, make("i", { class: `dot ${state}` }), `Node ${node.id}`, make("small", null, nodeState(node, cluster))),
     !node.reachable && make("p", { class: "soft" }, isUnreached(node, cluster) ? "Other nodes still reach it." : cluster.serves ? "It catches up from the others when it is back." : "Its state is unknown."),
     node.reachable && [make("dl", null,
       make("dt", null, "Disk"), make("dd", { class: node.disk_low ? "bad" : "" }, freeSpace(node),
@@ -59,11 +63,13 @@ function links({ id, hears = [], does_not_hear: missed = [] }, cluster) {
 
 /**
  * The steps for hosts that run the package's usual service.
- * @param {boolean} isSingle
+ * @param {number} count of the present hosts
  */
-function invitationSteps(isSingle) {
-  return [make("p", null, `Install the Daybook package on two new hosts, because an odd number is safest. Then run this as root on ${isSingle ? "this" : "any working"} host:`),
-    commandBlock(isSingle ? "daybook host invite db2.example.com db3.example.com --name audit.example.com" : "daybook host invite db4.example.com db5.example.com", "Command that invites", "invite-command"),
+function invitationSteps(count) {
+  const isSingle = count === 1;
+  const names = Array.from({ length: 1 + count % 2 }, (_, index) => `db${count + index + 1}.example.com`);
+  return [make("p", null, `Install the Daybook package on ${names.length > 1 ? "two new hosts" : "a new host"}, because an odd number is safest. Then run this as root on ${isSingle ? "this" : "any working"} host:`),
+    commandBlock(`daybook host invite ${names.join(" ")}${isSingle ? " --name audit.example.com" : ""}`, "Command that invites", "invite-command"),
     make("p", null, "It prints a line for each new host. Run this there as root, and paste that line:"), commandBlock("daybook host join", "Command that joins", "join-command"),
     ...isSingle ? [] : [make("p", null, "To replace a host, switch it off, and give the new one its name. Then invite it with this command, and let it join:"),
       commandBlock("daybook host invite --replace db2.example.com", "Command that replaces", "replace-command")]];
@@ -90,7 +96,7 @@ export function hostsSection(isDemo) {
     const isSingle = cluster.nodes.length === 1;
     cards.replaceChildren(isSingle ? make("p", null, "Daybook runs on one host. On three, it keeps recording when any one fails.")
       : make("div", { class: "cards" }, cluster.nodes.map((/** @type {Row} */ node) => card(node, cluster, tasks))));
-    const next = make("div", null, isDemo || cluster.serve || cluster.one_process ? invitationSteps(isSingle) : memberSteps(Math.max(...cluster.nodes.map((/** @type {Row} */ node) => node.id)) + 1));
+    const next = make("div", null, isDemo || cluster.serve || cluster.one_process ? invitationSteps(cluster.nodes.length) : memberSteps(Math.max(...cluster.nodes.map((/** @type {Row} */ node) => node.id)) + 1));
     if (next.textContent !== steps.textContent) steps.replaceChildren(...next.children);
   }
   return { element, update };

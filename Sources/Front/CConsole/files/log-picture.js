@@ -3,6 +3,7 @@
 import { ask } from "./api.js";
 import { make, plural } from "./dom.js";
 import { errorText } from "./forms.js";
+import { nodeState } from "./hosts.js";
 import { table } from "./lists.js";
 import { may } from "./session.js";
 import { size } from "./space.js";
@@ -11,7 +12,7 @@ import { moment } from "./time.js";
 /**
  * @typedef {import("./api.js").Row} Row
  * @typedef {{ first: number, next: number, count: number, bytes: number, compactedCount: number, compactedBytes: number, sealedAt: string }} Bar one segment, or several neighbours
- * @typedef {{ name: string, kind: string, next: number, text?: string }} Lane `next` is the first sequence that it lacks
+ * @typedef {{ name: string, kind: string, next: number, behind?: number, text?: string }} Lane `next` is the first sequence that it lacks
  */
 
 /** A phone shows so many bars apart. More segments share bars. */
@@ -62,19 +63,21 @@ function chart(bars, highest) {
 }
 
 /** @param {Row} cluster @param {Row[]} readers @returns {Lane[]} */
-function lanesOf({ nodes, backups }, readers) {
+function lanesOf(cluster, readers) {
+  const { nodes, backups } = cluster;
   const [backup] = /** @type {Row[]} */ (backups?.destinations ?? []).filter((place) => place.succeeded_at).sort((a, b) => b.succeeded_at.localeCompare(a.succeeded_at));
-  return [...nodes.map((/** @type {Row} */ node) => ({ name: nodes.length > 1 ? `Node ${node.id}` : "This host", kind: "node", ...node.reachable ? { next: node.next_sequence } : { next: 0, text: "does not answer" } })),
-    ...readers.slice(0, READER_LIMIT).map((reader) => ({ name: `Reader ${reader.name}`, kind: "reader", next: reader.next_sequence })),
+  return [...nodes.map((/** @type {Row} */ node) => ({ name: nodes.length > 1 ? `Node ${node.id}` : "This host", kind: "node", ...node.reachable ? { next: node.next_sequence } : { next: 0, text: nodeState(node, cluster) } })),
+    ...readers.slice(0, READER_LIMIT).map((reader) => ({ name: `Reader ${reader.name}`, kind: "reader", next: reader.next_sequence, behind: reader.behind })),
     ...backups ? [backup ? { name: `Last backup, ${moment(backup.succeeded_at)}`, kind: "backup", next: (backup.last_sequence ?? -1) + 1 } : { name: "Last backup", kind: "backup", next: 0, text: "none on record" }] : []];
 }
 
 /** @param {Lane} lane @param {Bar[]} bars @param {number} end the log's next sequence */
-function laneItem({ name, kind, next, text }, bars, end) {
+function laneItem(lane, bars, end) {
+  const { name, kind, next, behind = end - next, text } = lane;
   const all = [...bars, { first: bars.at(-1)?.next ?? 0, next: end }];
   const place = all.findIndex((bar) => bar.next > next);
   const share = text ? 0 : place < 0 ? 1 : (place + (next - all[place].first) / (all[place].next - all[place].first)) / all.length;
-  return make("li", { class: kind }, make("span", null, name), make("span", { class: text ? "warn" : "soft" }, text ?? (next < end ? `${(end - next).toLocaleString("en")} behind` : "up to date")),
+  return make("li", { class: kind }, make("span", null, name), make("span", { class: text ? "warn" : "soft" }, text ?? (behind ? `${behind.toLocaleString("en")} behind` : "up to date")),
     make("div", { class: "meter" }, sized(make("i"), "width", share)));
 }
 

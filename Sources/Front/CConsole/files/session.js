@@ -177,7 +177,7 @@ function showMenu() {
   const { dialog } = openDialog(`You are ${self.name || self.email || "logged in with a token"}`, [
     make("p", { class: "soft" }, self.name && self.email && `${self.email}. `, self.application ? `Application: ${self.application}` : "This login covers all applications."),
     otherApplications().map((slug) => make("p", null, make("button", { class: "link", onclick: closing(() => switchTo(slug)) }, `Switch to ${slug}`))),
-    self.kind === "session" && self.expires_at === null && make("p", null, make("button", { class: "link", onclick: closing(stopRemembering) }, "Stop remembering me")),
+    self.remember_me && make("p", null, make("button", { class: "link", onclick: closing(stopRemembering) }, "Stop remembering me")),
     may("tokens/create") && make("p", null, make("a", { href: "#/welcome", onclick: () => dialog.close() }, "First steps")),
     make("div", { class: "actions" }, make("button", { class: "main", onclick: closing(logOut) }, "Log out"),
       self.kind === "session" && !self.linked && make("button", { onclick: closing(askForPassword) }, "Change password"),

@@ -50,7 +50,7 @@ export const presetOf = (permissions, isAdministrative = false) => PRESETS.find(
 export function tokenPurpose({ kind, permissions }) {
   if (kind === "ping") return "Ping key";
   const preset = presetOf(permissions, kind === "admin");
-  const title = preset?.title ?? (String([...permissions].sort()) === String(DEFAULT) ? "Post, read and export" : "");
+  const title = preset?.title ?? (kind !== "admin" && String([...permissions].sort()) === String(DEFAULT) ? "Post, read and export" : "");
   return title ? make("span", { title: permissions.join(", ") }, title)
     : make("details", null, make("summary", null, `Use ${plural(permissions.length, "permission")}`), permissions.join(", "));
 }

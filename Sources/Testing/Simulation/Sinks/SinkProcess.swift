@@ -68,8 +68,7 @@ final class SinkProcess {
 
     func take(_ applied: AppliedChange, from node: NodeID) throws(Violation) {
         guard var copy = directory ?? offered[node], applied.version > copy.version else { return }
-        guard applied.version == copy.version + 1,
-            copy.apply(applied.change, at: applied.time, endingLostAccess: applied.endsLostAccess)
+        guard applied.version == copy.version + 1, copy.apply(applied)
         else { throw Violation("change \(applied.version) of node \(node) does not fit a gateway") }
         if directory == nil { offered[node] = copy } else { directory = copy }
     }

@@ -9,7 +9,8 @@ enum SelfJSON {
         .required("application", .text()), .optional("email", .text()), .optional("name", .text()),
         .required("expires_at", .nullable(.time)), .required("permissions", .array(.text())),
         .optional("may_export_complete", .flag), .optional("time_zone", .text()),
-        .optional("linked", .flag), .optional("applications", .array(.text())),
+        .optional("linked", .flag), .optional("remember_me", .flag),
+        .optional("applications", .array(.text())),
     ])
 
     static func object(_ credential: Credential, _ state: GatewayState) -> [UInt8] {
@@ -23,6 +24,7 @@ enum SelfJSON {
             let names: [String] = [user.firstName, user.lastName].filter { !$0.isEmpty }
             object.member("name", names.joined(separator: " "), to: &body)
             object.member("linked", user.link != nil, to: &body)
+            object.member("remember_me", user.remembersMe, to: &body)
             // Until the upgrade is finished, another gateway may ignore `Daybook-Application`.
             if let directory = state.directory, state.logRules >= .v6,
                 !credential.authority.administersCluster

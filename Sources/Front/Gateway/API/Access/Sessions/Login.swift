@@ -80,12 +80,9 @@ package struct Login: Sendable {
             throw Refusal(.userRequiresRole)
         }
         let id = TokenID(entropy.id)
-        // A session that begins with its limits keeps them when a later login saves the preference.
-        let isLimited = remembersMe == nil && directory.knowsOwners && !user.remembersMe
         let row = SessionRow(
             id: id, user: user.id, application: application,
-            secretDigest: state.hash.hash(entropy.secret),
-            remembersMe: isLimited ? false : remembersMe)
+            secretDigest: state.hash.hash(entropy.secret), remembersMe: remembersMe)
         let rehashed: PasswordHash? =
             mayRehash && password.cost == .legacy ? hashes.first { $0.cost == .current } : nil
         let record: [UInt8]? = RecordEncoder.administration(

@@ -52,7 +52,7 @@ enum AccessLevel: String, CaseIterable {
 extension RoleAssignment {
     /// Why the role cannot be given yet; nil if it can. Older releases do not know the auditors' roles.
     func upgradeObstacle(_ state: GatewayState) -> String? {
-        AuditorRole.slugs.contains(role) && state.logRules < .v6
+        AuditorRole.slugs.contains(role) && state.logRules < (role == AuditorRole.slug ? .v6 : .v7)
             ? "run `daybook upgrade finish` first" : nil
     }
 }
