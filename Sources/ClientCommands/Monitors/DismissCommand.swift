@@ -206,6 +206,12 @@ package enum DismissCommand {
                 .refused, "found no job on \"\(host)\": `daybook scripts` lists them")
         }
         for script in scripts { try retire(script, on: host, arguments) }
+        if !arguments.isSet("undo") {
+            Warnings.print(
+                "warning: schedules do not move with a job. On another host it is not missed before it "
+                    + "has run there, and a learned schedule needs several runs: see `daybook scripts`"
+            )
+        }
         return .done
     }
 

@@ -39,7 +39,7 @@ enum AlertingFindings {
                 Finding(
                     .messageRefused, subject: target.name,
                     problem:
-                        "\(target.name) has not confirmed a message about a job: \(target.error).",
+                        "A message about a job may not have reached \(target.name): \(target.error).",
                     meaning:
                         "Look at the incidents, because you may have missed one. Later messages pass "
                         + "this one. It is retried hourly, and at once after `daybook monitor test NAME`.",

@@ -29,6 +29,8 @@ package struct Installation: StatusObject {
     package var dataDirectory: String = "/var/lib/daybook"
     /// Whether one of the package's units is known to run the server.
     package var isPackaged: Bool = false
+    /// Whether `daybook demo` runs the nodes, and the events are generated samples.
+    package var isDemo: Bool = false
 
     package init() {}
 
@@ -38,12 +40,17 @@ package struct Installation: StatusObject {
         coder.member("settings_file", &settingsFile)
         coder.member("data_directory", &dataDirectory)
         coder.member("packaged", &isPackaged)
+        coder.member("demo", &isDemo, unless: false)
     }
 
     package func restart(_ part: Part) -> Step { systemctl("restart", part) }
 
     func systemctl(_ verb: String, _ part: Part) -> Step {
-        step(
+        if isDemo, part == .node {
+            let advice = " To restart a node, type its number in the demo's terminal."
+            return Step(command: "", caveat: advice)
+        }
+        return step(
             "systemctl \(verb) \(unit(part))",
             byHand: verb == "reload" ? "send it SIGHUP" : "\(verb) it")
     }

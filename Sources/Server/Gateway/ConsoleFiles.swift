@@ -1,4 +1,5 @@
 import CConsole
+import Diagnosis
 import Gateway
 import Records
 
@@ -11,7 +12,7 @@ enum ConsoleFiles {
                 "application": configuration.settings.consoleApplication ?? "",
                 "version": configuration.version,
                 "cluster": "\(configuration.clusterID.publicName)",
-                "demo": configuration.isDemo ? "true" : "",
+                "demo": configuration.installation?.isDemo == true ? "true" : "",
             ])
     }
 

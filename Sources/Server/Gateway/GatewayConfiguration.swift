@@ -46,8 +46,6 @@ package struct GatewayConfiguration: Sendable {
     package var witnesses: [Witness] = []
     /// Where each answered request leaves a line; nil for nowhere.
     package var accessLog: AccessLog?
-    /// Whether the events are generated samples. The console then says so.
-    package var isDemo: Bool = false
     /// Whether `restore --rehearsal` made the store, which therefore sends nothing.
     package var isRehearsal: Bool = false
     /// `FileSystemType.identity` of the node in this process.

@@ -1,4 +1,5 @@
 import ClientCommands
+import Diagnosis
 import Linux
 import Records
 import Replica
@@ -13,7 +14,7 @@ final class DemoCluster: Sendable {
     ]
 
     let members: [Member]
-    private let directory: String
+    let directory: String
     /// The running nodes; nil once the demo ends.
     private let processes: Locked<[NodeID: BoundProcess]?> = .init([:])
 
@@ -66,7 +67,7 @@ final class DemoCluster: Sendable {
             SampleFeed.application,
         ]
         var gateway = try ServerCommands.separateGateway(Self.parse("gateway", flags))
-        gateway.isDemo = true
+        gateway.installation?.isDemo = true
         return gateway
     }
 

@@ -102,7 +102,7 @@ struct DemoCommand {
               export PATH=\(folder):$PATH DAYBOOK_TO=\(url) DAYBOOK_TOKEN=\(token)
               \(ShellWord.quoted(Process.name)) scripts
 
-            Ctrl-C ends the demo and deletes its data.
+            Ctrl-C ends the demo and deletes its data in \(cluster.directory).
 
             """)
     }

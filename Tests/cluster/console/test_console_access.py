@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 from support.console_accessibility import accessible
 from support.console_browser import go_live
-from support.console_visit import PASSWORD, press
+from support.console_visit import PASSWORD, press, row_with
 from support.restoring import restore
 from support.wire import event, replay
 
@@ -122,6 +122,10 @@ def test_a_user_is_remembered_until_choosing_otherwise(visit):
         press(page, "Log in")
         page.locator("#user", has_text="rae@").click()
         assert is_remembered()
+        with visit.page(visit.server.admin_token, "#/changes") as changes:
+            expect(changes.locator("main")).to_contain_text("remember me")
+            changes.goto(visit.address("#/people"))
+            expect(row_with(changes, "rae@").get_by_role("button", name="Stop remembering")).to_be_visible()
         press(page, "Stop remembering me")
         visit.look(page, "stop-remembering")
         press(page, "Stop")

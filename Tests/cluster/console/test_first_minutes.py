@@ -133,6 +133,8 @@ class TestDemo:
             expect(card).to_contain_text("does not answer")
             expect(page.locator("#hosts .card small", has_text="leads")).to_have_count(1)
             expect(page.locator(".lanes")).to_contain_text("does not answer")
+            expect(page.locator("[data-finding=node-silent]")).to_contain_text("type its number")
+            expect(page.locator("[data-finding=node-silent]")).not_to_contain_text("systemctl")
             count = len(acknowledged)
             until(lambda: len(acknowledged) > count + 10, 60, "posts after the failure")
         replayed = {json.loads(line)["unique_id"] for line in run("daybook replay --from 0").splitlines()}
@@ -146,7 +148,7 @@ class TestDemo:
         today = datetime.now(UTC).date()
         tuesday = today - timedelta(days=(today.weekday() - 2) % 7 + 1)
         assert f"{tuesday} 09:00" in output and f"{tuesday + timedelta(days=1)} 09:00" not in output
-        expect(page.locator("#last-compaction")).to_contain_text(re.compile(r"[\d,]{5} revisions removed.*shrank by"))
+        expect(page.locator("#last-compaction")).to_contain_text(re.compile(r"outdated revisions, is complete: [\d,]{5} revisions removed.*shrank by"))
         self.compare_segments(run, page)
         assert {row[4] for row in before} == {"0"} and drawn_segments(page)[0][4] == "1"
         assert drawn_segments(page)[0][2] != before[0][2], "the first segment's size"

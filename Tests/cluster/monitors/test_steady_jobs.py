@@ -61,7 +61,8 @@ def test_missed_jobs_have_one_entry_each_and_a_renamed_host_is_retired_at_once(s
     assert "Schedule: daily at 02:00" in body and "Schedule: at least every" in body
     assert "now runs on fm10" in body and "What:" not in body
     assert "found no job" in server.run("scripts", "retire", "--host", "fm", code=1).stderr
-    assert server.run("scripts", "retire", "--host", "fm1").stdout.count("retired:") == 2
+    retired = server.run("scripts", "retire", "--host", "fm1")
+    assert retired.stdout.count("retired:") == 2 and "schedules do not move" in retired.stderr
     until(lambda: not incidents(server, "nightly"), 60, "the incidents end")
 
 
@@ -86,6 +87,15 @@ def test_a_spam_filter_and_a_closed_mailbox_are_named_and_block_no_other_job(sta
     server.run("monitor", "test", "nightly")
     until(lambda: not problems(server, "message-refused"), 60, "the refused message is delivered")
     assert bodies(smtp)[-1].startswith("alpha failed") and problems(server, "target-failing") == []
+
+
+def test_a_lone_refused_mail_is_one_finding_from_its_first_failure(start_cluster, smtp):
+    smtp.screen = lambda content: "550 5.7.1 spam" if b"alpha" in content else None
+    server = start_cluster(serve=True, flags=smtp.flags)
+    create_monitor(server, "nightly", OPS, **SENDER)
+    server.append([run("nightly", "alpha")])
+    until(lambda: problems(server, "message-refused"), 60, "the refusal is reported")
+    assert problems(server, "target-failing") == problems(server, "mail-failing") == []
 
 
 def test_no_fourth_mail_is_sent_at_once(start_cluster, smtp):

@@ -76,7 +76,7 @@ const REFUSED_ACCESS = "Refused access";
 export const ACTION_TEXTS = [REFUSED_ACCESS, ...Object.values(ACTIONS), ...Object.values(VERBS).flatMap((verb) => Object.values(THINGS).map((thing) => `${verb} ${thing}`))];
 
 /** @param {Row} record */
-export function isRoutine({ action }) { return ROUTINE.test(action) && action !== "notifications/read"; }
+export function isRoutine({ action, details }) { return ROUTINE.test(action) && action !== "notifications/read" && !details?.changes?.remember_me; }
 
 /**
  * Whether a login changed the user's mapped roles. The record's writer is that login's session.

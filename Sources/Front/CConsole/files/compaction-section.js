@@ -14,7 +14,8 @@ export function compactionSection(signal) {
   const element = make("section", { id: "compaction", class: "admin" },
     sectionHead("Compaction and disk space", may("compactions/create") && make("button", { onclick: () => compactOnce(signal) }, "Compact …")),
     make("p", { class: "soft" }, "A compaction frees disk space by removing outdated revisions or old events. You see a preview first. ",
-      may("compactions/index") && ["To repeat it on a schedule, open ", make("a", { href: "#/retention" }, "Settings > Retention"), "."]), last, space);
+      may("compactions/index") && ["To repeat it on a schedule, open ", make("a", { href: "#/retention" }, "Settings > Retention"), "."]), last, space,
+    make("p", { class: "soft" }, "The sizes follow a compaction after a few seconds."));
   /** @param {Row} cluster */
   function update(cluster) {
     const erasures = cluster.compaction?.pending_erasures;

@@ -17,6 +17,8 @@ const POLICIES = [
   { value: "newer-than", title: "Delete old events, but remember their IDs", hint: "Choose this if deleted events must not come back when a log is imported again." },
   { value: "latest", title: "Keep only each event's newest revision", hint: "Earlier revisions are deleted, so you can no longer see who changed what." },
 ];
+/** The policies that do not go by age. @type {Record<string, string>} */
+const PURPOSES = { latest: "removes outdated revisions", "drop-damaged": "gives up damaged events" };
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
 
@@ -135,7 +137,7 @@ function runResult(run, nodes) {
   const ending = run.state === "completed" ? "is complete" : `did not complete (${run.state})`;
   const removed = figures ? `: ${plural((figures.events_expired ?? 0) + figures.events_compacted, "revision")} removed${effectText(effect, "grew by", "shrank by")}`
     : ". No running node has figures of it. Settings > Changes lists the segments that it changed.";
-  return { text: `The compaction of ${whole(run.started_at)} ${ending}${removed}`,
+  return { text: `The compaction of ${whole(run.started_at)}, which ${PURPOSES[run.policy] ?? "deletes old events"}, ${ending}${removed}`,
     causes: [...clocks, run.state === "no-majority" && !clocks.length && "The new files could not be written. The server's log names the cause, such as a full disk."] };
 }
 

@@ -55,9 +55,10 @@ export async function showPeople(signal) {
     seesUsers && !may("users/create") && note("Only somebody with full access can add a user."),
     users.some((user) => user.records?.length && !user.assigned_roles_only && !user.cluster_administrator) && note(RECORDS_NOTE),
     table(["E-mail address", "Name", "Access", "Last used", ""], users.map((user) => [
-      make("span", null, user.email, !user.suspended && loginRemark(user, provider)),
+      make("span", null, user.email, !user.suspended && loginRemark(user, provider), user.remember_me && remark("remembered: logins do not expire")),
       [user.first_name, user.last_name].filter(Boolean).join(" "), accessCell(user, people), lastUse(user),
       make("span", { class: "actions" }, button("users/update", "Change", () => editUser(user, people)),
+        user.remember_me && button("users/update", "Stop remembering", () => call("users/update", { id: user.id, remember_me: false }).then(() => true)),
         user.email !== who().email && button("users/delete", "Delete", () => deleteUser(user, people)))]), none(seesUsers, "users")),
     sectionHead("Tokens", button("tokens/create", "Make a token", () => makeToken(applications, authority))),
     note("A token is a password for a program, such as a FileMaker server."),

@@ -41,6 +41,11 @@ package struct MailFailure: Error, Equatable, Sendable {
             || Mandrill.refusals.contains { reason.hasPrefix("\($0): ") }
     }
 
+    /// Whether a stored reason is an SMTP server's answer to a mail's text, as a spam filter gives it.
+    package static func concernsContent(_ reason: String) -> Bool {
+        SMTPDialogue.isAboutMessage(reason)
+    }
+
     /// The report of this failure for the leader.
     func report(_ mail: OwedMail) -> MailReport {
         let attempt = min(mail.attempts, .max - 1) + 1

@@ -199,6 +199,10 @@ package struct SMTPDialogue: Sendable {
             && ![421, 432, 530].contains { reason.contains("(SMTP \($0) ") }
     }
 
+    static func isAboutMessage(_ reason: String) -> Bool {
+        reason.hasSuffix(" to \(Step.message.rawValue))")
+    }
+
     /// A refusal in plain words.
     private func meaning(of reply: SMTPReply) -> String {
         guard reply.code >= 400 else { return "gave an unexpected reply" }

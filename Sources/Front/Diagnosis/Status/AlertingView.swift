@@ -23,7 +23,7 @@ package struct AlertingView: StatusObject {
     package var failingTargets: [FailingTarget] = []
     /// The addresses of alerts whose last mail the server did not accept.
     package var failingAddresses: [FailingTarget] = []
-    /// The targets and addresses with a message that was set aside.
+    /// The targets and addresses that have refused a message, and may take others.
     package var refusingTargets: [FailingTarget] = []
     /// A sentence about monitors that are not evaluated.
     package var monitorProblem: String?

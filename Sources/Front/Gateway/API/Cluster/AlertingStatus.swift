@@ -30,9 +30,13 @@ package enum AlertingStatus {
             view.failingTargets.append(.init(outcome.name, error: outcome.error ?? ""))
         }
         view.failingTargets.sort { $0.name < $1.name }
-        if !failures.isEmpty { view.failingAddresses = failingAddresses(directory) }
-        let failing = Set((view.failingTargets + view.failingAddresses).map(\.name))
-        view.refusingTargets = refusingTargets(directory.mail).filter { !failing.contains($0.name) }
+        // A server that refuses only after reading a mail has nothing against its address.
+        let addresses = failures.isEmpty ? [] : failingAddresses(directory)
+        view.failingAddresses = addresses.filter { !MailFailure.concernsContent($0.error) }
+        var named = Set((view.failingTargets + view.failingAddresses).map(\.name))
+        view.refusingTargets = (refusingTargets(directory.mail) + addresses).filter {
+            named.insert($0.name).inserted
+        }
         return view
     }
 
@@ -46,10 +50,7 @@ package enum AlertingStatus {
     }
 
     private static func refusingTargets(_ book: MailBook) -> [AlertingView.FailingTarget] {
-        var seen: Set<String> = []
-        return book.owed.filter {
-            $0.isSetAside && $0.isKept && seen.insert($0.order.recipient).inserted
-        }.map { mail in
+        book.owed.filter { $0.isSetAside && $0.isKept }.map { mail in
             .init(
                 mail.order.target?.name ?? mail.order.recipient,
                 error: book.notifications.last { $0.mail == mail.id }?.reason ?? "see Daybook's log"

@@ -14,7 +14,7 @@ package enum HostStatus {
     private static let installation: Schema = .object([
         .required("node_unit", .text()), .required("gateway_unit", .text()),
         .required("settings_file", .text()), .required("data_directory", .text()),
-        .required("packaged", .flag),
+        .required("packaged", .flag), .optional("demo", .flag),
     ])
 
     private static let clients: Schema = .object(
