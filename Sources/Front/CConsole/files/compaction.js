@@ -17,7 +17,10 @@ const POLICIES = [
   { value: "newer-than", title: "Delete old events, but remember their IDs", hint: "Choose this if deleted events must not come back when a log is imported again." },
   { value: "latest", title: "Keep only each event's newest revision", hint: "Earlier revisions are deleted, so you can no longer see who changed what." },
 ];
-/** The policies that do not go by age. @type {Record<string, string>} */
+/**
+ * The policies that do not go by age.
+ * @type {Record<string, string>}
+ */
 const PURPOSES = { latest: "removes outdated revisions", "drop-damaged": "gives up damaged events" };
 const DAYS = { type: "number", min: 1, max: 36500 };
 const INTERVALS = [3600, 21_600, 86_400, 604_800];
