@@ -126,8 +126,8 @@ class TestAuditor:
         assert "reach all" in server.run("can", "all@example.com", "administration/replay").stdout
 
     def test_only_a_cluster_administrator_gives_the_cluster_level(self, server, auditor):
-        api(server, "roles/create", application="shop", slug="wide", permissions=["*"], reach="all")
-        wide = new_session(server, "wide", "shop/wide")
+        api(server, "roles/create", application="shop", slug="almighty", permissions=["*"], reach="all")
+        wide = new_session(server, "almighty", "shop/almighty")
         change = {"id": "audit@example.com", "access": "shop/cluster-auditor"}
         assert server.ask("POST", "/api/v1/users/update", change, wide).status == 403
 
