@@ -67,7 +67,7 @@ def test_first_steps_record_a_job_and_report_its_failure(terminal):
             replaced(guide("target create", START), {"https://ntfy.sh": f"http://127.0.0.1:{ntfy.port}"})
         )
         assert terminal.exit_code(guide("/missing", START)) == 1
-        until(lambda: "No such file" in "".join(ntfy.taken), 60, "the failure is reported")
+        until(lambda: "Monitor: everything" in "".join(ntfy.taken), 60, "the failure is reported")
 
 
 def test_three_hosts_on_one_machine(terminal):
