@@ -16,8 +16,8 @@ func settings(of name: String) -> [SwiftSetting] {
         .strictMemorySafety(),
         .treatAllWarnings(as: .error),
     ]
-    // This large module compiles faster for size, and imports of files are no slower.
-    if name == "ClientCommands" {
+    // Commands compile faster for size, and imports of files are no slower.
+    if ["ClientCommands", "CommandLine", "StoreCommands"].contains(name) {
         settings.append(.unsafeFlags(["-Osize"], .when(configuration: .release)))
     }
     // Debug builds have the planted bugs, as switches that only tests and the simulator can turn on.
@@ -28,7 +28,7 @@ func settings(of name: String) -> [SwiftSetting] {
 /// For vector code, which is slower than the plain kind unless it is optimized.
 let alwaysOptimized: [CSetting] = [.unsafeFlags(["-O2"])]
 
-/// The folders of `Sources`. `Server`, `ClientCommands` and `daybook` stand beside them.
+/// The folders of `Sources`. `Server`, the targets of commands and `daybook` stand beside them.
 let groups: [String: [String]] = [
     "System": [
         "CChecksum", "CCommit", "CCurl", "CIconv", "CLinux", "COpenSSL", "CSearch", "CZlib",
@@ -225,13 +225,25 @@ let package = Package(
                 "SegmentLog", "Times", "Transparency",
             ]),
         module(
+            "CommandLine",
+            imports: [
+                "Bytes", "CCommit", "Crypto", "Diagnosis", "ExportFormat", "HTTPWire", "JSON",
+                "Linux", "PeerWire", "Queries", "Records", "Times",
+            ]),
+        module(
             "ClientCommands",
             imports: [
-                "Bytes", "CCommit", "CConsole", "Crypto", "Diagnosis", "EventFiles", "ExportFormat",
-                "ExportVerification", "FileMakerLogs", "HTTPWire", "ImportSuggestions", "JSON",
-                "Linux", "Maintenance", "Monitoring", "PeerWire", "Queries", "Records", "Replica",
-                "Restoration", "RevisionTables",
-                "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency", "TreeFiles",
+                "Bytes", "CConsole", "CommandLine", "Crypto", "Diagnosis", "EventFiles",
+                "ExportFormat", "FileMakerLogs", "HTTPWire", "ImportSuggestions", "JSON", "Linux",
+                "Monitoring", "PeerWire", "Queries", "Records", "Times",
+            ]),
+        module(
+            "StoreCommands",
+            imports: [
+                "Bytes", "CommandLine", "Crypto", "Diagnosis", "ExportFormat", "ExportVerification",
+                "HTTPWire", "JSON", "Linux", "Maintenance", "Records", "Replica", "Restoration",
+                "RevisionTables", "SegmentInspection", "SegmentLog", "Tar", "Times", "Transparency",
+                "TreeFiles",
             ]),
         module("Sampling"),
         module("ModelCheck", imports: ["BugZoo", "Consensus", "Records"]),
@@ -249,11 +261,10 @@ let package = Package(
         program(
             "daybook",
             imports: [
-                "Bytes", "ClientCommands", "Columns", "Consensus", "Crypto", "Delivery",
-                "Diagnosis", "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux", "Maintenance",
-                "Records",
-                "Replica", "Restoration", "RevisionTables", "SegmentInspection", "SegmentLog",
-                "Server", "Tar", "Transparency",
+                "Bytes", "ClientCommands", "Columns", "CommandLine", "Consensus", "Crypto",
+                "Delivery", "Diagnosis", "EventFiles", "Gateway", "HTTPWire", "JSON", "Linux",
+                "Maintenance", "Records", "Replica", "Restoration", "RevisionTables",
+                "SegmentInspection", "SegmentLog", "Server", "StoreCommands", "Tar", "Transparency",
             ]),
         program(
             "simulate", path: "tools/simulator",
@@ -351,10 +362,10 @@ let package = Package(
         tests(
             of: "daybook",
             imports: [
-                "Bytes", "ClientCommands", "Crypto", "Delivery", "Diagnosis", "EventFiles",
-                "Gateway", "HTTPWire", "ImportSuggestions", "JSON",
-                "Linux", "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
-                "Times",
+                "Bytes", "ClientCommands", "CommandLine", "Crypto", "Delivery", "Diagnosis",
+                "EventFiles", "Gateway", "HTTPWire", "ImportSuggestions", "JSON", "Linux",
+                "Monitoring", "PeerWire", "Records", "Replica", "SegmentInspection",
+                "StoreCommands", "Times",
             ]),
         tests(
             of: "Server",

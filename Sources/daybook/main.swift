@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 
 CrashReport.install(version: Version.current.withCommit)

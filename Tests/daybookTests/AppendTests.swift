@@ -5,6 +5,7 @@ import Records
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 struct PendingLinesTests {
     private static func recorded(_ sequence: Int, duplicate: Bool = false) -> String {

@@ -2,6 +2,8 @@ import Records
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
+@testable import StoreCommands
 
 /// Which dated backups stay, and which gateways a command tries.
 struct BackupTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 @testable import daybook
 
 struct CommandTableTests {

@@ -4,6 +4,7 @@ import Replica
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 @testable import daybook
 
 struct CompactTests {

@@ -2,6 +2,7 @@ import JSON
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 @testable import daybook
 
 /// Tests of the requests that the user, token and application commands send.

@@ -5,6 +5,7 @@ import Records
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 /// Tests of the problems that `daybook doctor` finds in a cluster's state.
 struct DoctorTests {

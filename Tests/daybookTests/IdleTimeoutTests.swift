@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 struct IdleTimeoutTests {
     private let second: UInt64 = 1_000_000_000

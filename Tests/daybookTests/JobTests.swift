@@ -4,6 +4,7 @@ import Records
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 struct JobTests {
     private static let destination: SpoolDestination = .init(

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 @Suite struct LocalServerTests {
     private static let file: [UInt8] = Array(

@@ -5,6 +5,7 @@ import ImportSuggestions
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 /// Compares imports with those of release 0.4.0, as `support/record_imports.py` has recorded them.
 struct RecordedImportTests {

@@ -1,7 +1,7 @@
 import Records
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 @Suite struct RelativeFilterTests {
     @Test(arguments: [

@@ -4,7 +4,7 @@ import Records
 import Testing
 import Times
 
-@testable import ClientCommands
+@testable import daybook
 
 @Suite struct SampleRunsTests {
     /// Over a week, at changing times of day.

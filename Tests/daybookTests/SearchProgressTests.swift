@@ -1,6 +1,7 @@
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 struct SearchProgressTests {
     @Test func `an answer that is not complete says how much of the log was read`() throws {

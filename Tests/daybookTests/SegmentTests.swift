@@ -1,8 +1,8 @@
 import Bytes
 import Testing
 
-@testable import ClientCommands
 @testable import SegmentInspection
+@testable import StoreCommands
 
 struct SegmentTests {
     private func usage(_ live: Int, _ superseded: Int, _ erased: Int) -> SegmentUsage {

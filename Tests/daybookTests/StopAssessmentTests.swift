@@ -1,8 +1,9 @@
+import CommandLine
 import Diagnosis
 import JSON
 import Testing
 
-@testable import ClientCommands
+@testable import StoreCommands
 
 /// `daybook doctor --can-stop` in states that a running cluster passes through too quickly.
 struct StopAssessmentTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 struct TableTests {
     @Test func `columns without room follow below, and no line is too long`() {

@@ -3,6 +3,7 @@ import Linux
 import Testing
 
 @testable import ClientCommands
+@testable import CommandLine
 
 /// Files with secrets and rules, as programs save them.
 struct TextFileTests {

@@ -3,7 +3,7 @@ import Delivery
 import HTTPWire
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 @testable import daybook
 
 /// The users of `URLParts` must accept what earlier releases accepted, with the same meaning:

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 struct VersionTests {
     private static let hash = "0123456789abcdef0123456789abcdef01234567"

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClientCommands
+@testable import CommandLine
 
 @Suite struct WideTextTests {
     @Test func `columns line up after wide characters`() {

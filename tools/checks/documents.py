@@ -37,12 +37,12 @@ METRICS_FILES = (
 )
 # Files that list names without their prefix, each before its help text.
 PREFIXED_METRICS = {
-    "Sources/ClientCommands/Backup/BackupMetrics.swift": "daybook_backup_",
+    "Sources/StoreCommands/Backup/BackupMetrics.swift": "daybook_backup_",
     "Sources/Front/Gateway/API/Scripts/ScriptMetrics.swift": "daybook_script_",
 }
 MONITORING = "cluster/monitoring/"
 FLAGS = ("docs/reference/cli.md", "docs/reference/configuration.md")
-COMMANDS = ("Sources/ClientCommands/", "Sources/daybook/")
+COMMANDS = ("Sources/ClientCommands/", "Sources/CommandLine/", "Sources/StoreCommands/", "Sources/daybook/")
 ARCHITECTURE = "docs/ARCHITECTURE.md"
 
 

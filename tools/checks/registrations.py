@@ -26,7 +26,7 @@ REGISTRIES = (
     Registry("Route", ("Sources/Front/Gateway/API/",), "all", "API.swift"),
     Registry(
         "Command",
-        ("Sources/daybook/", "Sources/ClientCommands/"),
+        ("Sources/daybook/", "Sources/ClientCommands/", "Sources/StoreCommands/"),
         "commands",
         "CommandLine/CommandTable.swift",
     ),

@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 import Linux
 
@@ -44,6 +45,24 @@ enum AccessChanges {
                 stops ? Array(body.dropLast()) + Array(",\"stop_at_lockout\":true}".utf8) : body
             return try DirectoryCall.call(resource, action, sent, arguments)
         }
+    }
+
+    /// Creates, updates or deletes what the first operand names, and says so.
+    static func change(
+        _ resource: String, _ action: String, _ body: [UInt8], mayAsk: Bool = false,
+        _ arguments: Arguments
+    ) throws -> ExitCode {
+        let (answer, isShown) = try call(
+            resource, action, body, mayAsk: mayAsk, arguments)
+        let text =
+            try arguments.isSet("json")
+            ? answer.raw(DirectoryCall.data(answer))
+            : (["\(action)d \(arguments.positional[0])"]
+                + WideningLines.lines(answer, DirectoryCall.data(answer)))
+                .joined(separator: "\n")
+        StandardStream.output.write(text + "\n")
+        if !isShown { show(answer, arguments) }
+        return .done
     }
 
     /// Prints the summary on standard error, because scripts parse standard output.

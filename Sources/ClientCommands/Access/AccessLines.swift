@@ -1,3 +1,4 @@
+import CommandLine
 import Diagnosis
 
 /// The summary of cluster-wide access in `daybook status` and `daybook upgrade finish`.

@@ -1,3 +1,4 @@
+package import CommandLine
 import JSON
 import Linux
 
@@ -65,7 +66,7 @@ package enum ApplicationCommand {
     }
 
     private static func change(_ action: String, _ arguments: Arguments) throws -> ExitCode {
-        let code = try DirectoryCall.change("applications", action, body(arguments), arguments)
+        let code = try AccessChanges.change("applications", action, body(arguments), arguments)
         if action == "create", !arguments.isSet("json"), arguments.value("roles") == nil {
             Warnings.print(WideningLines.ofRecords)
         }

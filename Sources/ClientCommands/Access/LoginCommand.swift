@@ -1,3 +1,4 @@
+package import CommandLine
 import Linux
 
 /// `daybook login [NAME]` and `logout NAME`.

@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 
 /// The application that `--access` is for when `--application` is left out.

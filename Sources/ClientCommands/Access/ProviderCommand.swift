@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 import JSON
 import Linux
 import Records

@@ -1,3 +1,5 @@
+import CommandLine
+
 extension Flag {
     /// `--reach`, of tokens and roles.
     static func reach(_ summary: String) -> Flag { .value("reach", "REACH", summary) }

@@ -1,3 +1,4 @@
+package import CommandLine
 import JSON
 import Linux
 
@@ -75,7 +76,7 @@ package enum RoleCommand {
             object.member("permissions", permissions, to: &body)
         }
         object.close(to: &body)
-        return try DirectoryCall.change(
+        return try AccessChanges.change(
             "roles", action, body, mayAsk: action == "delete", arguments)
     }
 }

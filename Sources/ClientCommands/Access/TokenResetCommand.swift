@@ -1,3 +1,4 @@
+package import CommandLine
 import Crypto
 import Linux
 import PeerWire

@@ -1,3 +1,4 @@
+package import CommandLine
 package import Diagnosis
 package import JSON
 import Linux

@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 import Diagnosis
 import JSON
 import Linux
@@ -39,7 +40,7 @@ package enum StatusCommand {
         }
         let body = survey.best.answer.bytes
         let (text, serves) = describe(
-            survey.best.view, flags: GatewayVisit.flags(arguments),
+            survey.best.view, flags: Gateways.flags(arguments),
             form: !StandardStream.output.isTerminal
                 ? .piped : arguments.isSet("verbose") ? .verbose : .brief)
         let isJSON: Bool = arguments.isSet("json")

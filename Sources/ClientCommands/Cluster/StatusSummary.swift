@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Diagnosis
 import Records
 
@@ -27,7 +28,7 @@ enum StatusSummary {
     /// One line on the alerts and mail that wait; none if there are none.
     static func unsentMessages(_ view: ClusterView) -> String {
         guard let mail = view.mail, mail.owed > 0, let oldest = mail.oldestOwedAt else { return "" }
-        let since = MonitorText.local(RFC3339.text(oldest))
+        let since = EventTimes.local(RFC3339.text(oldest))
         return Printable.text(
             "not sent yet: \(Counted.text(mail.owed, "email or chat message")), waiting since \(since)"
         )

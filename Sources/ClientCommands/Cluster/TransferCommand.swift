@@ -1,3 +1,4 @@
+package import CommandLine
 import JSON
 
 /// `daybook transfer NODE`: another node is to lead.

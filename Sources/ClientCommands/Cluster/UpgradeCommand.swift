@@ -1,3 +1,4 @@
+package import CommandLine
 import Diagnosis
 import JSON
 import Linux

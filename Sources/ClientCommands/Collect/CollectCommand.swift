@@ -1,3 +1,4 @@
+package import CommandLine
 import FileMakerLogs
 import Linux
 import Records

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import HTTPWire
 import Linux
 

@@ -1,3 +1,4 @@
+import CommandLine
 import FileMakerLogs
 import HTTPWire
 import JSON

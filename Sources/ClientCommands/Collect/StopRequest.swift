@@ -1,3 +1,4 @@
+import CommandLine
 import Linux
 
 /// SIGTERM or SIGINT, for a command that finishes its work before it ends.

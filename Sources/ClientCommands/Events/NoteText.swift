@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 
 /// A note as people read it.

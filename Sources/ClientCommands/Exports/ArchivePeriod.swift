@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import JSON
 
 /// Turns `--since` and `--before` of a complete export into the period of recording that the gateway names.

@@ -1,3 +1,4 @@
+package import CommandLine
 import ExportFormat
 import Linux
 

@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 import Linux
 
 /// `daybook filemaker scripts`: the scripts of the guide, ready to paste. It reads no token and

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import HTTPWire
 
 /// The address of a gateway as FileMaker's scripts call it. Unlike an `Endpoint` it may have a path,

@@ -1,3 +1,4 @@
+import CommandLine
 import HTTPWire
 import JSON
 import Linux

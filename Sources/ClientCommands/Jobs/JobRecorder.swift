@@ -1,3 +1,4 @@
+import CommandLine
 import Linux
 
 /// Records one run. Whatever touches a file or the network has a thread of its own, and the first

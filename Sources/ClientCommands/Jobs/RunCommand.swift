@@ -1,3 +1,4 @@
+package import CommandLine
 import Linux
 
 /// `daybook run`: records a job without getting in its way. Only a malformed command line keeps the

@@ -1,3 +1,4 @@
+import CommandLine
 import Linux
 
 /// Sends the run that this process owns, and then what else waits in the spool. The start and the stop

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Linux
 
 /// A run in the spool, open.

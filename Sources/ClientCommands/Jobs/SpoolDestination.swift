@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Crypto
 import JSON
 import Linux

@@ -1,3 +1,4 @@
+import CommandLine
 import Linux
 
 /// Sends the runs that wait for one connection, oldest first, and removes those that are recorded.

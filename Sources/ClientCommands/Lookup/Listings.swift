@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 
 // The nouns that have no `show` of their own.

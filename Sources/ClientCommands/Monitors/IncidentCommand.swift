@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 import JSON
 import Linux
 
@@ -82,13 +83,13 @@ package enum IncidentCommand {
     private static func cells(of incident: Int, _ page: JSONAnswer) -> [String] {
         let run: Int? = page.member("run", incident)
         let state: String? = page.optionalText("closed_at", incident).map {
-            "\(page.text("ending", incident)) \(MonitorText.local($0))"
+            "\(page.text("ending", incident)) \(EventTimes.local($0))"
         }
         return [
             page.text("id", incident), page.text("monitor", incident),
             page.text("problem", incident), run.map { page.text("script_name", $0) } ?? "-",
             run.map { page.text("host_name", $0) } ?? "-",
-            MonitorText.local(page.text("opened_at", incident)), state ?? "open",
+            EventTimes.local(page.text("opened_at", incident)), state ?? "open",
             detail(of: incident, page),
         ]
     }
@@ -96,7 +97,7 @@ package enum IncidentCommand {
     private static func detail(of incident: Int, _ page: JSONAnswer) -> String {
         var parts: [String] = []
         if let due = page.optionalText("due_at", incident) {
-            parts.append("due \(MonitorText.local(due))")
+            parts.append("due \(EventTimes.local(due))")
         }
         if parts.isEmpty, page.text("problem", incident) == "overdue" { return "no longer watched" }
         if let count = UInt64(page.text("count", incident)), count > 1 {

@@ -1,11 +1,12 @@
 import Bytes
+import CommandLine
 import JSON
 import Linux
 import Records
 import Times
 
 /// A monitor of a response, for people.
-struct MonitorText {
+package struct MonitorText {
 
     private let response: JSONAnswer
     private let node: Int
@@ -52,18 +53,9 @@ struct MonitorText {
         return table.text() + notes.map { Printable.text($0) + "\n" }.joined()
     }
 
-    /// A time of a response with its offset: in `zone` if this machine knows it, else by its clock.
-    static func local(_ text: String, in zone: String? = nil) -> String {
-        guard let time = EventTimes.moment(text) else { return text }
-        let offset: Int =
-            zone.flatMap { TimeZones.ofThisMachine[$0] }?.secondsAhead(at: time)
-            ?? Clock.secondsAheadOfUTC(at: time.microseconds)
-        return RFC3339.text(time, secondsAhead: offset)
-    }
-
     var name: String { response.text("name", node) }
 
-    var muting: String? { text("muted_until").map { "muted until \(Self.local($0))" } }
+    var muting: String? { text("muted_until").map { "muted until \(EventTimes.local($0))" } }
 
     /// One line for each.
     var quietTimes: [String] {
@@ -73,7 +65,7 @@ struct MonitorText {
     /// Where `node` is a quiet time.
     private var quietTime: String {
         func time(_ name: StaticString) -> String? {
-            text(name).map { Self.local($0, in: text("time_zone")) }
+            text(name).map { EventTimes.local($0, in: text("time_zone")) }
         }
         let names = [
             text("script_name").map { "script \($0)" }, text("host_name").map { "host \($0)" },
@@ -109,7 +101,7 @@ struct MonitorText {
 
     private var waiting: String? {
         response.member("watches", node).flatMap { response.optionalText("waits_until", $0) }.map {
-            "alerts about missed and hung runs may be delayed until \(Self.local($0)), "
+            "alerts about missed and hung runs may be delayed until \(EventTimes.local($0)), "
                 + "because monitoring has just started or was interrupted"
         }
     }
@@ -159,7 +151,9 @@ struct MonitorText {
     }
 
     private var dueTimes: [String] {
-        response.texts("next_due", node).map { Self.local($0, in: text("time_zone_in_effect")) }
+        response.texts("next_due", node).map {
+            EventTimes.local($0, in: text("time_zone_in_effect"))
+        }
     }
 
     private var reports: String {
@@ -203,7 +197,7 @@ enum MonitorPreviewText {
         let root: Int = response.document.root
         var lines: [String] = []
         let dueTimes: [String] = response.texts("next_due", root).map {
-            MonitorText.local($0, in: zone)
+            EventTimes.local($0, in: zone)
         }
         if !dueTimes.isEmpty { lines = ["next due:"] + dueTimes.map { "  \($0)" } }
         let period: String = "in the last \(Counted.text(response.text("days", root), "day"))"
@@ -220,7 +214,7 @@ enum MonitorPreviewText {
             let script: String = response.optionalText("script_name", example) ?? ""
             let host: String = response.optionalText("host_name", example).map { " on \($0)" } ?? ""
             lines.append(
-                "  \(MonitorText.local(response.text("at", example)))  "
+                "  \(EventTimes.local(response.text("at", example)))  "
                     + response.text("problem", example) + (script.isEmpty ? "" : "  \(script)")
                     + host)
         }

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Diagnosis
 import JSON
 import Linux

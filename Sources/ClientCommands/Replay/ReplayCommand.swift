@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 import ExportFormat
 import HTTPWire
 import JSON

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import JSON
 
 /// The sequences and holds that the pages of a `drop-damaged` preview name.

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Diagnosis
 
 /// The sentences that the preview and the report of a compaction share.

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import Queries
 import Records
 import Times

@@ -1,11 +1,12 @@
 import Bytes
+package import CommandLine
 import HTTPWire
-import JSON
+package import JSON
 import Linux
 import Records
 
 /// Erases many unique_ids, in batches if the cluster takes them, and keeps count.
-struct ErasureRun {
+package struct ErasureRun {
     /// Bytes of the unique_ids of a batch. Even if JSON escapes all of them, the body has under 1 MiB.
     private static let batchBytes: Int = 128 * 1_024
 
@@ -13,9 +14,9 @@ struct ErasureRun {
     private let reason: String
     private let client: HTTPClient
 
-    private(set) var erasedCount: Int = 0
+    package private(set) var erasedCount: Int = 0
     private(set) var eventCount: UInt64 = 0
-    private(set) var refused: [String] = []
+    package private(set) var refused: [String] = []
     /// An entry at or after the last erasure; 0 if there was none, or from an older gateway.
     private(set) var logIndex: UInt64 = 0
     /// The newest event of each erased unique_id, where the response named it.
@@ -29,7 +30,7 @@ struct ErasureRun {
         total: nil, isShown: StandardStream.error.isTerminal, now: Clock.monotonicNanoseconds())
 
     /// `ids` has each unique_id once.
-    init(_ ids: [String], reason: String, _ client: HTTPClient) {
+    package init(_ ids: [String], reason: String, _ client: HTTPClient) {
         self.ids = ids
         self.reason = reason
         self.client = client
@@ -43,7 +44,7 @@ struct ErasureRun {
     private var doneCount: Int { erasedCount + refused.count }
 
     /// Names each unique_id that is refused on standard error, and continues with the others.
-    mutating func run() throws(CommandFailure) {
+    package mutating func run() throws(CommandFailure) {
         while doneCount < ids.count {
             let next: [String] = usesBatches ? nextBatch() : [ids[doneCount]]
             do throws(CommandFailure) {
@@ -116,7 +117,7 @@ struct ErasureRun {
     }
 
     /// With `retries`, repeats the request for a minute while the cluster is not ready.
-    static func send(
+    package static func send(
         _ request: HTTPRequest, retries: Bool, _ client: HTTPClient
     ) throws(CommandFailure) -> JSONAnswer {
         var timeout = Patience(

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import JSON
 
 /// The events of an erasure's preview that the server says are under a legal hold.

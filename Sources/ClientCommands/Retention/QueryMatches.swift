@@ -1,3 +1,4 @@
+import CommandLine
 import ExportFormat
 import HTTPWire
 import JSON

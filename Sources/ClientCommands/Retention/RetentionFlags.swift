@@ -1,3 +1,5 @@
+package import CommandLine
+
 extension Flag {
     /// `--wait` of the commands that change the files of all nodes.
     static let waitForNodes: Flag = .toggle(

@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import JSON
 
 /// Asks a gateway about scripts.

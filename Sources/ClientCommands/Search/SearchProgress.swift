@@ -1,3 +1,4 @@
+import CommandLine
 import Linux
 
 /// Tells on standard error how far a search is, which may have to read much: in a terminal on one line

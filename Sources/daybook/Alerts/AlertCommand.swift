@@ -1,5 +1,6 @@
 import Bytes
 import ClientCommands
+import CommandLine
 import Delivery
 import EventFiles
 import Gateway

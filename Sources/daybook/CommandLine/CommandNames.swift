@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 
 /// The words that name each command.
 ///

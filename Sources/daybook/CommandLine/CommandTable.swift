@@ -1,4 +1,6 @@
 import ClientCommands
+import CommandLine
+import StoreCommands
 
 /// All commands, collected from the types that declare them.
 enum CommandTable {

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 
 /// `daybook completion SHELL`: a script that makes the Tab key complete commands, flags and files.

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 
 /// The text that `help` and `--help` print.
 enum Help {

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 
 /// `daybook config`: what a server would run with, and what its settings mean.

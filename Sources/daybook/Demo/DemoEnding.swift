@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 
 /// Stops the demo's present server on a signal, or when the work beside it is over.

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 
 /// The help and flags of `daybook host invite` and `host join`.
 enum HostCommand {

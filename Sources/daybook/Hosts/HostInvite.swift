@@ -1,5 +1,6 @@
 import Bytes
 import ClientCommands
+import CommandLine
 import Crypto
 import Diagnosis
 import Gateway

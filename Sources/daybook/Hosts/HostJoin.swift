@@ -1,8 +1,10 @@
 import ClientCommands
+import CommandLine
 import Crypto
 import Gateway
 import Linux
 import Records
+import StoreCommands
 
 // Invariants:
 // - the checks come before the fetch, so a refusal leaves the invitation and this host as they were

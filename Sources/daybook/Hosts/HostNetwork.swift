@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 
 /// Checks of names and ports before a host invites or joins.

@@ -1,5 +1,6 @@
 import Bytes
 import ClientCommands
+import CommandLine
 import Crypto
 import Gateway
 import JSON

@@ -1,4 +1,5 @@
 import ClientCommands
+import CommandLine
 import Linux
 
 /// The names of the host that runs `daybook host invite`, and the port of its node.

@@ -1,10 +1,11 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Gateway
 import Linux
 import SegmentLog
 import Server
+import StoreCommands
 
 // Invariants:
 // - an archive that was read holds only the names listed here, so it chooses no path and no variable

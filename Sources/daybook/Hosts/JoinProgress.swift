@@ -1,4 +1,5 @@
 import ClientCommands
+import CommandLine
 import Diagnosis
 import Gateway
 import Linux

@@ -1,9 +1,10 @@
-import ClientCommands
+import CommandLine
 import Gateway
 import Linux
 import Records
 import Restoration
 import SegmentLog
+import StoreCommands
 
 // Invariants:
 // - the file `joining` is written first, so the server founds no cluster on a half-made directory

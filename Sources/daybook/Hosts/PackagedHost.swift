@@ -1,8 +1,9 @@
-import ClientCommands
+import CommandLine
 import Diagnosis
 import Linux
 import Records
 import SegmentLog
+import StoreCommands
 
 // Invariants:
 // - the service's files are read and written as its user, so its links lead root nowhere

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Diagnosis
 import Linux
 

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import JSON
 import Records
 import Restoration

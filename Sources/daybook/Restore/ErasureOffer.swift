@@ -1,8 +1,9 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Linux
 import Records
 import Restoration
+import StoreCommands
 
 /// The erasures of newer dated backups and of replaced stores, and whether a restore repeats them.
 struct ErasureOffer {

@@ -1,9 +1,10 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Diagnosis
 import Records
 import Restoration
+import StoreCommands
 
 /// Lists the things that a restore did not bring back, and the operator's next steps.
 struct RestoreChecklist {

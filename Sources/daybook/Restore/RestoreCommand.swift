@@ -1,11 +1,12 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import JSON
 import Linux
 import Records
 import Restoration
 import SegmentLog
 import Server
+import StoreCommands
 
 /// `daybook restore DIR --data NEW`: a new cluster on the events of a backup, or of a node whose cluster is
 /// lost.

@@ -1,5 +1,5 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Maintenance
@@ -9,6 +9,7 @@ import RevisionTables
 import SegmentInspection
 import SegmentLog
 import Server
+import StoreCommands
 
 /// The input of `restore` and `setup --restore`: a backup, or the directory of a stopped node.
 final class RestoreSource {

@@ -1,8 +1,9 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Linux
 import Restoration
 import SegmentLog
+import StoreCommands
 
 // Invariants:
 // - the old store is not touched before the new one is complete, and none of its files is deleted

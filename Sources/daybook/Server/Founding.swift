@@ -1,7 +1,8 @@
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Records
+import StoreCommands
 
 /// Making clusters and nodes: what `daybook init` does.
 enum Founding {

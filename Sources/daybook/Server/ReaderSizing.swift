@@ -1,5 +1,5 @@
-import ClientCommands
 import Columns
+import CommandLine
 import Linux
 import Replica
 

@@ -1,9 +1,10 @@
-import ClientCommands
+import CommandLine
 import Diagnosis
 import Linux
 import Records
 import Replica
 import Server
+import StoreCommands
 
 /// `daybook serve`: a node and its gateway in one process, alone or as a member of a cluster.
 struct ServeCommand {

@@ -1,5 +1,4 @@
 import Bytes
-import ClientCommands
 import Linux
 import Records
 import Server

@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 
 /// The help and flags of `serve`, `node`, `gateway` and `init`.
 enum ServerCommandTable {

@@ -1,5 +1,5 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Consensus
 import Delivery
 import Gateway
@@ -8,6 +8,7 @@ import Records
 import Replica
 import SegmentLog
 import Server
+import StoreCommands
 
 /// The commands that run or make parts of a cluster: init, node, gateway.
 enum ServerCommands {

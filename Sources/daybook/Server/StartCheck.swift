@@ -1,9 +1,10 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Linux
 import Records
 import SegmentLog
 import Server
+import StoreCommands
 
 /// Decides from the inspection of their directory whether `serve` and `node` start.
 enum StartCheck {

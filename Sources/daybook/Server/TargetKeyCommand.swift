@@ -1,8 +1,9 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Server
+import StoreCommands
 
 /// `daybook target create-key`, and the flag that names such a key.
 enum TargetKeyCommand {

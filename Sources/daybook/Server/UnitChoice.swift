@@ -1,9 +1,10 @@
-import ClientCommands
+import CommandLine
 import Diagnosis
 import Linux
 import Records
 import Restoration
 import SegmentLog
+import StoreCommands
 
 /// Keeps the packaged units apart, which share files and a port: a host runs daybook-serve, or else
 /// daybook-node and daybook-gateway. The wrong unit exits before it changes anything.

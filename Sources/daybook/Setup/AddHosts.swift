@@ -1,9 +1,10 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Records
 import Server
+import StoreCommands
 
 /// `daybook setup --add-host`: archives for further hosts of a cluster that exists.
 ///

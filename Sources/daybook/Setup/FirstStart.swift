@@ -1,8 +1,9 @@
-import ClientCommands
+import CommandLine
 import Linux
 import Records
 import SegmentLog
 import Server
+import StoreCommands
 
 /// The first start of a node that `daybook setup` made: the node founds its directory itself, once.
 ///

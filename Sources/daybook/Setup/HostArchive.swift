@@ -1,4 +1,4 @@
-import ClientCommands
+import CommandLine
 import Linux
 import Tar
 

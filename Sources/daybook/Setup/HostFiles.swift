@@ -1,9 +1,10 @@
-import ClientCommands
+import CommandLine
 import Crypto
 import Diagnosis
 import Linux
 import Records
 import Server
+import StoreCommands
 
 /// The files that one host needs in `/etc/daybook`, and the archive that carries them there.
 struct HostFiles {

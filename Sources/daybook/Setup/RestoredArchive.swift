@@ -1,11 +1,11 @@
 import Bytes
-import ClientCommands
 import Crypto
 import Linux
 import Records
 import SegmentInspection
 import SegmentLog
 import Server
+import StoreCommands
 import Tar
 
 /// `restored.tar`, which brings the log of `daybook setup --restore` to every host.

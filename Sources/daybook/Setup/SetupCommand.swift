@@ -1,10 +1,11 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Records
 import Restoration
 import Server
+import StoreCommands
 
 /// `daybook setup`: a new cluster for several hosts, with an archive for each of them.
 enum SetupCommand {

@@ -1,5 +1,5 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Linux
 import Records
 import Server

@@ -1,5 +1,5 @@
 import Bytes
-import ClientCommands
+import CommandLine
 import Crypto
 import Linux
 import Records

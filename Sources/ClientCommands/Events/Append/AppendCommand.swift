@@ -1,3 +1,4 @@
+package import CommandLine
 import EventFiles
 import Linux
 

@@ -1,16 +1,17 @@
 import Bytes
+import CommandLine
 import EventFiles
 import HTTPWire
 import Linux
 import Records
 
 /// One run over the events of an input.
-struct AppendRun: ~Copyable {
+package struct AppendRun: ~Copyable {
     /// Refused lines that are shown; more are counted.
     static let reportLimit = 20
     /// Events and bytes of one request.
-    static let eventLimit: Int = 512
-    static let byteLimit: Int = 1_024 * 1_024
+    package static let eventLimit: Int = 512
+    package static let byteLimit: Int = 1_024 * 1_024
 
     private var poster: RowPoster
     private let input: String

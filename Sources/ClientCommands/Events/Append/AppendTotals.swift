@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import JSON
 
 /// The event counts of one `daybook append`, by result.

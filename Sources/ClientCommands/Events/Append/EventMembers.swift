@@ -1,13 +1,16 @@
 import Bytes
+import CommandLine
 import EventFiles
 import JSON
 import Records
 import Times
 
 /// The members of an event that decide how it is read: its application and its times.
-struct EventMembers {
+package struct EventMembers {
     private var document = JSONDocument()
-    private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
+
+    package init() {}
 
     /// False if `event` could not be read from its file.
     mutating func read(_ event: FileEvent) -> Bool {
@@ -15,7 +18,7 @@ struct EventMembers {
         return read(content)
     }
 
-    mutating func read(_ content: [UInt8]) -> Bool {
+    package mutating func read(_ content: [UInt8]) -> Bool {
         bytes = content
         return (try? document.parse(content.span)) != nil
     }
@@ -129,7 +132,7 @@ struct EventMembers {
     }
 
     /// `value` is JSON.
-    mutating func set(_ name: StaticString, to value: [UInt8]) {
+    package mutating func set(_ name: StaticString, to value: [UInt8]) {
         let before = bytes
         if !read(content(with: name, value)) { _ = read(before) }
     }

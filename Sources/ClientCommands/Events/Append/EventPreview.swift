@@ -1,10 +1,11 @@
+package import CommandLine
 import HTTPWire
 import JSON
 import Linux
 import Records
 
 /// Asks the gateway how it would read events. Nothing is recorded.
-struct EventPreview {
+package struct EventPreview {
     /// The gateway's result for one event.
     enum Result {
         /// The response line, and the event's node in it.
@@ -14,13 +15,18 @@ struct EventPreview {
     }
 
     /// The gateway refused the whole request, and would do so again.
-    struct Refused: Error { let failure: CommandFailure }
+    package struct Refused: Error { package let failure: CommandFailure }
 
     let client: HTTPClient
     /// How long to retry a request.
     let waitSeconds: UInt64
     /// Whether events are checked as ones that raise no alerts.
-    var suppressesAlerts: Bool = false
+    var suppressesAlerts: Bool
+
+    package init(client: HTTPClient, waitSeconds: UInt64, suppressesAlerts: Bool = false) {
+        (self.client, self.waitSeconds) = (client, waitSeconds)
+        self.suppressesAlerts = suppressesAlerts
+    }
 
     /// One result for each event, and the response's head.
     func results(
@@ -63,7 +69,7 @@ struct EventPreview {
 
 extension HTTPRequest {
     /// A post of events, one a line.
-    static func events(
+    package static func events(
         _ path: String, body: [UInt8], dateOrder: DateOrder?, suppressesAlerts: Bool = false
     ) -> HTTPRequest {
         var query: [String] = dateOrder.map { ["date_order=\($0.slug)"] } ?? []

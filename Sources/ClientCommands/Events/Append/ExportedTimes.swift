@@ -1,4 +1,5 @@
 import Bytes
+import CommandLine
 import EventFiles
 import HTTPWire
 import JSON
@@ -50,14 +51,16 @@ struct ExportedTimes {
 }
 
 /// Finds the rows of an export that get other times here than they had in their source.
-struct TimeComparison {
+package struct TimeComparison {
     /// Sequences between two wanted rows that one read passes over.
     private static let gapLimit: UInt64 = 16
 
     let preview: EventPreview
 
+    package init(preview: EventPreview) { self.preview = preview }
+
     /// The rows that the gateway would refuse or read as other times, by position, with their times in UTC.
-    func misread(_ events: [[UInt8]], order: DateOrder?) throws -> [Int: [UInt8]] {
+    package func misread(_ events: [[UInt8]], order: DateOrder?) throws -> [Int: [UInt8]] {
         var members = EventMembers()
         var rows: [(position: Int, content: [UInt8], times: ExportedTimes)] = []
         for (position, event) in events.enumerated() {

@@ -1,4 +1,5 @@
 import Bytes
+package import CommandLine
 package import EventFiles
 import Records
 import Times

@@ -1,3 +1,4 @@
+package import CommandLine
 package import EventFiles
 import Records
 

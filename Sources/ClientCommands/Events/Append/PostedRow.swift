@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 
 /// The response to one row of an import, and what it says about the row's revision.

@@ -1,3 +1,4 @@
+import CommandLine
 import EventFiles
 import HTTPWire
 import Records

@@ -1,0 +1,219 @@
+import Bytes
+package import CommandLine
+import Diagnosis
+import JSON
+import Linux
+import Queries
+import Records
+import Times
+
+/// `daybook sink …`: receivers that gateways hand events to.
+package enum SinkCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["sink", "create"], operands: "NAME [ADDRESS]", operandCount: 2,
+            isLastOptional: true,
+            summary: "create a sink, which delivers events to another system",
+            details: """
+                KIND is webhook, splunk, otlp, syslog, slack, teams, json, ntfy or pagerduty. For
+                the last five, run `daybook target create NAME` and omit ADDRESS. For the others,
+                each gateway reads the secret from the file NAME in its --sink-secrets directory.
+                Requires an administrator token.
+                """,
+            flags: Flag.connection + [
+                .value("kind", "KIND", "kind of receiver", isRequired: true), .filter,
+                .value("search", "TEXT", "only events that contain this text"), .query,
+                .value(
+                    "from", "SEQUENCE", "first sequence to deliver (default: the next new event)"),
+                .toggle("batch", "webhook and json: send several events per request"),
+                .toggle("without-notes", "leave out the notes"),
+                .toggle("newline-framing", "syslog: one message per line, without a length"),
+                .toggle("administration", "also deliver administrative events"),
+                .toggle(
+                    "removals", "webhook and json: also say which events to delete from a copy"),
+                .json,
+            ],
+            examples: [
+                "daybook sink create siem https://splunk.example.com:8088 --kind splunk",
+                "daybook sink create errors https://example.com/hook --kind webhook "
+                    + "--search error --from 0",
+            ], run: create),
+        Command(
+            words: ["sink", "list"],
+            summary: "list sinks with their lag, skipped events, last success and last error",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink list", "daybook sink list --json"], run: list),
+        Command(
+            words: ["sink", "test"], operands: "NAME", operandCount: 1,
+            summary: "send a test event to a sink's receiver", flags: Flag.connection + [.json],
+            examples: ["daybook sink test siem", "daybook sink test siem --json"],
+            run: test),
+        Command(
+            words: ["sink", "pause"], operands: "NAME", operandCount: 1,
+            summary: "pause delivery to a sink",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink pause siem", "daybook sink pause siem --json"],
+            isDestructive: { _ in true }, run: pause),
+        Command(
+            words: ["sink", "delete"], operands: "NAME", operandCount: 1,
+            summary: "stop delivery and delete a sink",
+            flags: Flag.connection + [.json],
+            examples: ["daybook sink delete siem", "daybook sink delete siem --json"],
+            isDestructive: { _ in true }, run: delete),
+    ]
+
+    /// The options of a sink, as flags and as members.
+    static let options: [(flag: String, member: String)] = [
+        ("batch", "batch"), ("without-notes", "without_notes"),
+        ("administration", "administration"), ("newline-framing", "newline_framing"),
+        ("removals", "removals"),
+    ]
+
+    static func create(_ arguments: Arguments) throws -> ExitCode {
+        guard let kind = arguments.value("kind") else { throw UsageError("--kind is missing") }
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("name", arguments.positional[0], to: &body)
+        if arguments.positional.count > 1 {
+            object.member("address", arguments.positional[1], to: &body)
+        } else if !Sink.Kind.allCases.contains(where: { $0.slug == kind && $0.hasSecretURL }) {
+            throw UsageError(
+                "ADDRESS is missing: it is required except for the kinds \(ChatTarget.kindList)")
+        }
+        object.member("kind", kind, to: &body)
+        object.member("filters", arguments.all("filter"), to: &body)
+        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
+        if let query = try query(arguments) { object.member("q", query, to: &body) }
+        if let from = try arguments.number("from", in: 0...(.max >> 2)) {
+            object.member("from", from, to: &body)
+        }
+        for (flag, name) in options where arguments.isSet(flag) {
+            object.name(name, to: &body)
+            JSONWriter.append(true, to: &body)
+        }
+        object.close(to: &body)
+        let client = try HTTPClient(arguments)
+        if arguments.value("query") != nil { try require(.v4, for: "--query", client) }
+        if arguments.isSet("removals") { try require(.v6, for: "--removals", client) }
+        let request = IdempotentRequest.post("/v1/sinks" + strictness(arguments), body)
+        let sink = try JSONAnswer(try client.answer(to: request))
+        StandardStream.output.write(
+            arguments.isSet("json")
+                ? sink.raw(sink.document.root) + "\n" : "created \(line(sink))\n")
+        if let hint = sink.optionalText("hint", sink.document.root) {
+            Warnings.print("hint: \(hint)")
+        }
+        return .done
+    }
+
+    /// A blank query, as from an unset variable of a script, would deliver every event.
+    static func query(_ arguments: Arguments) throws(UsageError) -> String? {
+        guard let query = arguments.query else { return nil }
+        guard !query.allSatisfy(\.isWhitespace) else {
+            throw UsageError("--query is blank, and would match every event")
+        }
+        if let hint = (try? TypedQuery(query, now: nil, times: TimeReading()))?.hint {
+            Warnings.print("hint: \(hint)")
+        }
+        return query
+    }
+
+    /// The query string that makes a gateway refuse `q` and `removals` if it does not know them.
+    static func strictness(_ arguments: Arguments) -> String {
+        let hasQuery = arguments.value("query") != nil || arguments.isSet("no-query")
+        let hasRemovals =
+            arguments.isSet("removals") || arguments.all("enable").contains("removals")
+        return hasQuery || hasRemovals ? "?strict=true" : ""
+    }
+
+    /// Gateways of release 0.2.0 ignore `strict` too. None of them serves under rules 4 or later.
+    private static func require(_ rules: LogRules, for flag: String, _ client: HTTPClient) throws {
+        guard try ClusterView(asking: client).hasRules(rules) else {
+            throw CommandFailure(
+                .refused, "\(flag) needs `daybook upgrade finish` first: no sink was created")
+        }
+    }
+
+    static func list(_ arguments: Arguments) throws -> ExitCode {
+        try HTTPClient.show(HTTPRequest(target: "/v1/sinks"), arguments) {
+            body throws(CommandFailure) in
+            let answer = try JSONAnswer(body)
+            var table = Table([
+                ("NAME", .left), ("KIND", .left), ("STATE", .left), ("BEHIND", .right),
+                ("ADDRESS", .left), ("REASON", .left), ("SKIPPED", .right),
+                ("LAST SUCCESS", .left), ("LAST ERROR", .left),
+            ])
+            for sink in answer.elements("sinks", answer.document.root) {
+                let members: [StaticString] = [
+                    "name", "kind", "state", "behind", "address", "reason", "skipped",
+                ]
+                let errorTime: String = seconds(answer.text("last_error_at", sink))
+                let error: String = "\(errorTime) \(answer.text("last_error", sink))"
+                table.append(
+                    members.map { answer.text($0, sink) }
+                        + [
+                            seconds(answer.text("last_success_at", sink)),
+                            errorTime == "-" ? "-" : error,
+                        ])
+            }
+            return table.text()
+        }
+    }
+
+    static func test(_ arguments: Arguments) throws -> ExitCode {
+        try act(arguments, "test") { answer in
+            // Older gateways do not say.
+            let member: Int? = answer.member("acknowledged", answer.document.root)
+            guard let member, answer.document.boolean(member) == false else {
+                return "its receiver took a test event"
+            }
+            return "sent a test event. Syslog has no acknowledgement: look for it on the server"
+        }
+    }
+
+    static func pause(_ arguments: Arguments) throws -> ExitCode {
+        try act(arguments, "pause", line)
+    }
+
+    static func delete(_ arguments: Arguments) throws -> ExitCode {
+        let target = "/v1/sinks/\(PercentEncoding.encode(arguments.positional[0]))"
+        let request = HTTPRequest(
+            method: "DELETE", target: target, headers: [IdempotentRequest.key])
+        return try HTTPClient.show(request, arguments) { _ in "deleted\n" }
+    }
+
+    private static func act(
+        _ arguments: Arguments, _ action: String,
+        _ describe: (JSONAnswer) throws(CommandFailure) -> String
+    ) throws -> ExitCode {
+        let name = PercentEncoding.encode(arguments.positional[0])
+        let request = HTTPRequest(
+            method: "POST", target: "/v1/sinks/\(name)/\(action)",
+            headers: [IdempotentRequest.key])
+        return try HTTPClient.show(request, arguments) { body throws(CommandFailure) in
+            try describe(try JSONAnswer(body)) + "\n"
+        }
+    }
+
+    /// A sink for people.
+    static func line(_ answer: JSONAnswer) -> String { line(answer, answer.document.root) }
+
+    static func line(_ answer: JSONAnswer, _ sink: Int) -> String {
+        let reason = answer.text("reason", sink)
+        var skips: String = ""
+        if !["0", "-"].contains(answer.text("skipped", sink)) {
+            let resending: String = answer.text("resending", sink)
+            skips = ", \(answer.text("skipped", sink)) skipped"
+            if resending != "0" { skips += ", \(resending) to be resent" }
+        }
+        return Printable.text(
+            "sink \(answer.text("name", sink)): \(answer.text("state", sink)), "
+                + "\(answer.text("behind", sink)) behind" + skips
+                + (reason == "-" ? "" : " (\(reason))"))
+    }
+
+    /// A time of a response without its fraction of a second; a dash stays.
+    static func seconds(_ time: String) -> String {
+        time.utf8.count > 20 ? time.prefix(19) + "Z" : time
+    }
+}

@@ -1,0 +1,296 @@
+import Bytes
+package import CommandLine
+import JSON
+import Linux
+import Records
+import Times
+
+/// `daybook report`: what events come to, drawn in the terminal.
+package enum ReportCommand {
+    package static let commands: [Command] = [
+        Command(
+            words: ["report"], operands: "[WHAT]", operandCount: 1, isLastOptional: true,
+            summary: "count events by script, host or time, and show which scripts run longest",
+            details: """
+                WHAT chooses the rows:
+                  scripts (default), hosts, files, applications   by number of events
+                  failed, running                                 scripts, by number of such runs
+                  slowest, longest                                scripts, by average or longest run
+                  minutes, hours, days, weeks, months             events by their start
+                  recorded                                        all that reached Daybook, over time
+                """,
+            flags: Flag.selection + [
+                .asOf, .writtenBy,
+                .value("limit", "N", "number of rows (default: 20; all for minutes to months)"),
+                .value(
+                    "time-zone", "ZONE",
+                    "time zone of the times you give and see (default: the application's)"),
+                .toggle("empty-buckets", "also list minutes to months without events"),
+                .toggle("no-percentiles", "leave MEDIAN and P95 empty, which is faster"),
+                .skipDamaged, .json,
+                .filter, .text,
+            ] + Flag.connection,
+            examples: [
+                "daybook report failed --since 7d",
+                "daybook report slowest --since 2026-03-01 --before 2026-04-01",
+                "daybook report hours --query script:Import --since today --time-zone Europe/Vienna",
+                "daybook report weeks --query outcome:failed --empty-buckets",
+            ], run: run)
+    ]
+
+    /// A kind of report: the attribute or interval that it groups by, and the order of its rows.
+    private struct Kind {
+        let name: String
+        var by: String?
+        var every: String?
+        var order = "count"
+        /// The member that a bar stands for.
+        var bar: StaticString = "count"
+    }
+
+    private static let kinds = [
+        Kind(name: "scripts", by: "script_name"), Kind(name: "hosts", by: "host_name"),
+        Kind(name: "files", by: "file_name"), Kind(name: "applications", by: "application"),
+        Kind(name: "slowest", by: "script_name", order: "average", bar: "average"),
+        Kind(name: "longest", by: "script_name", order: "longest", bar: "longest_seconds"),
+        Kind(name: "running", by: "script_name", order: "running", bar: "running"),
+        Kind(name: "failed", by: "script_name", order: "failed", bar: "failed"),
+        Kind(name: "minutes", every: "minute"), Kind(name: "hours", every: "hour"),
+        Kind(name: "days", every: "day"), Kind(name: "weeks", every: "week"),
+        Kind(name: "months", every: "month"),
+    ]
+    /// Characters of the longest bar.
+    private static let barWidth = 40
+
+    static func run(_ arguments: Arguments) throws -> ExitCode {
+        let name = arguments.positional.first ?? "scripts"
+        if name == "recorded" { return try volume(arguments) }
+        guard let kind = kinds.first(where: { $0.name == name }) else {
+            let names = kinds.map(\.name).joined(separator: ", ")
+            throw UsageError("WHAT must be one of \(names) or recorded, not \"\(name)\"")
+        }
+        guard kind.every != nil || !arguments.isSet("empty-buckets") else {
+            throw UsageError("--empty-buckets needs minutes, hours, days, weeks or months")
+        }
+        let client = try HTTPClient(arguments)
+        TypedTimeNote.print(arguments, client)
+        let answer: JSONAnswer = try client.report(try request(kind, arguments))
+        guard !arguments.isSet("json") else {
+            try printJSON(answer, arguments)
+            HistoryHints(arguments).print(isResultEmpty: false)
+            return .done
+        }
+        let data = try DirectoryCall.data(answer)
+        try printRows(kind, answer, data, arguments)
+        // Beside older nodes a newer gateway refuses the parameter; an older one ignores it.
+        if arguments.isSet("empty-buckets"), answer.member("failed", data) == nil {
+            StandardStream.error.write(
+                "the gateway runs an older release, which does not list empty buckets\n")
+        }
+        HistoryHints(arguments).print(isResultEmpty: answer.text("count", data) == "0")
+        if answer.text("count", data) == "0" { arguments.warnOfUnknownApplications() }
+        MissingWarning(answer, data).print()
+        if answer.member("too_many_values", data) != nil {
+            StandardStream.error.write(
+                "this list may lack frequent values: there are too many distinct ones to count. "
+                    + "Narrow it with --query or --since\n")
+        }
+        if answer.member("searched", data) != nil {
+            StandardStream.error.write(
+                "the report is incomplete: it timed out after a minute. Narrow it, for example "
+                    + "with --filter recorded_since:TIME\n")
+        }
+        return .done
+    }
+
+    /// Prints the response without the buckets that --limit leaves out; the gateway sends them all.
+    private static func printJSON(_ answer: JSONAnswer, _ arguments: Arguments) throws(UsageError) {
+        var bytes: [UInt8] = answer.bytes
+        let all: [Int] =
+            answer.member("data", answer.document.root).map { answer.elements("buckets", $0) } ?? []
+        if let first = all.first, let kept = try last(of: all, arguments).first {
+            bytes.removeSubrange(
+                answer.document[first].range.lowerBound..<answer.document[kept].range.lowerBound)
+        }
+        StandardStream.output.write(bytes + [0x0A])
+    }
+
+    /// The buckets within --limit. Says so if they are not all.
+    private static func last(of all: [Int], _ arguments: Arguments) throws(UsageError) -> [Int] {
+        guard let limit = try arguments.number("limit", in: 1...1_000), limit < all.count else {
+            return all
+        }
+        StandardStream.error.write("these are the last \(limit) of \(all.count) rows\n")
+        return all.suffix(Int(limit))
+    }
+
+    /// Prints the table, and says if it leaves rows out.
+    private static func printRows(
+        _ kind: Kind, _ answer: JSONAnswer, _ data: Int, _ arguments: Arguments
+    ) throws(UsageError) {
+        guard kind.by != nil else {
+            let rows: [Int] = try last(of: answer.elements("buckets", data), arguments)
+            return StandardStream.output.write(times(rows, answer))
+        }
+        let limit: Int? = try arguments.number("limit", in: 1...1_000).map { Int($0) }
+        let rows: [Int] = answer.onlyElements(of: "values", data)
+        StandardStream.output.write(
+            values(
+                rows, kind, answer, data,
+                zone: arguments.value("time-zone").flatMap(EventTimes.zone(named:))))
+        let listed: Double = rows.reduce(0) { $0 + answer.amount("count", $1) }
+        let others: Double = answer.amount("count", data) - listed
+        guard rows.count >= limit ?? 20, others > 0, others < 1e17 else { return }
+        StandardStream.error.write(
+            "not listed: other values with \(Counted.text(Int(others), "event")); "
+                + "--limit takes up to 1000\n")
+    }
+
+    private static func request(
+        _ kind: Kind, _ arguments: Arguments
+    ) throws -> HTTPRequest {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        if let by = kind.by { object.member("by", by, to: &body) }
+        if let every = kind.every { object.member("every", every, to: &body) }
+        object.member("sort.by", kind.order, to: &body)
+        let limit = try arguments.number("limit", in: 1...1_000) ?? 20
+        object.member("page.size", limit, to: &body)
+        if let term = arguments.value("search") { object.member("search.term", term, to: &body) }
+        let query: String = arguments.query ?? ""
+        if !query.isEmpty { object.member("q", query, to: &body) }
+        if let zone = arguments.value("time-zone") {
+            object.member("time_zone", zone, to: &body)
+            object.member("filters_in_time_zone", true, to: &body)
+        }
+        if arguments.isSet("skip-damaged") { object.member("skip_damaged", true, to: &body) }
+        if arguments.isSet("empty-buckets") { object.member("empty_buckets", true, to: &body) }
+        if arguments.isSet("no-percentiles") { object.member("percentiles", false, to: &body) }
+        let asOf = try arguments.asOf()
+        if let asOf { object.member("as_of", asOf, to: &body) }
+        let writtenBy = try arguments.writtenBy()
+        if let writtenBy { object.member("written_by", writtenBy, to: &body) }
+        object.member("filters", try arguments.filters(), to: &body)
+        object.close(to: &body)
+        return HTTPRequest(
+            method: "POST", target: "/api/v1/audit_events_fmp/counts",
+            contentType: "application/json", body: body, hasQuery: !query.isEmpty,
+            confirmedFlags: (asOf == nil ? [] : ["as-of"])
+                + (writtenBy == nil ? [] : ["written-by"]))
+    }
+
+    private static func values(
+        _ rows: [Int], _ kind: Kind, _ answer: JSONAnswer, _ data: Int, zone: ZoneRules?
+    ) -> String {
+        let number = answer.amount
+        func average(_ row: Int) -> Double {
+            number("seconds", row) / max(number("count", row) - number("running", row), 1)
+        }
+        // Programs read the title VALUE from a pipe.
+        let title: String =
+            StandardStream.output.isTerminal
+            ? (kind.by ?? "").prefix { $0 != "_" }.uppercased() : "VALUE"
+        let lengths = rows.map { kind.order == "average" ? average($0) : number(kind.bar, $0) }
+        var table = Table([
+            ("EVENTS", .right), ("RUNNING", .right), ("AVERAGE", .right), ("LONGEST", .right),
+            (title, .left), ("", .left), ("FAILED", .right), ("MEDIAN", .right), ("P95", .right),
+            ("FIRST START", .left), ("LAST START", .left),
+        ])
+        for (row, length) in zip(rows, lengths) {
+            let value = answer.text("value", row)
+            let hasFinished = number("count", row) > number("running", row)
+            table.append([
+                answer.text("count", row), answer.text("running", row),
+                hasFinished ? DurationText.text(measured: average(row)) ?? "-" : "-",
+                hasFinished ? answer.duration("longest_seconds", row) ?? "-" : "-",
+                value.isEmpty ? "-" : value,
+                bar(length, of: lengths.max() ?? 0), answer.text("failed", row),
+                answer.duration("median_seconds", row) ?? "-",
+                answer.duration("p95_seconds", row) ?? "-",
+                EventTimes.text("first_start_time", row, answer, in: zone),
+                EventTimes.text("last_start_time", row, answer, in: zone),
+            ])
+        }
+        let total = answer.text("count", data)
+        return table.text()
+            + Counted.text(total, "event") + "\n"
+    }
+
+    private static func times(_ rows: [Int], _ answer: JSONAnswer) -> String {
+        let counts = rows.map { answer.amount("count", $0) }
+        let highest: Double = counts.max() ?? 0
+        var table = Table([
+            ("TIME", .left), ("EVENTS", .right), ("", .left), ("FAILED", .right),
+            ("RUNNING", .right), ("MEDIAN", .right), ("P95", .right),
+        ])
+        for (row, count) in zip(rows, counts) {
+            table.append([
+                answer.text("time", row), answer.text("count", row),
+                bar(count, of: highest), answer.text("failed", row), answer.text("running", row),
+                answer.duration("median_seconds", row) ?? "-",
+                answer.duration("p95_seconds", row) ?? "-",
+            ])
+        }
+        return table.text()
+    }
+
+    /// Runs `report recorded`: the volume recorded over time by all writers.
+    private static func volume(_ arguments: Arguments) throws -> ExitCode {
+        for flag in ["query", "written-by"] where arguments.value(flag) != nil {
+            throw UsageError("`report recorded` does not support --\(flag)")
+        }
+        guard arguments.value("as-of") == nil else {
+            throw UsageError("`report recorded` takes no --as-of: use --filter recorded_until:TIME")
+        }
+        try arguments.refuseStartTimes(
+            in: "`report recorded`", use: "--filter recorded_since:TIME or recorded_until:TIME")
+        var query = ["buckets=\(try arguments.number("limit", in: 1...1_000) ?? 20)"]
+        for filter in try arguments.filters() {
+            let filter = try FilterArgument(filter)
+            guard filter.name.hasPrefix("recorded_") else {
+                throw UsageError(
+                    "`report recorded` supports only the filters recorded_since and recorded_until")
+            }
+            query.append("\(filter.name)=\(PercentEncoding.encode(filter.value))")
+        }
+        let target = "/v1/volume?" + query.joined(separator: "&")
+        return try HTTPClient.show(HTTPRequest(target: target), arguments) {
+            body throws(CommandFailure) in
+            let answer = try JSONAnswer(body)
+            MissingWarning(answer, answer.document.root).print()
+            let rows = answer.elements("buckets", answer.document.root)
+            let ends = rows.map { answer.amount("sequence", $0) }
+            let last = answer.amount("until", answer.document.root)
+            let counts = zip(ends.dropFirst() + [last], ends).map { $0 - $1 }
+            var table = Table([("RECORDED FROM", .left), ("ENTRIES", .right), ("", .left)])
+            for (row, count) in zip(rows, counts) {
+                table.append([
+                    String(answer.text("time", row).prefix(19)), "\(Int(count))",
+                    bar(count, of: counts.max() ?? 0),
+                ])
+            }
+            return table.text()
+        }
+    }
+
+    private static func bar(_ length: Double, of longest: Double) -> String {
+        guard length > 0, longest > 0 else { return "" }
+        return String(repeating: "#", count: max(Int(length / longest * Double(barWidth)), 1))
+    }
+}
+
+extension JSONAnswer {
+    /// A count or duration, clamped so that it fits an `Int`; 0 if it is no number.
+    fileprivate func amount(_ name: StaticString, _ object: Int) -> Double {
+        guard let value = Double(text(name, object)), !value.isNaN else { return 0 }
+        return min(max(value, -1e17), 1e17)
+    }
+
+    /// The elements of the array that is the only member of a member.
+    fileprivate func onlyElements(of name: StaticString, _ object: Int) -> [Int] {
+        guard let parent = member(name, object), let first = document.firstChild(of: parent) else {
+            return []
+        }
+        return elements(of: document.value(of: first))
+    }
+}

@@ -1,0 +1,83 @@
+import Bytes
+import CommandLine
+import JSON
+import Linux
+package import Records
+import SegmentLog
+
+/// The file that says that a directory is a backup, and through which entry. Written last.
+package struct BackupMarker: Equatable, Sendable {
+    package static let name = "backup"
+    static let limit = 4_096
+
+    package let clusterID: Identifier
+    /// RFC 3339.
+    let createdAt: String
+    /// The last entry that is in it.
+    package let lastIndex: UInt64
+    /// Its events are those below this sequence.
+    package let nextSequence: UInt64
+    let series: BackupSeries
+    /// Whether the package's nightly service made it.
+    var isService: Bool = false
+
+    init(of manifest: Manifest, createdAt: Timestamp, series: BackupSeries) {
+        self.series = series
+        clusterID = manifest.clusterID
+        var time: [UInt8] = []
+        RFC3339.append(createdAt, to: &time)
+        self.createdAt = String(decoding: time, as: UTF8.self)
+        lastIndex = manifest.lastIndex.value
+        nextSequence = manifest.nextSequence.value
+    }
+
+    /// Reads the file's bytes; nil when they are not what `encoded` made.
+    init?(_ bytes: [UInt8]) {
+        guard let answer = try? JSONAnswer(bytes) else { return nil }
+        let root = answer.document.root
+        guard answer.text("format", root) == "1",
+            let cluster = Identifier(answer.text("cluster_id", root)),
+            RFC3339.timestamp(answer.text("created_at", root)) != nil,
+            let last = UInt64(answer.text("last_index", root)),
+            let next = UInt64(answer.text("next_sequence", root))
+        else { return nil }
+        if answer.member("series", root) == nil, answer.member("series_began_at", root) == nil {
+            series = .first
+        } else {
+            guard let number = UInt32(answer.text("series", root)),
+                let began = RFC3339.timestamp(answer.text("series_began_at", root))
+            else { return nil }
+            series = BackupSeries(number: number, beganAt: began)
+        }
+        clusterID = cluster
+        isService = answer.isTrue("service", root)
+        createdAt = answer.text("created_at", root)
+        lastIndex = last
+        nextSequence = next
+    }
+
+    var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        var object = JSONObjectWriter(to: &bytes)
+        object.member("format", UInt64(1), to: &bytes)
+        object.member("cluster_id", "\(clusterID)", to: &bytes)
+        object.member("created_at", createdAt, to: &bytes)
+        object.member("last_index", lastIndex, to: &bytes)
+        object.member("next_sequence", nextSequence, to: &bytes)
+        if let began = series.beganAt {
+            object.member("series", UInt64(series.number), to: &bytes)
+            object.member("series_began_at", RFC3339.text(began), to: &bytes)
+        }
+        if isService { object.member("service", true, to: &bytes) }
+        object.close(to: &bytes)
+        return bytes + [0x0A]
+    }
+
+    /// `createdAt` in seconds since 1970.
+    var createdSeconds: Int? {
+        RFC3339.timestamp(createdAt).map { Int($0.microseconds / 1_000_000) }
+    }
+
+    /// `events 0 to 46119`, or that there are none.
+    var events: String { nextSequence == 0 ? "no events" : "events 0 to \(nextSequence - 1)" }
+}

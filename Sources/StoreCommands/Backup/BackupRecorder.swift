@@ -1,0 +1,111 @@
+import CommandLine
+import Crypto
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// Tells the cluster how a backup ended. It never touches the backup's disk, which may hang.
+struct BackupRecorder: Sendable {
+    enum Outcome: Sendable {
+        case succeeded(
+            nextSequence: UInt64, isVerified: Bool, isUploaded: Bool, isOnServerDisk: Bool)
+        case failed(reason: String)
+    }
+
+    private static let waitNanoseconds: UInt64 = 8_000_000_000
+
+    private let arguments: Arguments
+    private let trigger: BackupReport.Trigger
+    private let destination: String
+    private let known: Locked<HTTPClient.Template?> = .init(nil)
+
+    init(_ arguments: Arguments, directory: String) {
+        self.arguments = arguments
+        trigger = Self.isService ? .service : StandardStream.error.isTerminal ? .terminal : .script
+        destination = Self.line("\(Self.host):\(Self.recordedPath(directory))")
+    }
+
+    static var isService: Bool {
+        let groups = (try? SmallFile.read("/proc/self/cgroup", limit: 65_536)) ?? []
+        return groups.split { $0 == 0x0A || $0 == UInt8(ascii: "/") }
+            .contains { $0.elementsEqual("daybook-backup.service".utf8) }
+    }
+
+    static func recordedPath(_ directory: String) -> String {
+        let names = ((try? Paths.absolute(directory)) ?? directory).split(separator: "/")
+        return "/" + names.filter { $0 != "." }.joined(separator: "/")
+    }
+
+    /// A container gets a new host name each time that it is created, and is the same destination.
+    private static var host: String {
+        let marks = ["/.dockerenv", "/run/.containerenv", "/run/secrets/kubernetes.io"]
+        return marks.contains { SmallFile.exists($0) } ? "container" : ThisHost.name
+    }
+
+    private static func line(_ text: String) -> String {
+        Printable.text(text).cut(toBytes: BackupReport.textBytes)
+    }
+
+    /// Makes the backup's client. The record reuses its token, which may have come from a pipe.
+    func connect() throws -> HTTPClient {
+        let client = try HTTPClient(arguments)
+        let template = client.template
+        known.withLock { $0 = template }
+        return client
+    }
+
+    /// Makes one attempt, on a connection of its own. A good backup that is not recorded gets a warning.
+    func record(_ outcome: Outcome) {
+        do {
+            let template = try known.withLock { $0 } ?? connect().template
+            let client = try HTTPClient(template, cancellation: Wakeup())
+            let head = try client.send(request(outcome), idleNanoseconds: Self.waitNanoseconds)
+            if head.status == 200 { return printWarning(from: client) }
+            // Older gateways, and clusters whose upgrade is unfinished, keep no record.
+            guard head.status != 404 else { return }
+            if head.status == 401, trigger == .service {
+                Warnings.print(
+                    "daybook: to get a new token on the server's host, remove "
+                        + "/etc/daybook/backup-token and run `systemctl start daybook-backup`")
+            }
+            let body = try client.collectBody(limit: HTTPClient.answerLimit)
+            guard !String(decoding: body, as: UTF8.self).contains("daybook upgrade finish") else {
+                return
+            }
+            throw ServiceRefusal(head, body).failure
+        } catch {
+            guard case .succeeded = outcome else { return }
+            Warnings.print(
+                "daybook: warning: the backup is good, but may be missing from Daybook's status: \(error)"
+            )
+        }
+    }
+
+    private func printWarning(from client: HTTPClient) {
+        guard let response = try? JSONAnswer(try client.collectBody(limit: HTTPClient.answerLimit)),
+            let warning = response.optionalText("warning", response.document.root)
+        else { return }
+        Warnings.print("daybook: warning: \(warning)")
+    }
+
+    private func request(_ outcome: Outcome) -> HTTPRequest {
+        var body: [UInt8] = []
+        var object = JSONObjectWriter(to: &body)
+        object.member("destination", destination, to: &body)
+        object.member("kind", "\(trigger)", to: &body)
+        switch outcome {
+        case .succeeded(let nextSequence, let isVerified, let isUploaded, let isOnServerDisk):
+            object.member("sequence", max(nextSequence, 1) - 1, to: &body)
+            object.member("verified", isVerified, to: &body)
+            object.member("uploaded", isUploaded, to: &body)
+            object.member("same_disk", isOnServerDisk, to: &body)
+            if let keep = arguments.value("keep") { object.member("keep", keep, to: &body) }
+        case .failed(let reason): object.member("reason", Self.line(reason), to: &body)
+        }
+        object.close(to: &body)
+        return HTTPRequest(
+            method: "POST", target: "/v1/cluster/backups", contentType: "application/json",
+            body: body, headers: [("Idempotency-Key", "\(RandomBytes.makeSeed())")])
+    }
+}

@@ -1,0 +1,379 @@
+import Bytes
+import CommandLine
+import Diagnosis
+import HTTPWire
+import JSON
+import Linux
+import Records
+
+/// The gateway checks of `daybook doctor`: which gateways respond, and their cluster's status.
+struct GatewayVisit {
+    /// How long an election, a missed heartbeat or a lag may last before it counts as trouble.
+    private static let settleNanoseconds: UInt64 = 5_000_000_000
+    private static let pauseNanoseconds: UInt64 = 250_000_000
+    /// Longest silence of a gateway that is asked whether it is ready.
+    private static let silenceNanoseconds: UInt64 = 8_000_000_000
+    /// Tokens of a cluster up to release 0.2.0, revoked ones included.
+    private static let olderTokenLimit: Int = 10_000
+    /// Days before a token's expiry at which warnings begin, as in the console.
+    private static let expiryWarningDays: Int = 14
+
+    private let arguments: Arguments
+    private let gateways: Gateways
+    private let security: TLSContext?
+    /// The last answer to `GET /v1/cluster`; nil while there was none.
+    private(set) var cluster: ClusterView?
+
+    init(_ arguments: Arguments) throws {
+        self.arguments = arguments
+        gateways = try Gateways(arguments)
+        security = try gateways.security()
+    }
+
+    mutating func diagnosis() throws -> DoctorReport {
+        let endpoints = gateways.endpoints
+        let states = endpoints.map { ($0, Self.state(of: $0, security)) }
+        func silent(_ installation: Installation?) -> [Finding] {
+            states.compactMap { endpoint, state in
+                guard case .silent(let reason) = state else { return nil }
+                return Self.silence(of: endpoint, reason, installation)
+            }
+        }
+        let answering =
+            states.filter { $0.1 == .ready }.map(\.0)
+            + states.filter { if case .unready = $0.1 { true } else { false } }.map(\.0)
+        guard let first = answering.first else {
+            return DoctorReport(
+                serves: false, lookedAt: endpoints.map { "\($0.url), which does not answer" },
+                findings: silent(nil))
+        }
+        let client = try HTTPClient(
+            answering, token: gateways.token, security: security)
+        let view = try settled(client)
+        cluster = view
+        let examination = ClusterExamination(
+            view, flags: Gateways.flags(arguments), now: Timestamp.now)
+        var diagnosis = DoctorReport(
+            serves: examination.takesEvents, findings: examination.findings,
+            warnings: examination.warnings)
+        // The rest would be waited for in vain.
+        if diagnosis.serves { try askFurther(examination, &diagnosis) }
+        if diagnosis.serves, view.isClientSecretReadable == true {
+            for (endpoint, state) in states where state == .ready {
+                lookAtSignIn(from: endpoint, examination, &diagnosis)
+            }
+        }
+        diagnosis.findings +=
+            silent(view.installation) + unready(states, diagnosis.serves, view.installation)
+        diagnosis.findings += states.filter { $0.1 == .ready && $0.0.url != first.url }
+            .flatMap { findings(ofFurther: $0.0, view) }
+        if let retention = view.retention, retention.schedule.rule.policy != nil {
+            diagnosis.lookedAt.append("retention: \(RetentionLines.summary(retention))")
+        }
+        diagnosis.unseen += [LinkText.unknownLinks(view), view.uncheckedClients].compactMap(\.self)
+        diagnosis.lookedAt.insert("\(first.url): \(examination.seen)", at: 0)
+        return diagnosis
+    }
+
+    /// Runs the checks that need additional requests.
+    private func askFurther(
+        _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
+    ) throws {
+        diagnosis.warnings +=
+            mailWarnings(examination) + (BackupFindings(examination)?.advice ?? [])
+        let backups = BackupLines.lines(examination.view)
+        diagnosis.lookedAt +=
+            backups.isEmpty ? ["backups: not checked, `daybook doctor BACKUP` does that"] : backups
+        let limits = LimitWarnings(examination.view)
+        do {
+            let tokens: TokenSurvey = try surveyTokens(now: Timestamp.now)
+            diagnosis.warnings += tokens.warnings
+            // A cluster that reports no limits counts revoked tokens too.
+            let isAtLimit: Bool = limits.isAtTokenLimit ?? (tokens.all >= Self.olderTokenLimit)
+            if tokens.administrators == 1 {
+                diagnosis.findings += Self.singleToken(isAtLimit: isAtLimit, examination)
+            }
+        } catch let failure as CommandFailure {
+            diagnosis.unseen.append("tokens (\(failure))")
+        }
+        diagnosis.unseen += limits.unseen
+    }
+
+    /// Has the gateway ask the provider of sign-in for its discovery document.
+    private func lookAtSignIn(
+        from endpoint: Endpoint, _ examination: ClusterExamination, _ diagnosis: inout DoctorReport
+    ) {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let answer = try? JSONAnswer(
+                client.answer(to: HTTPRequest(target: "/v1/sso?check=true")))
+        else { return diagnosis.unseen.append("sign-in at \(endpoint.url)") }
+        if let warning = CarriedLinkLines.warning(answer), !diagnosis.warnings.contains(warning) {
+            diagnosis.warnings.append(warning)
+        }
+        guard let problem = answer.optionalText("problem", answer.document.root) else {
+            return diagnosis.lookedAt.append(
+                "sign-in: the provider answers \(endpoint.url) (only `daybook sso test` checks "
+                    + "the client secret)")
+        }
+        diagnosis.findings.append(
+            Finding(
+                name: "provider-unusable",
+                problem: "Nobody can sign in at \(endpoint.url). \(problem)",
+                meaning: "Sessions and tokens go on working, and so do the passwords of cluster "
+                    + "administrators.",
+                command: examination.daybook("sso test")))
+    }
+
+    /// Nothing if an administrator user stands in for the only token.
+    private static func singleToken(isAtLimit: Bool, _ examination: ClusterExamination) -> [Finding]
+    {
+        let view = examination.view
+        guard view.access?.administrators.count ?? 0 == 0, !view.isRehearsal else { return [] }
+        let create = "token create --kind admin --name spare --out admin-token-2"
+        return [
+            Finding(
+                name: "token-single",
+                problem: "The cluster has only one administrator token, and no administrator user.",
+                meaning:
+                    "If the token is lost, only `daybook token reset` on a server gives a new one. "
+                    + "Keep a second one elsewhere."
+                    + (isAtLimit ? " The limit of tokens leaves no room for it yet." : ""),
+                command: examination.daybook(isAtLimit ? "token list" : create))
+        ]
+    }
+
+    // MARK: Warnings
+
+    /// Mail rules or monitors without a gateway to send their mail. Gateways that were not named are
+    /// unknown.
+    private func mailWarnings(_ examination: ClusterExamination) -> [String] {
+        guard let mail = examination.view.mail else { return [] }
+        // Older gateways do not say whether they need a mail server.
+        guard mail.needsMailServer ?? (mail.alerts > 0 || mail.welcomes),
+            gateways.endpoints.allSatisfy(lacksMailServer)
+        else { return [] }
+        return [
+            "Mail rules or monitors send mail, but none of the checked gateways has a mail server. "
+                + "Unless another gateway has one, no alert is sent: run `daybook mail set`."
+        ]
+    }
+
+    /// False if the gateway does not say.
+    private func lacksMailServer(_ endpoint: Endpoint) -> Bool {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let status = try? ClusterView(asking: client)
+        else { return false }
+        return status.sendsMail == false && status.mailProblem == nil
+    }
+
+    // MARK: Gateways
+
+    private enum State: Equatable {
+        case ready
+        /// It answers and has no cluster that serves: why.
+        case unready(String)
+        case silent(String)
+    }
+
+    /// Probes the gateway's readiness, which needs no token.
+    private static func state(of endpoint: Endpoint, _ security: TLSContext?) -> State {
+        do {
+            let client = try HTTPClient([endpoint], token: nil, security: security)
+            let head = try client.send(
+                HTTPRequest(target: "/health/ready"), idleNanoseconds: Self.silenceNanoseconds)
+            let body = try client.collectBody(limit: 65_536)
+            guard head.status != 200 else { return .ready }
+            let text = String(decoding: body.prefix(500), as: UTF8.self)
+            return text.contains("expects HTTPS") ? .silent("it expects HTTPS") : .unready(text)
+        } catch {
+            return .silent("\(error)")
+        }
+    }
+
+    /// `installation` is that of a gateway which responds; nil if none does.
+    private static func silence(
+        of endpoint: Endpoint, _ reason: String, _ installation: Installation?
+    ) -> Finding {
+        let remedy = TLSRemedy(reason, at: endpoint) {
+            guard let system = try? TLSContext.client(authority: nil) else { return false }
+            if case .silent = state(of: endpoint, system) { return false }
+            return true
+        }
+        if let remedy {
+            return Finding(
+                name: "gateway-silent",
+                problem:
+                    "The gateway \(endpoint.url) accepts connections, but TLS fails: \(reason).",
+                meaning: remedy.advice, host: remedy.host, command: remedy.command)
+        }
+        if let secure = secureEndpoint(insteadOf: endpoint, reason) {
+            return Finding(
+                name: "gateway-silent",
+                problem: "The gateway \(endpoint.url) expects TLS on this port.",
+                meaning: "Use https://, with --ca if its certificate is from a private authority.",
+                host: nil, command: "daybook doctor --to \(ShellWord.quoted(secure.url))")
+        }
+        if let installation {
+            return Finding(
+                name: "gateway-silent",
+                problem: "The gateway \(endpoint.url) does not answer: \(reason).",
+                meaning: "Clients that use only this gateway cannot post.",
+                host: endpoint.host, command: installation.restart(.gateway).command)
+        }
+        let restart: (advice: String, command: String) = Self.restart(of: endpoint)
+        return Finding(
+            name: "gateway-silent",
+            problem: "Daybook does not answer at \(endpoint.url): \(reason).",
+            meaning: "No events can be sent there, and nothing else can be checked."
+                + restart.advice,
+            host: endpoint.host, command: restart.command)
+    }
+
+    /// How to start what should answer there. Only on this machine is it known which service that is.
+    private static func restart(of endpoint: Endpoint) -> (advice: String, command: String) {
+        guard ["localhost", "127.0.0.1", "::1", "[::1]"].contains(endpoint.host) else {
+            return (
+                " In a cluster from `daybook setup`, the service is daybook-gateway. If you started "
+                    + "Daybook by hand, start it that way again.",
+                Installation.serve.restart(.gateway).command
+            )
+        }
+        let service: String? =
+            [Installation.separate, .serve].map(\.gatewayUnit).first {
+                SmallFile.exists("/etc/systemd/system/multi-user.target.wants/\($0).service")
+            }
+            ?? (SmallFile.exists("/run/\(Installation.serve.gatewayUnit)")
+                ? Installation.serve.gatewayUnit : nil)
+        return service.map {
+            (
+                " If it does not start, `journalctl -u \($0) -n 20` names the remedy.",
+                "systemctl restart \($0)"
+            )
+        } ?? (
+            " Start it as you did before, with the same data directory.", "daybook serve --data DIR"
+        )
+    }
+
+    /// The same address with https://, if it refused a plain request and presents a certificate.
+    private static func secureEndpoint(insteadOf endpoint: Endpoint, _ reason: String) -> Endpoint?
+    {
+        guard !endpoint.isSecure,
+            ["expects HTTPS", "was closed", "ECONNRESET", "no HTTP response"].contains(where: {
+                reason.contains($0)
+            }
+            ),
+            let secure = try? Endpoint.list("https://" + endpoint.authority + endpoint.path).first,
+            let system = try? TLSContext.client(authority: nil)
+        else { return nil }
+        guard case .silent(let failure) = state(of: secure, system) else { return secure }
+        return ["certificate", "mismatch"].contains { failure.contains($0) } ? secure : nil
+    }
+
+    /// Gateways that do not reach the cluster, while others do.
+    private func unready(
+        _ states: [(Endpoint, State)], _ serves: Bool, _ installation: Installation
+    ) -> [Finding] {
+        guard serves, states.count > 1 else { return [] }
+        return states.compactMap { endpoint, state in
+            guard case .unready(let reason) = state else { return nil }
+            return Finding(
+                name: "gateway-unready",
+                problem: "The gateway \(endpoint.url) is not ready: \(Self.reasons(in: reason)).",
+                meaning: "Its clients cannot post, while other gateways reach the cluster.",
+                host: endpoint.host, command: installation.journal(.gateway).command)
+        }
+    }
+
+    /// The reasons in the body of `/health/ready`, of a gateway whose cluster serves.
+    private static func reasons(in body: String) -> String {
+        let reasons = body.split(separator: "\n").filter { $0.hasPrefix("- ") }.map { line in
+            line.hasPrefix("- no node leads") ? "it reaches no leader" : line.dropFirst(2)
+        }
+        return reasons.isEmpty ? "it gives no reason" : reasons.joined(separator: "; ")
+    }
+
+    /// Checks the parts that are specific to an additional gateway, such as links and witnesses.
+    private func findings(ofFurther endpoint: Endpoint, _ first: ClusterView) -> [Finding] {
+        guard let client = try? HTTPClient([endpoint], token: gateways.token, security: security),
+            let (_, view) = try? ClusterView.fetch(client)
+        else { return [] }
+        let examination = ClusterExamination(view, now: Timestamp.now)
+        let gateway = (endpoint.url, endpoint.host)
+        let missed = [missedNodes(of: endpoint, view, first)].compactMap(\.self)
+        // The first gateway has the rest already, if it got this one's report.
+        let host = first.clients?.hosts.first { $0.node == view.clients?.node }
+        guard host?.setup == nil else { return missed }
+        return examination.gatewayFindings(at: gateway)
+            + first.differences(from: view.sharedSettings, of: gateway) + missed
+    }
+
+    /// Nodes that the first gateway reaches, and this further one does not.
+    private func missedNodes(
+        of endpoint: Endpoint, _ view: ClusterView, _ first: ClusterView
+    ) -> Finding? {
+        let missed = view.nodes.filter {
+            !$0.isReachable && $0.answersLeader != false && first.node($0.id)?.isReachable == true
+        }
+        guard !missed.isEmpty else { return nil }
+        return Finding(
+            name: "gateway-misses-nodes",
+            problem: "The gateway \(endpoint.url) does not reach "
+                + "\(LinkText.nodes(missed.map(\.id))), which another gateway does.",
+            meaning: "Its clients cannot post while the leader is a node that it cannot reach. "
+                + "Check the network between them.",
+            host: endpoint.host, command: view.installation.journal(.gateway).command)
+    }
+
+    // MARK: The cluster
+
+    /// The cluster's state, after what may pass by itself: an election, a start, a short lag.
+    private func settled(_ client: HTTPClient) throws -> ClusterView {
+        let end = Clock.monotonicNanoseconds() + Self.settleNanoseconds
+        var first: ClusterView?
+        while true {
+            var view = try ClusterView.fetch(client).1
+            let motionless = view.motionless(since: first ?? view)
+            first = first ?? view
+            let examination = ClusterExamination(view, now: Timestamp.now)
+            let isChecked = view.clients?.isSettled ?? (view.uncheckedClients == nil)
+            if examination.isSteady, view.isSettled, isChecked, motionless.isEmpty { return view }
+            if Clock.monotonicNanoseconds() >= end {
+                view.markStalled(motionless, milliseconds: Self.settleNanoseconds / 1_000_000)
+                return view
+            }
+            client.pause(nanoseconds: Self.pauseNanoseconds)
+        }
+    }
+
+    private struct TokenSurvey {
+        /// Administrator tokens that are neither revoked nor expired.
+        var administrators: Int = 0
+        var all: Int = 0
+        /// One for each token that expires soon.
+        var warnings: [String] = []
+    }
+
+    private func surveyTokens(now: Timestamp) throws -> TokenSurvey {
+        let soon: Timestamp = now.advanced(
+            byMicroseconds: Self.expiryWarningDays * 86_400 * 1_000_000)
+        var survey = TokenSurvey()
+        try DirectoryCall.pages("tokens", arguments) { answer, rows in
+            survey.all += rows.count
+            for row in rows where answer.text("revoked_at", row) == "-" {
+                let time: String = answer.text("expires_at", row)
+                if let expiry = RFC3339.timestamp(time), expiry < soon {
+                    guard now < expiry else { continue }
+                    let name: String = answer.optionalText("name", row) ?? ""
+                    survey.warnings.append(
+                        "The token \(answer.text("id", row))\(name.isEmpty ? "" : " (\(name))") "
+                            + "expires on \(time.prefix(10)) (UTC). If it is still needed, replace "
+                            + "it with `daybook token create`.")
+                }
+                // The backup's token cannot stand in for a lost one.
+                let onlyBacksUp = answer.texts("permissions", row) == ["cluster/backup"]
+                if answer.text("kind", row) == "admin", !onlyBacksUp { survey.administrators += 1 }
+            }
+        }
+        return survey
+    }
+}
