@@ -129,7 +129,7 @@ extension ExchangeAction {
 }
 
 extension TestGateway {
-    func step(_ reader: inout any LogReader, _ input: ReadInput) -> [ExchangeAction] {
+    func step(_ reader: inout any GatewayReader, _ input: ReadInput) -> [ExchangeAction] {
         let context = ReaderContext(
             time: Moment(now: now, wall: wall), wasPaused: false, leaderEnd: nil)
         var actions: [ExchangeAction] = []

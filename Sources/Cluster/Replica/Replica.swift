@@ -17,7 +17,7 @@ import TreeFiles
 /// Nothing is answered before what it rests on is committed and applied.
 package struct Replica {
     var log: ReplicatedLog
-    var archive: Archive
+    var archive: Archiver
     var administration = Administration()
     var tree = TreeWatch()
     var integrity: IntegrityWatch
@@ -39,7 +39,7 @@ package struct Replica {
     /// The newest request of `daybook token reset`, and the node on which it was made.
     var pendingReset: (reset: TokenReset, node: NodeID)?
 
-    var reads = PendingReads()
+    var reads = WaitingQueries()
 
     // Reporting.
     var clients: [ConnectedClient] = []
@@ -72,7 +72,7 @@ package struct Replica {
             recovered: recovered, source: source, index: index, settings: settings, key: key,
             seed: seed, now: now)
         probes = ProbeSchedule(nonce: seed)
-        archive = Archive(settings, catalogue: log.catalogue, seed: seed, now: now)
+        archive = Archiver(settings, catalogue: log.catalogue, seed: seed, now: now)
         peerWatch = PeerWatch(now: now)
         integrity = IntegrityWatch(
             repairs: UnrecordedRepairs.reports(

@@ -5,7 +5,7 @@ import Linux
 import PeerWire
 import Records
 
-// Performs the actions of `LogReader`, `ProofWait` and `CosignatureWait`.
+// Performs the actions of `GatewayReader`, `ProofWait` and `CosignatureWait`.
 
 extension GatewayServer {
     /// Collects actions from `step`, then performs them.

@@ -6,10 +6,10 @@ import Linux
 import PeerWire
 import Records
 
-// Drives a connection's `LogReader`: passes it inputs and performs the resulting actions.
+// Drives a connection's `GatewayReader`: passes it inputs and performs the resulting actions.
 
 extension GatewayServer {
-    func beginRead(_ reader: any LogReader, _ connection: ClientConnection, now: Instant) {
+    func beginRead(_ reader: any GatewayReader, _ connection: ClientConnection, now: Instant) {
         begin(.reader(ReadExchange(reader)), connection)
         step(.start(isHead: connection.http.head.method == .head), connection, now: now)
     }

@@ -30,7 +30,7 @@ struct ParkedRead {
     var deadline: Instant
 }
 
-extension Archive {
+extension Archiver {
     /// How often a node without peers reads a damaged segment again.
     static let recheckNanoseconds: UInt64 = 20_000_000_000
 

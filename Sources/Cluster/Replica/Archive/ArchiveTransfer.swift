@@ -41,7 +41,7 @@ struct ArchiveTransfer {
     var isSwapping: Bool { if case .swapping = phase { true } else { false } }
 }
 
-extension Archive {
+extension Archiver {
     /// The leader's log begins behind this node's. False when that is not so, or something is taken over
     /// already.
     mutating func takeOver(_ hint: InstallHint, _ log: ReplicatedLog) -> Bool {

@@ -189,7 +189,7 @@ extension CompactionRules {
     }
 }
 
-extension Archive {
+extension Archiver {
     /// Goes on with this node's part of the open compaction.
     mutating func compact(_ log: ReplicatedLog, _ turn: inout Turn) {
         compacting.follow(log.ledger.retention, archive: log.catalogue.archive)

@@ -23,7 +23,7 @@ extension CompactionFigures {
     }
 }
 
-extension Archive {
+extension Archiver {
     /// This node's compaction status.
     func compactionStatus(_ log: ReplicatedLog, _ measurement: RunMeasurement?) -> CompactionStatus
     {

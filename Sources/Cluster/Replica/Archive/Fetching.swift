@@ -53,7 +53,7 @@ extension ReplicatedLog {
     }
 }
 
-extension Archive {
+extension Archiver {
     /// Has a peer's question answered. All parts of a manifest are of the one that was current
     /// when the peer asked for the first.
     mutating func answer(

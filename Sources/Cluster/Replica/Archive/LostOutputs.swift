@@ -73,7 +73,7 @@ struct UndoneCompactions {
     }
 }
 
-extension Archive {
+extension Archiver {
     /// The report of a node that can get the newest outputs only from a peer; nil for other nodes.
     func lackingReport(_ log: ReplicatedLog) -> CompactionReport? {
         guard log.ledger.rules.version >= .v4, lacksCompaction(log), !hasKeptArchive(log) else {

@@ -23,7 +23,7 @@ struct OutputTransfer {
     var phase = Phase.manifest
 }
 
-extension Archive {
+extension Archiver {
     /// Whether a compaction was done, by the log, that neither this node's manifest shows nor this
     /// node can make any more: what it made has to come from a peer.
     func lacksCompaction(_ log: ReplicatedLog) -> Bool {

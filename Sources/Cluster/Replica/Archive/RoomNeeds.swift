@@ -28,7 +28,7 @@ struct RoomNeeds {
     }
 }
 
-extension Archive {
+extension Archiver {
     /// The blocked work that needs the most disk space; nil if there is enough for all.
     func shortage(_ log: ReplicatedLog) -> RoomShortage? {
         guard needs.archiving | needs.step.free | needs.purge | needs.catchUp > 0 else {

@@ -13,7 +13,7 @@ import SegmentLog
 // - while segments are given up, no fetched file is swept, and the node takes no part in compactions
 // - a start reads none of the segments that may be given up
 
-extension Archive {
+extension Archiver {
     mutating func beginSegments(_ log: ReplicatedLog) {
         let count = fetches.count
         plan.beginSegments(

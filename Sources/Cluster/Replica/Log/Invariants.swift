@@ -69,7 +69,7 @@ extension ReplicatedLog {
     }
 }
 
-extension Archive {
+extension Archiver {
     fileprivate func checkInvariants(_ log: ReplicatedLog) {
         precondition(transfer == nil || outputs == nil, "two archives are taken over at once")
         precondition(!isFetching || !isSettled, "segments come that nobody waits for")

@@ -34,7 +34,7 @@ struct RunMeasurement {
     }
 
     /// Asks for the second measurement once the run's files have settled.
-    mutating func advance(_ archive: inout Archive, _ log: ReplicatedLog, _ turn: inout Turn) {
+    mutating func advance(_ archive: inout Archiver, _ log: ReplicatedLog, _ turn: inout Turn) {
         guard !isOver, tail == nil, log.ledger.retention.lastResult?.run == run,
             archive.compacting.isSettled, archive.isSettled
         else { return }

@@ -3,7 +3,7 @@ import Records
 
 /// A reader that responds once, when it has read enough. Damage, silent nodes and older nodes are handled
 /// here for all of them.
-package protocol BufferedReader: LogReader {
+package protocol BufferedReader: GatewayReader {
     /// Whether `advance` also gets the slices that are gaps (`Slice.isGap`).
     var skipsDamage: Bool { get }
     /// Gets `start`, `fetched`, `computed`, `receipt`, and each `slice` or `page` that could be read.

@@ -2,7 +2,7 @@ package import PeerWire
 package import Records
 
 /// An action that the server performs for a request that takes several steps, such as a
-/// `LogReader`.
+/// `GatewayReader`.
 ///
 /// `respond`, `refuse`, `end` and `abort` finish the request. A later reply of the cluster is
 /// dropped.
@@ -14,7 +14,7 @@ package enum ExchangeAction: Sendable {
     case fetch(FetchItem)
     /// Send an encoded event to the leader. The reader gets the result as `ReadInput.receipt`.
     case append([UInt8], expected: Revision)
-    /// Run `LogReader.compute` on a worker thread, then pass `ReadInput.computed` to the reader.
+    /// Run `GatewayReader.compute` on a worker thread, then pass `ReadInput.computed` to the reader.
     case compute
     /// Cancel the request's pending reads, and ignore their replies.
     case cancelReads

@@ -15,7 +15,7 @@ package enum RequestPlan: Sendable {
     case dryRun(Credential, BulkOptions)
     case read(ReadPlan)
     /// Read the log in steps.
-    case readLog(any LogReader)
+    case readLog(any GatewayReader)
     indirect case command(CommandPlan)
     /// Hash a password on another thread, then continue.
     indirect case hash(PasswordWork)

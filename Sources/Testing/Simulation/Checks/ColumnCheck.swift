@@ -54,7 +54,7 @@ struct ColumnCheck {
 
     private func read(_ request: SliceRequest, from source: any EntrySource, now: Instant) -> Slice?
     {
-        var reads = PendingReads()
+        var reads = WaitingQueries()
         reads.add(Query(id: 0, consistency: .stale, subject: .slice(request)), from: ClientID(0))
         var context: ReadContext = replica.readContext(now: now)
         var jobs: [ReadJob] = []

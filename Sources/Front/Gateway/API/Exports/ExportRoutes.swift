@@ -27,7 +27,7 @@ enum ExportRoutes {
         response: .media("application/x-ndjson") + .media("text/csv") + .json(EventExport.schema)
             + .media("application/x-tar")
     ) { request, bytes, state, _ throws(Refusal) in
-        try RemovalReading.refuse(in: request.query, "an export has no such rows: use a replay")
+        try RemovalsParameter.refuse(in: request.query, "an export has no such rows: use a replay")
         let export = try ExportRequest(request, state)
         let query: RequestedQuery? = export.replay.form.query
         let details: [UInt8] = request.query.json(

@@ -11,7 +11,7 @@ package import Records
 // - after the action that finishes the request, no input has any effect
 
 /// A response that is read from the log slice by slice: a replay, a page of a subscription, an export.
-package struct Replay: LogReader {
+package struct Replay: GatewayReader {
     enum Phase: Equatable {
         /// Reading backwards, for `newest`.
         case seekingStart
@@ -218,7 +218,7 @@ package struct Replay: LogReader {
     /// Refuses an `after`, a `Last-Event-ID` or the position of a copy that is beyond the end of the log.
     private func refusalOfPosition(_ head: RowsHead) -> Refusal? {
         ReadResponse.refusal(of: after, head)
-            ?? (seesEnd ? RemovalReading.refusal(of: cursor.range, head) : nil)
+            ?? (seesEnd ? RemovalsParameter.refusal(of: cursor.range, head) : nil)
             ?? LogValidation.refusal(ofLastEvent: seesEnd ? lastEvent : nil, head)
     }
 
@@ -287,7 +287,7 @@ package struct Replay: LogReader {
         if let query = output.form.query {
             headers += RequestedQuery.headers(time: query.time, remark: query.remark)
         }
-        if cursor.range.filter.wantsRemovals { headers.append(RemovalReading.header) }
+        if cursor.range.filter.wantsRemovals { headers.append(RemovalsParameter.header) }
         if seesEnd { headers += LogValidation.endHeaders(from: cursor.range.from, head) }
         let stream = StreamHead(
             contentType: output.form.contentType, headers: headers, codingIndex: stale.count)

@@ -26,7 +26,7 @@ extension ReplayPlan: RewindableReader {
     }
 }
 
-extension ReplayPlan: LogReader {
+extension ReplayPlan: GatewayReader {
     package var firstQuestion: Query.Subject? { .slice(slice) }
 
     package var auditedRead: AuditedRead? {

@@ -76,7 +76,7 @@ enum ReplayRoutes {
         let plan = ReplayPlan(
             access: access, slice: slice, newest: lastEvent == nil ? newest : nil, form: form,
             follow: follow, stale: stale, after: after, lastEvent: lastEvent)
-        if filter.wantsRemovals { try RemovalReading.validate(plan, request, bytes, state) }
+        if filter.wantsRemovals { try RemovalsParameter.validate(plan, request, bytes, state) }
         return plan
     }
 

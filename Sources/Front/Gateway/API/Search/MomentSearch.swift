@@ -5,7 +5,7 @@ import Records
 // Invariant: every record before `next` was recorded by the moment, because times rise with sequences.
 
 /// A reader that can show the log as it was when it was shorter.
-protocol RewindableReader: LogReader {
+protocol RewindableReader: GatewayReader {
     /// Ignores the events from `end` on. Called before the first slice.
     mutating func rewind(to end: Sequence)
 }

@@ -135,15 +135,15 @@ enum SinkSettings {
     private static func validateRemovals(
         of sink: Sink, _ request: Request, _ state: GatewayState
     ) throws(Refusal) {
-        try RemovalReading.refuse(in: request.query, "it belongs in the body")
+        try RemovalsParameter.refuse(in: request.query, "it belongs in the body")
         guard sink.options.contains(.removals) else { return }
         guard sink.kind == .webhook || sink.kind == .json else {
-            throw RemovalReading.notAllowed("only for the kinds webhook and json")
+            throw RemovalsParameter.notAllowed("only for the kinds webhook and json")
         }
         if sink.options.contains(.administration) {
-            throw RemovalReading.notAllowed("not together with administrative events")
+            throw RemovalsParameter.notAllowed("not together with administrative events")
         }
-        try RemovalReading.requireRules(state)
+        try RemovalsParameter.requireRules(state)
     }
 
     /// The fields that an update sets, as a JSON object.

@@ -12,7 +12,7 @@ package struct EventPage: Sendable {
     static let longestWait: UInt64 = 30
 
     static let schema: Schema = .object([
-        .required("events", .array(.either([EventJSON.schema, RemovalReading.rowSchema]))),
+        .required("events", .array(.either([EventJSON.schema, RemovalsParameter.rowSchema]))),
         .optional("sequence", .integer()),
         .optional("expired", ExpiryHorizon.schema), .required("lease", .hexadecimal(32)),
     ])

@@ -8,7 +8,7 @@ enum SubscriptionCreation {
         _ request: inout Request, _ bytes: Span<UInt8>, _ state: GatewayState
     ) throws(Refusal) -> RequestPlan {
         try request.readBody(bytes)
-        try RemovalReading.refuse(in: request.query, "it belongs in the body")
+        try RemovalsParameter.refuse(in: request.query, "it belongs in the body")
         let credential: Credential = request.credential
         let name: String = name(&request.parameters)
         let existing: SubscriptionRow? = state.directory?.subscription(
@@ -22,7 +22,7 @@ enum SubscriptionCreation {
             request.parameters.fault(.name, .conflict, "there is another one of this name")
         }
         try request.parameters.validateInDeclaredOrder()
-        if wantsRemovals { try RemovalReading.requireRules(state) }
+        if wantsRemovals { try RemovalsParameter.requireRules(state) }
         if let existing {
             let hint = StartHint.text(existing: existing, from: from)
             return .subscription(name, of: credential.application, hint: hint)

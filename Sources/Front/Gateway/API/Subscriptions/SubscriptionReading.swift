@@ -16,7 +16,8 @@ enum SubscriptionReading {
     ) throws(Refusal) -> RequestPlan {
         let page: EventPage = try requestedPage(request, state)
         if !row.wantsRemovals {
-            try RemovalReading.refuse(in: request.query, "the subscription was created without it")
+            try RemovalsParameter.refuse(
+                in: request.query, "the subscription was created without it")
         }
         let access = try EventAccess(
             request.credential, to: .subscription(row.reach), state)

@@ -7,7 +7,7 @@ package import Records
 
 /// A state machine for a request that reads the log in several steps. The server passes it inputs
 /// and performs the actions that it produces.
-package protocol LogReader: Sendable {
+package protocol GatewayReader: Sendable {
     /// The access that the server rechecks; nil if the reader shows no events, or checks access
     /// itself.
     var grant: EventAccess? { get }
@@ -35,7 +35,7 @@ package protocol LogReader: Sendable {
     mutating func compute()
 }
 
-extension LogReader {
+extension GatewayReader {
     package var grant: EventAccess? { nil }
     package var surface: Route.Surface { .native }
     package var firstFetch: FetchItem? { nil }

@@ -9,7 +9,7 @@ import SegmentLog
 // - a turn looks at parked slices only if one of them is due
 
 /// Questions that a node cannot answer yet.
-package struct PendingReads {
+package struct WaitingQueries {
     /// A question whose read is not yet confirmed, or not yet applied.
     private struct Waiting {
         let client: ClientID

@@ -11,7 +11,7 @@ import SegmentLog
 /// compacted, and taken over from peers.
 ///
 /// The work on files is the maintainer's. The log is handed in, and is told of each new manifest.
-struct Archive {
+struct Archiver {
     /// The pause after a table could not be made short. Each attempt reads the whole table.
     private static let shorteningPauseNanoseconds: UInt64 = 600_000_000_000
 

@@ -5,7 +5,7 @@ import Records
 
 /// The parameter `removals`. A reader that cannot get every such row is refused, because its copy
 /// would go wrong unnoticed.
-enum RemovalReading {
+enum RemovalsParameter {
     /// Older gateways ignore the parameter, so clients look for this confirmation.
     static let header: (StaticString, String) = ("Daybook-Removals", "true")
 
