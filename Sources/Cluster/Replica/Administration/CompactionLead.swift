@@ -8,6 +8,7 @@ import SegmentLog
 
 // The leader's part in compactions: it proposes the entries. Everything is decided on applied state,
 // one entry at a time, so that a new leader goes on where the last one was.
+// The overview is in docs/internals/compaction.md, under "Steps".
 
 /// The leader's state for tracking the open compaction and starting the next.
 struct CompactionLead {
