@@ -81,14 +81,23 @@ def test_only_backups_on_the_same_disk_count_against_it(disks):
             server.run("backup", disks[1] / "backup", "--keep", "14")
             server.advance(1)
 
-        def share():
-            node = server.view()[1]
-            return node["days_left"] * node["bytes_per_day"] / node["disk_free_bytes"]
+        def excess(backups):
+            """How far the forecast is from the day on which the data and so many backups fill the disk.
 
-        until(lambda: "days_left" in server.view()[1], TIMEOUT, "a forecast")
-        assert share() > 0.95 and "same disk" not in server.run("status", "--space").stdout + str(server.status())
+            A backup has no index, whose size depends on how far its tables have been merged.
+            """
+            node = server.view()[1]
+            space = node["space"]
+            copied = space["segment_bytes"] + space["tree_bytes"]
+            copied_share = copied / (copied + space["index_bytes"])
+            assert copied_share > 0.1
+            room = node["disk_free_bytes"] - node["disk_watermark_bytes"]
+            return abs(node["days_left"] - room / node["bytes_per_day"] / (1 + backups * copied_share))
+
+        until(lambda: {"days_left", "space"} <= set(server.view()[1]), TIMEOUT, "a forecast")
+        assert excess(0) <= 1 and "same disk" not in server.run("status", "--space").stdout + str(server.status())
         server.run("backup", disks[0] / "backup", "--keep", "14")
-        assert 0.45 < share() < 0.7
+        assert excess(1) <= 1 < excess(0)
         for words in (("compact", "--dry-run"), ("status", "--space"), ("retention", "set", "--policy", "latest")):
             assert f"the next backup in {disks[0]}/backup, on the same disk, copies" in server.run(*words).stdout
         assert "does not fit" in server.call("GET", f"/v1/compactions/warnings?rewritten_bytes={256 * MIB}")["backups"]
