@@ -1,8 +1,8 @@
 package import JSON
 package import Records
 
-// Each type of the status lists its JSON members once, in `code`. The writer and the reader both
-// follow that list, so they cannot disagree on a name.
+// Each type of the status lists its JSON members once, in `code`. The writer, the reader and the
+// gateway's OpenAPI schema all follow that list, so they cannot disagree on a name.
 //
 // The reader never fails, because servers of other releases have other members. It ignores unknown
 // ones, and a property keeps its default if its member is missing or of another type.

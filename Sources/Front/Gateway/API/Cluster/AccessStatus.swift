@@ -9,14 +9,6 @@ enum AccessStatus {
     /// Names of each kind; the others are counted.
     static let nameLimit = 10
 
-    static let schema: Schema = .object(
-        ["administrators", "tokens_reaching_all", "roles_reaching_all", "may_register"].map {
-            .required($0, groupSchema)
-        })
-    static let groupSchema: Schema = .object([
-        .required("count", .integer()), .required("first", .array(.text())),
-    ])
-
     /// Nothing is named twice.
     static func view(_ directory: Directory) -> AccessView {
         let tokens: IndexedTable<TokenRow> = directory.tokenTable

@@ -5,15 +5,6 @@ import Records
 
 /// Makes the member `alerting` of the cluster's status.
 package enum AlertingStatus {
-    static let schema: Schema = .object([
-        .optional("notify", .array(.text())), .required("notify_is_default", .flag),
-        .optional("heartbeat", .text()), .optional("monitor_problem", .text()),
-        .required("failing_targets", targetsSchema), .optional("failing_addresses", targetsSchema),
-        .optional("refusing_targets", targetsSchema),
-    ])
-    private static let targetsSchema: Schema = .array(
-        .object([.required("name", .text()), .required("error", .text())]))
-
     /// `ownProblem`: this gateway's trouble with monitors.
     package static func view(_ state: GatewayState, ownProblem: String?) -> AlertingView? {
         guard let directory = state.directory else { return nil }

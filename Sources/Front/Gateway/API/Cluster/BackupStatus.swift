@@ -4,21 +4,6 @@ package import Records
 
 /// Makes the member `backups` of the cluster's status, and its metrics.
 package enum BackupStatus {
-    static let schema: Schema = .object([
-        .required("watched", .flag), .required("has_timer", .flag), .optional("restored_at", .time),
-        .optional("recorded_since", .time), .required("destinations", .array(destinationSchema)),
-        .required("advice", .array(.text())), .optional("erasure_note", .text()),
-    ])
-
-    private static let destinationSchema: Schema = .object([
-        .required("destination", .text()), .required("host", .text()),
-        .required("directory", .text()), .required("regular", .flag), .required("service", .flag),
-        .optional("succeeded_at", .time), .optional("last_sequence", .integer()),
-        .required("verified", .flag), .required("uploaded", .flag), .required("same_disk", .flag),
-        .optional("keep", .text()), .optional("kept_until", .time), .optional("failed_at", .time),
-        .optional("failure", .text()), .optional("late_at", .time),
-    ])
-
     package static func view(_ book: BackupBook, now: Timestamp) -> BackupsView {
         var view = BackupsView()
         (view.isWatched, view.restoredAt) = (book.isWatched, book.restoredAt)

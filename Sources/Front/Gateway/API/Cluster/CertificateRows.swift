@@ -3,13 +3,6 @@ import Records
 
 /// A certificate that a gateway presents or was shown, for its status and metrics.
 package struct CertificateRow: Equatable, Sendable {
-    static let schema: Schema = .object([
-        .required("holder", .text()), .optional("file", .text()), .required("expires_at", .time),
-        .required("days_left", .number), .optional("external_issuer", .text()),
-        .optional("renewal_overdue", .flag), .optional("renews_itself", .flag),
-        .optional("renewal_error", .text()), .optional("web_authority", .flag),
-    ])
-
     /// The common name in it, such as `daybook node 2`.
     package let holder: String
     /// Where this gateway read it; empty for the certificate of a node.

@@ -1,3 +1,4 @@
+import Diagnosis
 import HTTPWire
 import Ledger
 import PeerWire
@@ -11,7 +12,7 @@ enum ClusterRoutes {
 
     static let status: Route = .init(
         [.get, .head], "/v1/cluster", summary: "Show the cluster's status as this gateway sees it",
-        permission: nil, options: .servedWithoutLeader, response: .json(ClusterStatus.schema)
+        permission: nil, options: .servedWithoutLeader, response: .json(.of(ClusterView.self))
     ) { request, _, state, features throws(Refusal) in
         let authority: Authority = request.credential.authority
         let showsAddresses: Bool =

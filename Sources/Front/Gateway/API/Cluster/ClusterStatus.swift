@@ -8,47 +8,6 @@ package import Times
 
 /// Builds the status for `GET /v1/cluster` and `daybook status`.
 package enum ClusterStatus {
-    static let schema: Schema = .named(
-        "Cluster",
-        .object(members + ClusterFindings.schemaMembers + HostStatus.schemaMembers, isOpen: true))
-
-    private static let members: [Schema.Member] = [
-        .required("cluster_id", .text()), .required("version", .text()),
-        .required("leader", .nullable(.integer())), .required("term", .integer()),
-        .required("serves", .flag), .required("disks_full", .flag), .required("commit", .integer()),
-        .required("next_sequence", .integer()), .required("nodes", .array(NodeStatusJSON.schema)),
-        .required("upgrade", upgradeSchema), .optional("access", AccessStatus.schema),
-        .optional("limits", LimitStatus.schema), .optional("alerting", AlertingStatus.schema),
-        .optional("retention", RetentionStatusEncoder.schema),
-        .optional("backups", BackupStatus.schema),
-        .optional("sinks", .array(SinkJSON.schema)),
-        .required("doubted_settings", .array(ReportedWarning.schema)),
-        .optional("certificates", .array(CertificateRow.schema)),
-        .optional("one_process", .flag), .optional("serve", .flag),
-        .optional("rehearsal", .flag), .optional("file_system", .text()),
-        .optional("slow_reports", SlowReports.schema),
-        .optional("gateway_mail_problem", .text()), .optional("last_mail_error", .text()),
-        .optional("gateway_sends_mail", .flag), .optional("gateway_library_error", .text()),
-        .optional("unreached_leader", .integer()), .optional("members_changing", .flag),
-        .optional("survives_node_loss", .nullable(.flag)),
-        .optional("critical_nodes", .array(.integer())),
-        .optional("witnesses", .array(WitnessEncoder.schema)),
-        .optional("erasures_wait_since", .time),
-        .optional("old_files", CompactionJSON.oldFilesSchema),
-        .optional("missing_heartbeat_target", .text()),
-        .optional("stored_targets", .integer()), .optional("unreadable_targets", .array(.text())),
-        .optional("forbidden_targets", .array(.text())),
-        .optional("shared_settings", .array(.text())),
-        .optional("client_secret_readable", .flag), .optional("sign_in_error", .text()),
-        .optional("tokens_of_absent_users", AccessStatus.groupSchema),
-        .optional("revoked_tokens_tried", AccessStatus.groupSchema),
-    ]
-
-    private static let upgradeSchema: Schema = .object([
-        .required("rules", .integer()), .required("since", .integer()),
-        .required("newest_rules", .integer()), .required("waits_for", .array(.text())),
-    ])
-
     /// The state of the cluster as the gateway has heard it. `addresses`: nil for a reader who may not know
     /// where nodes are reached.
     package static func view(

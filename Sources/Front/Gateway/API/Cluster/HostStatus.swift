@@ -6,30 +6,6 @@ import Records
 
 /// The parts of the cluster's status that concern single hosts.
 package enum HostStatus {
-    static let schemaMembers: [Schema.Member] = [
-        .optional("host_excluded", .words(HostExclusion.allCases.map(\.rawValue))),
-        .optional("installation", installation), .optional("clients", clients),
-    ]
-
-    private static let installation: Schema = .object([
-        .required("node_unit", .text()), .required("gateway_unit", .text()),
-        .required("settings_file", .text()), .required("data_directory", .text()),
-        .required("packaged", .flag), .optional("demo", .flag),
-    ])
-
-    private static let clients: Schema = .object(
-        [
-            .required("state", .words(ClientsView.State.allCases.map(\.rawValue))),
-            .optional("shared_name", .text()), .optional("unchecked", .text()),
-            .required("age_ms", .integer()), .required("hosts", .array(host)),
-        ], isOpen: true)
-
-    private static let host: Schema = .object(
-        [
-            .required("node", .integer()),
-            .required("state", .words(ClientsView.Host.State.allCases.map(\.rawValue))),
-        ], isOpen: true)
-
     /// The value of `ClusterView.openProblems`.
     package static func openProblems(_ state: GatewayState) -> [Finding] {
         (state.directory?.findings.open ?? []).map(\.finding).compactMap { open in

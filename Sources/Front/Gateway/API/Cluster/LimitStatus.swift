@@ -9,12 +9,6 @@ enum LimitStatus {
     /// `used` is nil if the gateway does not know it.
     private typealias Usage = (limit: CountedLimit, used: Int?)
 
-    static let schema: Schema = .array(
-        .object([
-            .required("name", .text()), .required("used", .nullable(.integer())),
-            .required("limit", .integer()), .required("remedy", .text()),
-        ]))
-
     static func views(_ directory: Directory, _ nodes: [ClusterClient.Node], at time: Timestamp)
         -> [LimitView]
     {

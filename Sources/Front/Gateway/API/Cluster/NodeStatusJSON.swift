@@ -5,35 +5,6 @@ import Records
 
 /// One node in `GET /v1/cluster`.
 enum NodeStatusJSON {
-    /// Open, because nodes may come to report more.
-    static let schema: Schema = .named("Node", .object(members, isOpen: true))
-
-    private static let members: [Schema.Member] = [
-        .required("id", .integer()), .required("address", .text()),
-        .required("reachable", .flag),
-        .required("role", .words(["leader", "follower", "candidate", "learner", "down"])),
-        .required("term", .integer()), .required("commit", .integer()),
-        .required("applied", .integer()), .required("last_index", .integer()),
-        .required("next_sequence", .integer()), .required("log_bytes", .integer()),
-        .optional("hears", .array(.integer())), .optional("does_not_hear", .array(.integer())),
-        .optional("answers_leader", .flag), .optional("stalled", .flag),
-        .optional("no_progress_ms", .integer()), .optional("uptime_ms", .integer()),
-        .optional("altered_from", .integer()), .optional("alteration", .text()),
-        .optional("has_log_key", .flag), .optional("log_key_id", .hexadecimal(8)),
-        .optional("unsigned_seconds", .integer()), .optional("signing_stalled", .flag),
-        .optional("space", SpaceEncoder.schema), .optional("columns", SpaceEncoder.columnsSchema),
-        .optional("needs_room", SpaceEncoder.shortageSchema),
-        .optional("refused_disks", .array(.integer())), .optional("contradicts_leader", .flag),
-        .optional("set_aside", .array(setAsideSchema)),
-        .optional("invited", .flag), .optional("link_error", .text()),
-        .optional("link_refused", .flag),
-    ]
-
-    private static let setAsideSchema: Schema = .object([
-        .required("path", .text()), .required("by", .words(["repair", "restore"])),
-        .required("may_hold_erased", .flag),
-    ])
-
     /// `address` is nil for a reader who may not see addresses.
     static func view(_ node: ClusterClient.Node, _ topology: ClusterTopology, _ address: String?)
         -> NodeView

@@ -6,11 +6,6 @@ import Records
 /// The member `slow_reports` of `GET /v1/cluster`: the leader, which answers all reports, lacks
 /// column files. The console and the command line show its message while a report waits.
 struct SlowReports {
-    static let schema: Schema = .object([
-        .required("message", .text()), .required("percent", .integer()),
-        .optional("waits_for", .words(["upgrade", "room", "repair"])),
-    ])
-
     /// Why the files will not all be written unless somebody acts.
     private enum Obstacle: String { case upgrade, room, repair }
 

@@ -4,21 +4,6 @@ import Records
 
 /// The disk and files of a node in `GET /v1/cluster`.
 enum SpaceEncoder {
-    static let schema: Schema = .object(
-        [
-            .required("segment_bytes", .integer()), .required("index_bytes", .integer()),
-            .required("tree_bytes", .integer()), .required("other_bytes", .integer()),
-            .required("preallocated_bytes", .integer()), .required("total_bytes", .integer()),
-            .required("files", .integer()), .optional("bytes_per_day", .integer()),
-            .optional("growth_seconds", .integer()),
-        ], isOpen: true)
-
-    static let columnsSchema: Schema = .object(
-        [.required("bytes", .integer()), .required("missing_segments", .integer())], isOpen: true)
-
-    static let shortageSchema: Schema = .object(
-        [.required("for", .text()), .required("bytes", .integer())], isOpen: true)
-
     static func view(_ status: NodeStatus?) -> StorageView {
         let storage = status?.storage ?? StorageStatus()
         var view = StorageView()

@@ -97,12 +97,3 @@ struct HostMoment: Sendable {
     /// The event's latest time, since it is posted then or soon after; nil if that has an offset.
     let time: Timestamp?
 }
-
-extension ReportedWarning {
-    /// An element of `doubted_settings` in the cluster's status.
-    static let schema: Schema = .object([
-        .required("application", .text()), .required("host_name", .text()),
-        .required("setting", .words(["date_order", "time_zone"])), .required("since", .time),
-        .required("message", .text()), .required("command", .text()),
-    ])
-}

@@ -2,13 +2,6 @@ import Diagnosis
 
 /// Witnesses in `GET /v1/cluster` and in the metrics.
 package enum WitnessEncoder {
-    /// The schema of one witness.
-    static let schema: Schema = .object([
-        .required("name", .text()), .required("signed_events", .integer()),
-        .required("failures", .integer()), .optional("conflict_events", .integer()),
-        .optional("error", .text()),
-    ])
-
     /// `showsError`: it may name addresses.
     static func view(_ witness: WitnessStatus, showsError: Bool) -> WitnessView {
         var view = WitnessView()

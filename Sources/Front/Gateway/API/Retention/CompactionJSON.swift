@@ -12,19 +12,6 @@ enum CompactionJSON {
         .required("events_expired", .integer()),
     ]
 
-    static let effectSchema: Schema = .object([
-        .required("whole_events_gone", .integer()), .required("directory_bytes", .signedInteger),
-        .required("segment_bytes", .signedInteger), .required("derived_bytes", .signedInteger),
-        .required("preallocated_bytes", .signedInteger),
-    ])
-
-    static let oldFilesSchema: Schema = .object([
-        .required("gone", .flag), .optional("erased_through", .integer()),
-        .required(
-            "pending",
-            .array(.object([.required("node", .integer()), .optional("reason", .text())]))),
-    ])
-
     /// The cluster's compaction state, as the leader reports it.
     static func view(_ status: CompactionStatus) -> CompactionView {
         var view = CompactionView()

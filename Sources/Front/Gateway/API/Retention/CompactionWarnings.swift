@@ -10,12 +10,7 @@ struct CompactionWarnings: BufferedReader {
     static let schema: Schema = .object([
         .required("warnings", .array(.text())), .required("lagging_readers", .array(.text())),
         .required("notes", .array(.text())), .optional("backups", .text()),
-        .required(
-            "advice",
-            .object([
-                .required("if_nothing_goes", .text()), .required("if_larger", .text()),
-                .required("if_preallocated", .text()),
-            ])),
+        .required("advice", .of(CompactionAdvice.self)),
     ])
 
     /// Subscriptions that are named. The others are counted.

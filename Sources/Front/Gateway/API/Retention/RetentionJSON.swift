@@ -27,7 +27,8 @@ enum RetentionJSON {
                         .required("first_index", .integer()), .required("generation", .integer()),
                         .required("events_kept", .integer()),
                     ] + CompactionJSON.figures))), .required("next", .nullable(.integer())),
-        .optional("effect", CompactionJSON.effectSchema), .optional("events_dropped", .integer()),
+        .optional("effect", .of(CompactionEffectView.self)),
+        .optional("events_dropped", .integer()),
         .optional(
             "dropped_sequences",
             .array(.object([.required("first", .integer()), .required("last", .integer())]))),

@@ -1,3 +1,4 @@
+import Diagnosis
 import HTTPWire
 import PeerWire
 import Records
@@ -8,7 +9,7 @@ enum RetentionSettingRoutes {
 
     static let show: Route = .init(
         [.get, .head], "/v1/retention", summary: "Show the retention schedule in force",
-        permission: ("compactions", "index"), response: .json(RetentionStatusEncoder.settingSchema)
+        permission: ("compactions", "index"), response: .json(.of(RetentionSettingView.self))
     ) { request, _, _, _ in
         .cluster(.retention, author: request.credential.id)
     }

@@ -4,28 +4,6 @@ import Records
 
 /// The `retention` members of `GET /v1/cluster`, and the response of `GET /v1/retention`.
 enum RetentionStatusEncoder {
-    private static let scheduleMembers: [Schema.Member] = [
-        .required("policy", .nullable(.text())), .required("every_seconds", .nullable(.integer())),
-        .required("next_run_at", .nullable(.time)), .required("time_bound", .nullable(.time)),
-        .required("held_back", .flag),
-        .required("source", .nullable(.words(["setting", "flags"]))),
-        .required("set_at", .nullable(.time)),
-        .required("suspended_by", .nullable(.words(["restore", "upgrade"]))),
-    ]
-
-    static let settingSchema: Schema = .object(
-        scheduleMembers + [.required("periods", .array(.text()))])
-
-    static let schema: Schema = .object(
-        scheduleMembers + [
-            .required("period_count", .integer()), .required("segments_to_record", .integer()),
-            .optional("oldest_pending_erasure", .integer()),
-            .optional(
-                "oldest_event",
-                .nullable(
-                    .object([.required("sequence", .integer()), .required("recorded_at", .time)]))),
-        ])
-
     static func response(_ schedule: RetentionStatus.Schedule?) -> Response {
         var view = RetentionSettingView()
         view.schedule = scheduleView(schedule)

@@ -5,22 +5,7 @@ import Records
 
 /// Sinks as JSON.
 enum SinkJSON {
-    static let schema: Schema = .object([
-        .required("name", .text()), .required("kind", .words(Sink.Kind.allCases.map(\.slug))),
-        .required("address", .text()), .required("filters", .array(.text())),
-        .optional("search.term", .text()), .optional("q", .text()), .required("batch", .flag),
-        .required("without_notes", .flag), .required("administration", .flag),
-        .required("newline_framing", .flag), .optional("removals", .constant(true)),
-        .optional("hint", .text()),
-        .required("made_by", .text()), .required("created_at", .time),
-        .required("next_sequence", .integer()), .required("behind", .integer()),
-        .required("state", .words(["delivering", "waiting", "failing", "paused"])),
-        .optional("reason", .text()),
-        .required("skipped", .integer()), .required("resending", .integer()),
-        .optional("last_success_at", .time), .optional("last_error", .text()),
-        .optional("last_error_at", .time),
-    ])
-
+    static let schema: Schema = .of(SinkView.self)
     static let listSchema: Schema = .object([.required("sinks", .array(schema))])
 
     static func list(_ sinks: [SubscriptionRow], logEnd: Sequence, at time: Timestamp) -> [UInt8] {

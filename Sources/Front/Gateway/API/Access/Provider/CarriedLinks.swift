@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Ledger
 import Records
@@ -5,8 +6,8 @@ import Records
 /// The users whose links wait for a new account, in the settings of sign-in.
 enum CarriedLinks {
     static let schema: Schema = .object([
-        .optional("until", .text()), .required("carried", AccessStatus.groupSchema),
-        .required("not_carried", AccessStatus.groupSchema),
+        .optional("until", .text()), .required("carried", .of(NameList.self)),
+        .required("not_carried", .of(NameList.self)),
     ])
 
     /// Users who are named in each group; the others are counted.

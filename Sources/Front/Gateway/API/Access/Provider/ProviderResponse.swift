@@ -1,3 +1,4 @@
+import Diagnosis
 import JSON
 import Ledger
 import Records
@@ -13,8 +14,8 @@ enum ProviderResponse {
 
     static let schema: Schema = .object([
         .required("configured", .flag), .required("passwords", .flag), .required("has_key", .flag),
-        .required("password_users", AccessStatus.groupSchema), .optional("redirect_uri", .text()),
-        .required("kept_rights", AccessStatus.groupSchema), .optional("problem", .text()),
+        .required("password_users", .of(NameList.self)), .optional("redirect_uri", .text()),
+        .required("kept_rights", .of(NameList.self)), .optional("problem", .text()),
         AccessReportJSON.member,
         .optional("issuer", .text()), .optional("client_id", .text()),
         .optional("secret_readable", .flag), .optional("scopes", .array(.text())),

@@ -1,3 +1,4 @@
+import Diagnosis
 import HTTPWire
 import JSON
 import Ledger
@@ -14,7 +15,7 @@ struct SignInTest {
 
     static let schema: Schema = .object([
         .required("claims", .object([], isOpen: true)), .required("roles", .array(.text())),
-        .required("kept_rights", AccessStatus.groupSchema), .optional("problem", .text()),
+        .required("kept_rights", .of(NameList.self)), .optional("problem", .text()),
         .required("outcome", .words(Outcome.allCases.map(\.rawValue))), .optional("user", .text()),
         .required("values", .array(.text())),
     ])
