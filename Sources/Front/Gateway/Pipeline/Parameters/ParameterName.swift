@@ -28,33 +28,149 @@ package enum ParameterName: UInt8, CaseIterable, Sendable {
     /// The name on the wire.
     package var text: String { Self.texts[Int(rawValue)] }
 
-    private static let texts = [
-        "accept_unverified_addresses", "carry_links", "sso_subject",
-        "issuer", "client_id", "client_secret", "redirect_uri", "scopes", "claim", "mapping",
-        "record", "session_hours", "passwords", "label", "auth_method", "assigned_roles_only",
-        "access",
-        "newline_framing", "secret", "new_key", "server", "user", "insecure_plain", "removals",
-        "q", "query_time", "as_of", "revisions", "written_by",
-        "unique_id", "script_name", "host_name", "file_name", "start_time", "stop_time", "notes",
-        "updated_in", "token", "application_view", "application", "session_view",
-        "expected_revision", "revision", "name", "kind", "permissions", "id", "node", "reason",
-        "policy", "dry_run", "from", "email", "password", "redirect_url", "view", "remember_me",
-        "first_name", "last_name", "phone", "company_name", "records", "roles", "slug", "service",
-        "route", "address", "search.term", "search.attributes", "filters", "count", "page.size",
-        "page.number", "page.after", "sort.by", "sort.order", "rules", "new_password",
-        "reach", "cluster_administrator", "time_zone", "date_order", "page.seconds",
-        "lease", "sequence", "record_reads", "batch", "without_notes", "administration", "by",
-        "every",
-        "value_buckets", "empty_buckets", "filters_in_time_zone", "skip_damaged", "percentiles",
-        "every_seconds", "periods", "confirm", "notify", "stop_at_lockout",
-        "unique_ids", "recorded_since", "recorded_until", "since", "before",
-        "expires_at", "problem", "past_only", "until", "duration_seconds",
-        "query", "failed_query", "per", "cron", "interval_seconds", "observed_schedule",
-        "grace_seconds",
-        "max_duration_seconds", "failures", "misses", "hung", "slower", "targets",
-        "reminder_seconds", "include_notes",
-        "code", "verifier", "iss",
-        "destination", "keep", "verified", "uploaded", "same_disk", "watch_backups",
-        "digest", "proof", "key",
-    ]
+    /// A table, because the search for a request's parameter compares many names in a row.
+    private static let texts: [String] = allCases.map(\.spelling)
+
+    private var spelling: String {
+        switch self {
+        case .acceptUnverifiedAddresses: "accept_unverified_addresses"
+        case .carryLinks: "carry_links"
+        case .ssoSubject: "sso_subject"
+        case .issuer: "issuer"
+        case .clientID: "client_id"
+        case .clientSecret: "client_secret"
+        case .redirectURI: "redirect_uri"
+        case .scopes: "scopes"
+        case .claim: "claim"
+        case .mapping: "mapping"
+        case .record: "record"
+        case .sessionHours: "session_hours"
+        case .passwords: "passwords"
+        case .label: "label"
+        case .authMethod: "auth_method"
+        case .assignedRolesOnly: "assigned_roles_only"
+        case .access: "access"
+        case .newlineFraming: "newline_framing"
+        case .secret: "secret"
+        case .newKey: "new_key"
+        case .server: "server"
+        case .user: "user"
+        case .insecurePlain: "insecure_plain"
+        case .removals: "removals"
+        case .query: "q"
+        case .queryTime: "query_time"
+        case .asOf: "as_of"
+        case .revisions: "revisions"
+        case .writtenBy: "written_by"
+        case .uniqueID: "unique_id"
+        case .scriptName: "script_name"
+        case .hostName: "host_name"
+        case .fileName: "file_name"
+        case .startTime: "start_time"
+        case .stopTime: "stop_time"
+        case .notes: "notes"
+        case .updatedIn: "updated_in"
+        case .token: "token"
+        case .applicationView: "application_view"
+        case .application: "application"
+        case .sessionView: "session_view"
+        case .expectedRevision: "expected_revision"
+        case .revision: "revision"
+        case .name: "name"
+        case .kind: "kind"
+        case .permissions: "permissions"
+        case .id: "id"
+        case .node: "node"
+        case .reason: "reason"
+        case .policy: "policy"
+        case .dryRun: "dry_run"
+        case .from: "from"
+        case .email: "email"
+        case .password: "password"
+        case .redirectURL: "redirect_url"
+        case .view: "view"
+        case .rememberMe: "remember_me"
+        case .firstName: "first_name"
+        case .lastName: "last_name"
+        case .phone: "phone"
+        case .companyName: "company_name"
+        case .records: "records"
+        case .roles: "roles"
+        case .slug: "slug"
+        case .service: "service"
+        case .route: "route"
+        case .address: "address"
+        case .searchTerm: "search.term"
+        case .searchAttributes: "search.attributes"
+        case .filters: "filters"
+        case .count: "count"
+        case .pageSize: "page.size"
+        case .pageNumber: "page.number"
+        case .pageAfter: "page.after"
+        case .sortBy: "sort.by"
+        case .sortOrder: "sort.order"
+        case .rules: "rules"
+        case .newPassword: "new_password"
+        case .reach: "reach"
+        case .clusterAdministrator: "cluster_administrator"
+        case .timeZone: "time_zone"
+        case .dateOrder: "date_order"
+        case .pageSeconds: "page.seconds"
+        case .lease: "lease"
+        case .sequence: "sequence"
+        case .recordReads: "record_reads"
+        case .batch: "batch"
+        case .withoutNotes: "without_notes"
+        case .administration: "administration"
+        case .by: "by"
+        case .every: "every"
+        case .valueBuckets: "value_buckets"
+        case .emptyBuckets: "empty_buckets"
+        case .filtersInTimeZone: "filters_in_time_zone"
+        case .skipDamaged: "skip_damaged"
+        case .percentiles: "percentiles"
+        case .everySeconds: "every_seconds"
+        case .periods: "periods"
+        case .confirm: "confirm"
+        case .notify: "notify"
+        case .stopAtLockout: "stop_at_lockout"
+        case .uniqueIDs: "unique_ids"
+        case .recordedSince: "recorded_since"
+        case .recordedUntil: "recorded_until"
+        case .since: "since"
+        case .before: "before"
+        case .expiresAt: "expires_at"
+        case .problem: "problem"
+        case .pastOnly: "past_only"
+        case .until: "until"
+        case .durationSeconds: "duration_seconds"
+        case .monitorQuery: "query"
+        case .failedQuery: "failed_query"
+        case .per: "per"
+        case .cron: "cron"
+        case .intervalSeconds: "interval_seconds"
+        case .observedSchedule: "observed_schedule"
+        case .graceSeconds: "grace_seconds"
+        case .maxDurationSeconds: "max_duration_seconds"
+        case .failures: "failures"
+        case .misses: "misses"
+        case .hung: "hung"
+        case .slower: "slower"
+        case .targets: "targets"
+        case .reminderSeconds: "reminder_seconds"
+        case .includeNotes: "include_notes"
+        case .code: "code"
+        case .verifier: "verifier"
+        case .issuerOfRedirect: "iss"
+        case .destination: "destination"
+        case .keep: "keep"
+        case .verified: "verified"
+        case .uploaded: "uploaded"
+        case .sameDisk: "same_disk"
+        case .watchBackups: "watch_backups"
+        case .digest: "digest"
+        case .proof: "proof"
+        case .key: "key"
+        }
+    }
 }
