@@ -42,9 +42,8 @@ package enum PeerSecurity: Sendable {
     }
 
     /// What to say of a failure of TLS between members.
-    static func explained(_ failure: String) -> String {
-        // What plain frames are to OpenSSL.
-        failure == "wrong version number"
+    static func explained(_ failure: TLSSessionFailure) -> String {
+        failure.kind == .notTLS
             ? "the other end does not speak TLS, and this one does: \(remedy)" : "TLS: \(failure)"
     }
 

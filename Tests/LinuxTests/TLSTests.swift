@@ -121,7 +121,7 @@ struct TLSTests {
         for name in ["other.example.com", "10.0.0.6"] {
             let both = try ends(client: client, server: web, name: name)
             try both.exchange([1, 2, 3], [4])
-            #expect(both.serverRead.isEmpty && both.client.tlsFailure != nil)
+            #expect(both.serverRead.isEmpty && both.client.tlsFailure?.kind == .wrongName)
         }
     }
 
@@ -131,6 +131,41 @@ struct TLSTests {
         try both.exchange(Array("GET / HTTP/1.1\r\n\r\n".utf8), [])
         #expect(both.serverRead.isEmpty && both.serverEnded)
         #expect(both.server.tlsFailure != nil)
+    }
+
+    @Test func `an authority that is not trusted is named`() throws {
+        let files = try Files()
+        let others = try Files()
+        let client = try TLSContext.client(authority: others.directory.path + "/ca.pem")
+        let both = try ends(client: client, server: .web(files.issue("web", hosts: ["a"])))
+        try both.exchange([1, 2, 3], [4])
+        let failure = both.client.tlsFailure
+        let ending = "(the issuer \"test\" is not in \(others.directory.path)/ca.pem)"
+        #expect(failure?.kind == .unknownIssuer("test"))
+        #expect(failure?.description.hasSuffix(ending) == true)
+    }
+
+    @Test func `a peer that sends plain bytes is told from other failures`() throws {
+        let files = try Files()
+        let both = try ends(client: nil, server: .web(files.issue("web", hosts: ["a"])))
+        try both.exchange(Array("220 mail ready\r\n".utf8), [])
+        #expect(both.server.tlsFailure?.kind == .notTLS)
+        #expect(both.server.tlsFailure?.description == "wrong version number")
+    }
+
+    /// The numbers are those of OpenSSL's sslerr.h and x509_vfy.h.
+    @Test func `the codes of OpenSSL decide a failure's kind`() {
+        let cases: [(reason: Int32, verification: Int32, kind: TLSSessionFailure.Kind)] = [
+            (134, 10, .expired), (134, 9, .notYetValid), (134, 62, .wrongName),
+            (134, 64, .wrongName), (134, 28, .otherCertificate), (267, 0, .notTLS),
+            // The peer's alerts "certificate expired", "certificate required" and "handshake failure".
+            (1_045, 0, .otherCertificate), (1_116, 0, .otherCertificate), (1_040, 0, .other),
+            // "length mismatch" is not about names.
+            (159, 0, .other), (0, 0, .other),
+        ]
+        for (reason, verification, kind) in cases {
+            #expect(TLSSessionFailure.Kind(reason: reason, verification: verification) == kind)
+        }
     }
 
     @Test func `files that do not belong together are refused by name`() throws {

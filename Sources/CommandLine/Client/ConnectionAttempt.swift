@@ -9,7 +9,7 @@ final class ConnectionAttempt {
     enum State: Equatable {
         case connecting, probing
         case ready, unready
-        case failed(String)
+        case failed(HTTPFailure)
     }
 
     /// Bytes of the probe's response. A longer one fails the attempt.
@@ -122,9 +122,17 @@ final class ConnectionAttempt {
     }
 
     private func fail(_ error: any Error) {
-        let tls = connection?.socket.tlsFailure ?? (error as? TLSFailure).map { "\($0)" }
-        let reason = tls.map { "TLS: \($0)" } ?? (error as? SystemError)?.text ?? "\(error)"
-        state = .failed("\(gateway.endpoint.authority): \(reason)")
+        let reason: String
+        let causes: [HTTPFailure.Cause]
+        if let failure = connection?.socket.tlsFailure {
+            (reason, causes) = ("TLS: \(failure)", [.tls(failure.kind)])
+        } else if error is TLSFailure {
+            (reason, causes) = ("TLS: \(error)", [.tls(.other)])
+        } else {
+            reason = (error as? SystemError)?.text ?? "\(error)"
+            causes = (error as? HTTPFailure)?.causes ?? []
+        }
+        state = .failed(.unreachable("\(gateway.endpoint.authority): \(reason)", causes: causes))
         close()
     }
 }

@@ -28,7 +28,7 @@ package struct ConnectionRace {
     let poller: Poller
 
     /// The winner, which the poller no longer watches. Without one, `reasons` says why.
-    package func run(reasons: inout [String]) throws(SystemError) -> GatewayConnection? {
+    package func run(reasons: inout [HTTPFailure]) throws(SystemError) -> GatewayConnection? {
         var attempts: [ConnectionAttempt] = []
         defer { for attempt in attempts { attempt.close() } }
         var ready: [Readiness] = []
@@ -60,7 +60,7 @@ package struct ConnectionRace {
                 return best?.connection
             }
         }
-        reasons.append("cancelled")
+        reasons.append(.unreachable("cancelled"))
         return nil
     }
 
@@ -76,11 +76,12 @@ package struct ConnectionRace {
         return attempts.last?.isPending == true ? Self.headStartNanoseconds : 0
     }
 
-    private static func failures(of attempts: [ConnectionAttempt]) -> [String] {
-        let reasons = attempts.compactMap { attempt -> String? in
+    private static func failures(of attempts: [ConnectionAttempt]) -> [HTTPFailure] {
+        let reasons = attempts.compactMap { attempt -> HTTPFailure? in
             if case .failed(let reason) = attempt.state { reason } else { nil }
         }
         guard !attempts.contains(where: \.wasAccepted) else { return reasons }
-        return reasons + attempts.compactMap(\.gateway.endpoint.portHint).prefix(1)
+        return reasons
+            + attempts.compactMap(\.gateway.endpoint.portHint).prefix(1).map { .unreachable($0) }
     }
 }

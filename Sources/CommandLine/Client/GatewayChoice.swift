@@ -38,7 +38,7 @@ struct GatewayChoice: Sendable {
         }
         // A slow look-up gets its full time only when the other names have led nowhere.
         let shortWait = endpoints.count > 1 ? [ConnectionRace.headStartNanoseconds] : []
-        var reasons: [String] = []
+        var reasons: [HTTPFailure] = []
         var lookUpErrors: [String] = []
         for wait in shortWait + [HTTPClient.connectNanoseconds] {
             lookUpErrors = []
@@ -47,12 +47,12 @@ struct GatewayChoice: Sendable {
             do throws(SystemError) {
                 if let winner = try race(found, poller, reasons: &reasons) { return winner }
             } catch {
-                reasons.append("\(error)")
+                reasons.append(.unreachable("\(error)"))
             }
         }
         var seen: Set<String> = []
-        throw .unreachable(
-            (reasons + lookUpErrors).filter { seen.insert($0).inserted }.joined(separator: "; "))
+        let texts = (reasons.map(\.description) + lookUpErrors).filter { seen.insert($0).inserted }
+        throw .unreachable(texts.joined(separator: "; "), causes: reasons.flatMap(\.causes))
     }
 
     /// A name with an IPv4 and an IPv6 address, such as localhost, is one host.
@@ -83,7 +83,7 @@ struct GatewayChoice: Sendable {
     }
 
     private mutating func race(
-        _ found: [GatewayAddress], _ poller: Poller, reasons: inout [String]
+        _ found: [GatewayAddress], _ poller: Poller, reasons: inout [HTTPFailure]
     ) throws(SystemError) -> GatewayConnection? {
         var order = found.filter { $0 == current }
         order += found.filter { $0 != current && !failed.contains($0) }

@@ -4,19 +4,43 @@ package import Linux
 
 /// Why there is no whole response.
 package enum HTTPFailure: Error, Equatable, CustomStringConvertible {
+    /// What is known of a failed connection, for callers that give advice.
+    package enum Cause: Equatable, Sendable {
+        case tls(TLSSessionFailure.Kind)
+        /// The peer closed or reset the connection.
+        case closed
+        /// The peer's bytes are not an HTTP response.
+        case notHTTP
+    }
+
     /// No connection came about: nothing was sent.
-    case unreachable(String)
+    case unreachable(String, causes: [Cause] = [])
     /// The connection ended, or nothing moved on it in time: the request may have been carried out.
-    case lost(String)
+    case lost(String, cause: Cause? = nil)
     case malformed(HTTPResponseDefect)
     /// A body of more bytes than the caller takes.
     case tooLong(Int)
 
-    static let closedEarly: HTTPFailure = .lost("the connection was closed before an answer came")
+    static let closedEarly: HTTPFailure = .lost(
+        "the connection was closed before an answer came", cause: .closed)
+
+    init(_ error: SystemError) {
+        self = .lost("\(error)", cause: error.isReset ? .closed : nil)
+    }
+
+    /// The known causes: at most one for each attempt to connect.
+    package var causes: [Cause] {
+        switch self {
+        case .unreachable(_, let causes): causes
+        case .lost(_, let cause): cause.map { [$0] } ?? []
+        case .malformed: [.notHTTP]
+        case .tooLong: []
+        }
+    }
 
     package var description: String {
         switch self {
-        case .unreachable(let reason), .lost(let reason): reason
+        case .unreachable(let reason, _), .lost(let reason, _): reason
         case .malformed(let defect):
             "the server sent no HTTP response that can be parsed (\(defect))"
         case .tooLong(let limit): "the response is larger than \(limit) bytes"
@@ -27,7 +51,7 @@ package enum HTTPFailure: Error, Equatable, CustomStringConvertible {
 
     /// How a command ends that does not try again.
     package var failure: CommandFailure {
-        guard case .unreachable(let reason) = self else {
+        guard case .unreachable(let reason, _) = self else {
             return CommandFailure(.notReady, description)
         }
         return CommandFailure(.notReady, "cannot reach Daybook (\(reason))" + Self.addressHint)
@@ -254,7 +278,7 @@ package final class HTTPClient {
             case .closed, .wouldBlock: break
             }
         } catch {
-            throw .lost("\(error)")
+            throw HTTPFailure(error)
         }
         // TLS says what it has to say first, and reads the answer to that by itself.
         if connection.socket.writeAwaitsPeer {
@@ -263,7 +287,8 @@ package final class HTTPClient {
         }
         let readiness = try wait(connection, [.read, .write], idleNanoseconds)
         if readiness.isReadable, try !receive(connection, idleNanoseconds) {
-            throw .lost("the connection was closed while the request was being sent")
+            throw .lost(
+                "the connection was closed while the request was being sent", cause: .closed)
         }
         return 0
     }
@@ -280,20 +305,23 @@ package final class HTTPClient {
                 transfer = try connection.socket.read(
                     into: &connection.reader.bytes, limit: Self.readBytes)
             } catch {
-                throw .lost("\(error)")
+                throw HTTPFailure(error)
             }
             switch transfer {
             case .count: return true
             case .wouldBlock: _ = try wait(connection, .read, idleNanoseconds)
             case .closed:
                 if let failure = connection.socket.tlsFailure {
-                    throw .unreachable("\(connection.endpoint.authority): TLS: \(failure)")
+                    throw .unreachable(
+                        "\(connection.endpoint.authority): TLS: \(failure)",
+                        causes: [.tls(failure.kind)])
                 }
                 do throws(HTTPResponseDefect) {
                     _ = try connection.reader.endOfStream()
                     return false
                 } catch {
-                    throw .lost("the connection was closed in the middle of an answer")
+                    throw .lost(
+                        "the connection was closed in the middle of an answer", cause: .closed)
                 }
             }
         }
@@ -317,7 +345,7 @@ package final class HTTPClient {
                 if let first = ready.first { return first }
             }
         } catch {
-            throw .lost("\(error)")
+            throw HTTPFailure(error)
         }
         if isCancelled { throw .lost("cancelled") }
         let seconds: UInt64 = nanoseconds / 1_000_000_000

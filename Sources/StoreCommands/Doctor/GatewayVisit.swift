@@ -35,8 +35,8 @@ struct GatewayVisit {
         let states = endpoints.map { ($0, Self.state(of: $0, security)) }
         func silent(_ installation: Installation?) -> [Finding] {
             states.compactMap { endpoint, state in
-                guard case .silent(let reason) = state else { return nil }
-                return Self.silence(of: endpoint, reason, installation)
+                guard case .silent(let silence) = state else { return nil }
+                return Self.finding(for: endpoint, silence, installation)
             }
         }
         let answering =
@@ -172,7 +172,15 @@ struct GatewayVisit {
         case ready
         /// It answers and has no cluster that serves: why.
         case unready(String)
-        case silent(String)
+        case silent(Silence)
+    }
+
+    /// Why a gateway gave no usable response.
+    private struct Silence: Equatable {
+        let reason: String
+        var tlsFailures: [TLSSessionFailure.Kind] = []
+        /// Whether the port behaved as a TLS port does after a plain request.
+        var mayExpectTLS: Bool = false
     }
 
     /// Probes the gateway's readiness, which needs no token.
@@ -184,17 +192,27 @@ struct GatewayVisit {
             let body = try client.collectBody(limit: 65_536)
             guard head.status != 200 else { return .ready }
             let text = String(decoding: body.prefix(500), as: UTF8.self)
-            return text.contains("expects HTTPS") ? .silent("it expects HTTPS") : .unready(text)
+            // This response comes from another process, and has no `reason` that tells it apart.
+            guard text.contains("expects HTTPS") else { return .unready(text) }
+            return .silent(Silence(reason: "it expects HTTPS", mayExpectTLS: true))
         } catch {
-            return .silent("\(error)")
+            var silence = Silence(reason: "\(error)")
+            for cause in (error as? HTTPFailure)?.causes ?? [] {
+                switch cause {
+                case .tls(let kind): silence.tlsFailures.append(kind)
+                case .closed, .notHTTP: silence.mayExpectTLS = true
+                }
+            }
+            return .silent(silence)
         }
     }
 
     /// `installation` is that of a gateway which responds; nil if none does.
-    private static func silence(
-        of endpoint: Endpoint, _ reason: String, _ installation: Installation?
+    private static func finding(
+        for endpoint: Endpoint, _ silence: Silence, _ installation: Installation?
     ) -> Finding {
-        let remedy = TLSRemedy(reason, at: endpoint) {
+        let reason = silence.reason
+        let remedy = TLSRemedy(silence.tlsFailures, at: endpoint) {
             guard let system = try? TLSContext.client(authority: nil) else { return false }
             if case .silent = state(of: endpoint, system) { return false }
             return true
@@ -206,7 +224,7 @@ struct GatewayVisit {
                     "The gateway \(endpoint.url) accepts connections, but TLS fails: \(reason).",
                 meaning: remedy.advice, host: remedy.host, command: remedy.command)
         }
-        if let secure = secureEndpoint(insteadOf: endpoint, reason) {
+        if silence.mayExpectTLS, let secure = secureEndpoint(insteadOf: endpoint) {
             return Finding(
                 name: "gateway-silent",
                 problem: "The gateway \(endpoint.url) expects TLS on this port.",
@@ -254,19 +272,14 @@ struct GatewayVisit {
         )
     }
 
-    /// The same address with https://, if it refused a plain request and presents a certificate.
-    private static func secureEndpoint(insteadOf endpoint: Endpoint, _ reason: String) -> Endpoint?
-    {
+    /// The same address with https://, if it presents a certificate.
+    private static func secureEndpoint(insteadOf endpoint: Endpoint) -> Endpoint? {
         guard !endpoint.isSecure,
-            ["expects HTTPS", "was closed", "ECONNRESET", "no HTTP response"].contains(where: {
-                reason.contains($0)
-            }
-            ),
             let secure = try? Endpoint.list("https://" + endpoint.authority + endpoint.path).first,
             let system = try? TLSContext.client(authority: nil)
         else { return nil }
-        guard case .silent(let failure) = state(of: secure, system) else { return secure }
-        return ["certificate", "mismatch"].contains { failure.contains($0) } ? secure : nil
+        guard case .silent(let silence) = state(of: secure, system) else { return secure }
+        return silence.tlsFailures.contains(where: \.isAboutCertificate) ? secure : nil
     }
 
     /// Gateways that do not reach the cluster, while others do.

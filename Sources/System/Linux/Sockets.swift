@@ -131,7 +131,7 @@ package struct StreamSocket: ~Copyable, Sendable {
     }
 
     /// Why TLS ended the connection.
-    package var tlsFailure: String? { tls?.failure }
+    package var tlsFailure: TLSSessionFailure? { tls?.failure }
 
     /// Begins to connect, with TCP_NODELAY. Once it is writable, `connectResult` decides.
     package static func connect(to address: SocketAddress) throws(SystemError) -> StreamSocket {

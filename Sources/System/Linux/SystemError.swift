@@ -32,6 +32,9 @@ package struct SystemError: Error, Equatable, Sendable, CustomStringConvertible 
     /// Whether somebody else has the address, the lock or the name.
     package var isInUse: Bool { code == EADDRINUSE || code == EWOULDBLOCK || code == EEXIST }
 
+    /// Whether the peer has reset the connection.
+    package var isReset: Bool { code == ECONNRESET }
+
     package var isTooLarge: Bool { code == EFBIG }
 
     package var isReadOnly: Bool { code == EROFS }

@@ -135,10 +135,10 @@ struct SyslogConnection: ~Copyable {
     }
 
     private var closedEarly: SyslogError {
-        if let reason = socket.tlsFailure {
-            let isTLS: Bool = socket.isReady || reason.contains("certificate")
+        if let failure = socket.tlsFailure {
+            let isTLS: Bool = socket.isReady || failure.kind.isAboutCertificate
             return SyslogError(
-                description: "TLS: \(reason)" + (isTLS ? "" : ": does this port use TLS?"))
+                description: "TLS: \(failure)" + (isTLS ? "" : ": does this port use TLS?"))
         }
         return SyslogError(
             description: "the receiver closed the connection first: check its framing, and "

@@ -12,7 +12,7 @@ internal import Glibc
     /// The last write could not go on before the peer has said something.
     private(set) var writeAwaitsPeer = false
     /// Why the connection ended, when TLS ended it.
-    private(set) var failure: String?
+    private(set) var failure: TLSSessionFailure?
     /// Whether the peer's first byte has yet to decide between TLS and plain HTTP.
     var detectsPlainHTTP: Bool = false
     /// The peer speaks plain HTTP, so the socket does not use this session.
@@ -115,30 +115,43 @@ internal import Glibc
         switch unsafe SSL_get_error(pointer, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return .wouldBlock
         case SSL_ERROR_SSL:
-            failure = TLSFailure.lastReason() + verificationError
+            failure = lastFailure()
             return .closed
         default: return .closed
         }
     }
 
-    /// Why the peer's certificate was rejected, after a colon; empty if it was not.
-    private var verificationError: String {
-        let code = unsafe SSL_get_verify_result(pointer)
-        guard code != X509_V_OK, let text = unsafe X509_verify_cert_error_string(code) else {
-            return ""
+    /// The failure of the last read or write. Clears OpenSSL's errors on this thread.
+    private func lastFailure() -> TLSSessionFailure {
+        let error = ERR_peek_error()
+        let code = unsafe Int32(clamping: SSL_get_verify_result(pointer))
+        let kind = TLSSessionFailure.Kind(
+            reason: ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0,
+            verification: code)
+        var reason = TLSFailure.lastReason()
+        if code != X509_V_OK, let text = unsafe X509_verify_cert_error_string(Int(code)) {
+            reason += unsafe ": " + String(cString: text)
         }
-        let reason = unsafe ": " + String(cString: text)
-        let unknownIssuer = [
+        guard let issuer = unknownIssuer(verification: code) else {
+            return TLSSessionFailure(kind: kind, description: reason)
+        }
+        let trusted = authority.map { "in \($0)" } ?? "among the system's authorities"
+        return TLSSessionFailure(
+            kind: .unknownIssuer(issuer),
+            description: "\(reason) (the issuer \"\(issuer)\" is not \(trusted))")
+    }
+
+    /// The last issuer of the peer's chain, if verification failed because it is not trusted.
+    private func unknownIssuer(verification: Int32) -> String? {
+        let codes = [
             X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT,
             X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
         ]
-        guard unknownIssuer.contains(Int32(clamping: code)),
+        guard codes.contains(verification),
             let chain = unsafe SSL_get_peer_cert_chain(pointer),
             let last = unsafe OPENSSL_sk_value(chain, OPENSSL_sk_num(chain) - 1)
-        else { return reason }
-        let issuer = unsafe TLSCertificate(OpaquePointer(last), file: "").issuer
-        return "\(reason) (the issuer \"\(issuer)\" is not "
-            + (authority.map { "in \($0))" } ?? "among the system's authorities)")
+        else { return nil }
+        return unsafe TLSCertificate(OpaquePointer(last), file: "").issuer
     }
 
     /// Tells the peer that nothing more comes.
