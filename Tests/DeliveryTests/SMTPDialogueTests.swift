@@ -19,7 +19,9 @@ import Testing
         for line in lines {
             guard dialogue.receive(Array("\(line)\r\n".utf8)) else { break }
         }
-        return dialogue.outcome(transferError: "lost").map { MailFailure($0.kind, $0.reason) }
+        return dialogue.outcome(transferError: .init(.other, "lost")).map {
+            MailFailure($0.kind, $0.reason)
+        }
     }
 
     @Test func `a mail is delivered by the reply to it, whatever follows`() {
@@ -80,9 +82,21 @@ import Testing
     @Test func `a silent port suggests TLS, unless that is in use`() {
         for encryption in [SMTPEncryption.required, .implicit] {
             let dialogue = SMTPDialogue(encryption: encryption, mechanisms: [], needsUTF8: false)
-            let reason = dialogue.outcome(transferError: "no connection in time")?.reason
+            let reason = dialogue.outcome(transferError: .init(.timedOut, "no connection in time"))?
+                .reason
             #expect(reason?.contains("smtps://") == (encryption == .required))
         }
+    }
+
+    @Test func `advice follows the kind of a transfer's error, not its words`() {
+        func reason(_ encryption: SMTPEncryption, _ error: SMTPDialogue.TransferError) -> String? {
+            SMTPDialogue(encryption: encryption, mechanisms: [], needsUTF8: false)
+                .outcome(transferError: error)?.reason
+        }
+        #expect(reason(.implicit, .init(.notTLS, "lost"))?.hasSuffix("STARTTLS (smtp://)") == true)
+        #expect(reason(.required, .init(.notTLS, "lost")) == "lost")
+        #expect(reason(.implicit, .init(.other, "does not speak TLS")) == "does not speak TLS")
+        #expect(reason(.required, .init(.other, "not in time")) == "not in time")
     }
 
     @Test func `a configured login is never left out`() {

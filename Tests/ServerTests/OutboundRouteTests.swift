@@ -68,6 +68,7 @@ struct OutboundRouteTests {
             try settings.route(to: address, requiresTLS: true, timeoutNanoseconds: 1_000_000)
         }
         #expect(error?.description.contains("no name server has answered in time") == true)
+        #expect(error?.kind == .timedOut)
     }
 
     @Test func `exceptions and requests without TLS bypass the proxy`() throws {

@@ -61,7 +61,9 @@ package final class AddressBook: Sendable {
         }
         let (addresses, failure) = names.withLock { ($0[text]?.addresses, $0[text]?.failure) }
         if let addresses, !addresses.isEmpty { return addresses }
-        throw failure ?? AddressError(text: text, reason: "no name server has answered in time")
+        throw failure
+            ?? AddressError(
+                text: text, reason: "no name server has answered in time", isTimeout: true)
     }
 
     /// Begins a look-up unless one is under way, and returns what is known without it.

@@ -111,10 +111,13 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 package struct AddressError: Error, Equatable, Sendable, CustomStringConvertible {
     package let text: String
     package let reason: String
+    /// Whether the look-up was still running when the wait ended.
+    package let isTimeout: Bool
 
-    package init(text: String, reason: String) {
+    package init(text: String, reason: String, isTimeout: Bool = false) {
         self.text = text
         self.reason = reason
+        self.isTimeout = isTimeout
     }
 
     package var description: String { "address \"\(text)\": \(reason)" }

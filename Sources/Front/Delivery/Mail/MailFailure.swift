@@ -36,6 +36,7 @@ package struct MailFailure: Error, Equatable, Sendable {
     }
 
     /// Whether a stored reason is an SMTP server's or Mandrill's answer about one recipient's mail.
+    /// The log stores no kind with a reason, so this and `concernsContent` match its words.
     package static func concernsAddress(_ reason: String) -> Bool {
         SMTPDialogue.isAboutRecipient(reason)
             || Mandrill.refusals.contains { reason.hasPrefix("\($0): ") }

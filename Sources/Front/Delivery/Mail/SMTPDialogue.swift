@@ -21,6 +21,24 @@ package enum SMTPEncryption: Sendable {
 /// libcurl sends the commands. Left alone, it skips a login that the server does not offer, and its
 /// error codes do not tell an unknown address from a temporary refusal.
 package struct SMTPDialogue: Sendable {
+    /// Why the connection ended before the dialogue did.
+    package struct TransferError: Sendable {
+        package enum Kind: Sendable {
+            case timedOut
+            /// The server answered the handshake with bytes that are not TLS.
+            case notTLS
+            case other
+        }
+
+        let kind: Kind
+        let reason: String
+
+        package init(_ kind: Kind, _ reason: String) {
+            self.kind = kind
+            self.reason = reason
+        }
+    }
+
     /// The step that awaits the server's next reply.
     private enum Step: String, Sendable {
         case greeting = "the connection"
@@ -68,7 +86,7 @@ package struct SMTPDialogue: Sendable {
     package mutating func receive(_ line: [UInt8]) -> Bool {
         guard !isAccepted, failure == nil else { return isAccepted }
         guard let reply = SMTPReply(line) else {
-            failure = interruption("the server speaks no SMTP")
+            failure = interruption(TransferError(.other, "the server speaks no SMTP"))
             return false
         }
         if step == .hello { noteOffer(reply) }
@@ -88,30 +106,32 @@ package struct SMTPDialogue: Sendable {
     }
 
     /// Why the mail was not delivered; nil if it was. `transferError` is libcurl's.
-    package func outcome(transferError: String?) -> MailFailure? {
+    package func outcome(transferError: TransferError?) -> MailFailure? {
         if isAccepted { return nil }
-        return failure ?? interruption(transferError ?? "the server did not confirm the mail")
+        return failure
+            ?? interruption(
+                transferError ?? TransferError(.other, "the server did not confirm the mail"))
     }
 
-    private func interruption(_ reason: String) -> MailFailure {
+    private func interruption(_ error: TransferError) -> MailFailure {
         switch step {
-        case .greeting: MailFailure(.passing, explained(beforeGreeting: reason))
-        case .hello: MailFailure(.passing, reason)
-        case .message: MailFailure(.unanswered, "no reply to the mail: \(reason)")
-        default: MailFailure(.passing, "\(step.rawValue) failed: \(reason)")
+        case .greeting: MailFailure(.passing, explained(beforeGreeting: error))
+        case .hello: MailFailure(.passing, error.reason)
+        case .message: MailFailure(.unanswered, "no reply to the mail: \(error.reason)")
+        default: MailFailure(.passing, "\(step.rawValue) failed: \(error.reason)")
         }
     }
 
     /// The usual mistake is the other kind of encryption than the port has. A port for TLS is silent
     /// until the client begins the handshake.
-    private func explained(beforeGreeting reason: String) -> String {
-        if encryption == .implicit, reason.contains("does not speak TLS") {
+    private func explained(beforeGreeting error: TransferError) -> String {
+        if encryption == .implicit, error.kind == .notTLS {
             return "the mail server does not begin with TLS on this port: choose STARTTLS (smtp://)"
         }
-        if encryption != .implicit, reason.hasSuffix(" in time") {
-            return "\(reason): check the port and firewall. Port 465 needs TLS (smtps://)"
+        if encryption != .implicit, error.kind == .timedOut {
+            return "\(error.reason): check the port and firewall. Port 465 needs TLS (smtps://)"
         }
-        return reason
+        return error.reason
     }
 
     private mutating func noteOffer(_ reply: SMTPReply) {
@@ -193,12 +213,13 @@ package struct SMTPDialogue: Sendable {
     }
 
     /// Whether the reason is that of a `refusal` after the recipient was named, and blames neither the
-    /// server's state nor a missing login.
+    /// server's state nor a missing login. The log stores a reason as text only, so its words are matched.
     static func isAboutRecipient(_ reason: String) -> Bool {
         [Step.recipient, .data, .message].contains { reason.hasSuffix(" to \($0.rawValue))") }
             && ![421, 432, 530].contains { reason.contains("(SMTP \($0) ") }
     }
 
+    /// Whether a stored reason is that of a `refusal` of the message itself.
     static func isAboutMessage(_ reason: String) -> Bool {
         reason.hasSuffix(" to \(Step.message.rawValue))")
     }

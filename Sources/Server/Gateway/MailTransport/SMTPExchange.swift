@@ -26,17 +26,25 @@ enum SMTPExchange {
             ?? CurlTimeouts(
                 sendNanoseconds: sendingNanoseconds,
                 responseNanoseconds: MailScheduler.attemptNanoseconds)
-        var transferError: String?
+        var transferError: SMTPDialogue.TransferError?
         do throws(CurlError) {
             try OutboundClient(delivery.outbound).send(
                 mail, to: delivery.endpoint, timeouts: timeouts, dialogue: &dialogue)
         } catch {
-            transferError = error.description
+            transferError = .init(kind(of: error), error.description)
         }
         if dialogue.isLoginPending, case .oauth(_, let tokens) = login, let used = mail.login {
             tokens.discard(used.credentials.password)
         }
         return dialogue.outcome(transferError: transferError)
+    }
+
+    private static func kind(of error: CurlError) -> SMTPDialogue.TransferError.Kind {
+        switch error.kind {
+        case .timedOut: .timedOut
+        case .notTLS: .notTLS
+        default: .other
+        }
     }
 
     private static func resolve(_ login: MailLogin?) throws(MailFailure) -> CurlMail.Login? {

@@ -105,7 +105,7 @@ package struct OutboundSettings: Sendable {
         do throws(CurlError) {
             return try lookUp(proxy.address, timeout - wait)
         } catch {
-            throw CurlError("the proxy's \(error)")
+            throw CurlError("the proxy's \(error)", kind: error.kind)
         }
     }
 
@@ -115,7 +115,7 @@ package struct OutboundSettings: Sendable {
         do throws(AddressError) {
             return try names.waitForAddresses(of: address.authority, nanoseconds: timeout)
         } catch {
-            throw CurlError("\(error)")
+            throw CurlError("\(error)", kind: error.isTimeout ? .timedOut : .other)
         }
     }
 

@@ -44,6 +44,7 @@ extension CurlSession {
         case .gotNothing: return CurlError("the connection was closed before an answer came")
         case .peerVerification: return certificateError(text, route)
         case .handshake, nil:
+            // libcurl passes OpenSSL's reason on as text only.
             let alerts: [String] = [
                 "alert certificate", "alert bad certificate", "alert unknown ca",
             ]
@@ -55,7 +56,8 @@ extension CurlSession {
                     kind: .clientCertificate)
             }
             if text.contains("wrong version number") {
-                return CurlError("TLS: \(server) does not speak TLS (wrong version number)")
+                return CurlError(
+                    "TLS: \(server) does not speak TLS (wrong version number)", kind: .notTLS)
             }
             // Under TLS 1.3 the server's refusal can be lost when it closes the connection.
             let closings = ["Broken pipe", "getpeername()"]

@@ -81,6 +81,10 @@ package struct CurlError: Error, Equatable, Sendable, CustomStringConvertible {
         case clientCertificate
         /// The proxy wants a login, or another one.
         case proxyLogin
+        /// The look-up of the name, or a step of the transfer, took too long.
+        case timedOut
+        /// The server answered the handshake with bytes that are not TLS.
+        case notTLS
         case other
     }
 

@@ -41,7 +41,7 @@ final class CurlTransfer {
     /// An error that names the step that timed out.
     var timeoutError: CurlError {
         let missing: String = wasSent ? "answer" : isReady ? "chance to send" : "connection"
-        return CurlError("no \(missing) in time")
+        return CurlError("no \(missing) in time", kind: .timedOut)
     }
 
     /// The result of a `daybook_curl_callback`.
