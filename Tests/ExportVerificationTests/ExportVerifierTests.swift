@@ -59,6 +59,9 @@ struct ExportVerifierTests {
                 #expect(
                     verdict.lines[0].hasSuffix("from sequence 1 to 5; 1 left out without proof"))
                 #expect(verdict.lines.contains("not proven: left out (\(label.rawValue)): 1"))
+                #expect(
+                    verdict.plainLines.count { $0.hasPrefix("Not in the file: 1 event. ") } == 1)
+                #expect(!verdict.plainLines.contains { $0.hasPrefix("not proven: ") })
             }
         }
     }

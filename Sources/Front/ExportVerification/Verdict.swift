@@ -11,11 +11,17 @@ package struct Verdict {
     /// It has no audit event, and its first and last events are erasures.
     let isReceipt: Bool
 
-    package var isAllProven: Bool { unprovenParts.isEmpty }
+    package var isAllProven: Bool { unprovenLabels.isEmpty && unprovenParts.isEmpty }
 
     package var lines: [String] {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
-        return [headline, "log: \(signed.checkpoint.origin), signed with \(size)"] + details
+        let leftOut = unprovenLabels.map {
+            "not proven: left out (\($0.reason.rawValue)): \($0.count)"
+        }
+        return [headline, "log: \(signed.checkpoint.origin), signed with \(size)"]
+            + details(leftOut: leftOut) + [
+                "not proven: who made the file, when, and with which request"
+            ]
     }
 
     /// The verdict as shown on a terminal. Programs read the first two of `lines`.
@@ -23,7 +29,22 @@ package struct Verdict {
         let size: String = Counted.text(signed.checkpoint.root.size, "event")
         let signer: String =
             "Signed by \(signed.checkpoint.origin), which had recorded \(size) in all by then."
-        return [plainHeadline, signer] + details
+        let leftOut = unprovenLabels.map {
+            "Not in the file: \(Counted.text($0.count, "event")). "
+                + "The reason given, without proof: \(Self.plainText(of: $0.reason))."
+        }
+        return [plainHeadline, signer] + details(leftOut: leftOut)
+            + ["The signature does not show who exported this file, when, or with which search."]
+    }
+
+    private static func plainText(of reason: EvidenceRow.Reason) -> String {
+        switch reason {
+        case .other, .outside: "outside the export's selection"
+        case .erased: "erased"
+        case .administration: "Daybook's own administrative records"
+        case .compacted: "replaced by newer revisions"
+        case .expired: "deleted for their age, or dropped as damaged"
+        }
     }
 
     private var plainHeadline: String {
@@ -48,7 +69,8 @@ package struct Verdict {
         return "\(events) None is missing from what it covers\(removed)."
     }
 
-    private var details: [String] {
+    /// `leftOut` has a line for each of `unprovenLabels`.
+    private func details(leftOut: [String]) -> [String] {
         var lines: [String] = signed.witnessLines + periodLines
         for reason in EvidenceRow.Reason.allCases {
             guard let count = tally.provenLeftOut[reason] else { continue }
@@ -61,8 +83,7 @@ package struct Verdict {
         if isReceipt, !unprovenLabels.isEmpty {
             lines.append("a receipt: it proves the erasures below, and not that it has all")
         }
-        lines += unprovenParts.map { "not proven: \($0)" } + signed.uncheckedLines
-        return lines + ["not proven: who made the file, when, and with which request"]
+        return lines + leftOut + unprovenParts.map { "not proven: \($0)" } + signed.uncheckedLines
     }
 
     private var headline: String {
@@ -101,9 +122,9 @@ package struct Verdict {
             .filter { $0.count > 0 }
     }
 
-    /// The file's claims about events that it does not prove.
+    /// The file's claims about events that it does not prove, apart from `unprovenLabels`.
     private var unprovenParts: [String] {
-        var parts: [String] = unprovenLabels.map { "left out (\($0.reason.rawValue)): \($0.count)" }
+        var parts: [String] = []
         if !period.isBeginningProven {
             parts.append(
                 "the beginning: events before sequence \(tally.run.lowerBound) may be missing")

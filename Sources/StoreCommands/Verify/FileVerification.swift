@@ -44,31 +44,11 @@ enum FileVerification {
             return .refused
         }
         try erasures.finish()
-        write(StandardStream.output.isTerminal ? verdict.plainLines.map(explained) : verdict.lines)
+        write(StandardStream.output.isTerminal ? verdict.plainLines : verdict.lines)
         try erasures.copyToStandardOutput()
         guard arguments.isSet("strict"), !verdict.isAllProven else { return .done }
         write(["\(path) fails --strict: not all of it is proven"])
         return .refused
-    }
-
-    /// The line of a verdict, or a sentence in place of a terse one.
-    private static func explained(_ line: String) -> String {
-        if line.hasPrefix("not proven: who made the file") {
-            return "The signature does not show who exported this file, when, or with which search."
-        }
-        let causes: [(label: String, cause: String)] = [
-            ("other", "outside the export's selection"), ("erased", "erased"),
-            ("administration", "Daybook's own administrative records"),
-            ("compacted", "replaced by newer revisions"),
-            ("expired", "deleted for their age, or dropped as damaged"),
-        ]
-        for (label, cause) in causes {
-            let start: String = "not proven: left out (\(label)): "
-            guard line.hasPrefix(start) else { continue }
-            let events: String = Counted.text(String(line.dropFirst(start.count)), "event")
-            return "Not in the file: \(events). The reason given, without proof: \(cause)."
-        }
-        return line
     }
 
     private static func write(_ lines: [String]) {
