@@ -69,11 +69,10 @@ struct BackupRecorder: Sendable {
                     "daybook: to get a new token on the server's host, remove "
                         + "/etc/daybook/backup-token and run `systemctl start daybook-backup`")
             }
-            let body = try client.collectBody(limit: HTTPClient.answerLimit)
-            guard !String(decoding: body, as: UTF8.self).contains("daybook upgrade finish") else {
-                return
-            }
-            throw ServiceRefusal(head, body).failure
+            let refusal = ServiceRefusal(
+                head, try client.collectBody(limit: HTTPClient.answerLimit))
+            guard refusal.reason != .upgradeUnfinished else { return }
+            throw refusal.failure
         } catch {
             guard case .succeeded = outcome else { return }
             Warnings.print(
