@@ -31,6 +31,7 @@ extension ClusterExamination {
     /// The finding for a node at whose address a program answers, so that a restart would not help.
     func refused(_ node: NodeView, meaning: String) -> Finding {
         let reason = node.linkError ?? ""
+        // The gateway reports the link's error as text only, so its words are matched here.
         // A peer for which this certificate is not valid yet reports only a "bad certificate".
         let mayBeClock = ["not yet valid", "expired", "bad certificate"].contains {
             reason.contains($0)

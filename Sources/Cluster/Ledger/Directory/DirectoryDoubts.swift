@@ -51,6 +51,7 @@ extension Directory {
             let (orders, isFull): ([MailOrder], Bool) = monitors.apply(report, at: time)
             send(orders, at: time)
             guard isFull else { continue }
+            // The gateway recognizes this stored reason by its last words.
             let reason: String = "\(MonitorLimits.openIncidents) incidents are open already"
             mail.notify(.dropped, at: time, reason: reason)
         }

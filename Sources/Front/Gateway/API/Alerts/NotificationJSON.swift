@@ -77,15 +77,16 @@ extension Notification {
             ? "the mail service has not answered yet" : reason
     }
 
-    /// A sentence for people.
+    /// A sentence for people. A notification stores its reason as text only, so this and `shownReason`
+    /// match its words.
     var message: String {
         switch state {
         case .givenUp where reason == MailBook.withdrawnReason: "It is no longer to be sent."
         case .dropped where recipient.isEmpty && reason.hasSuffix("incidents are open already"):
             "Too many incidents are open: further problems open none until there is room."
-        case .retrying where rule.hasPrefix("monitor "):
+        case .retrying where isOfMonitor:
             "A monitor's message could not be sent. Daybook keeps trying."
-        case .givenUp where rule.hasPrefix("monitor "):
+        case .givenUp where isOfMonitor:
             "A monitor's message could not be sent, and Daybook gave up."
         case .retrying where isOfChat:
             "An alert could not be sent. Daybook keeps trying for 24 hours."
