@@ -14,20 +14,20 @@ package struct TarReader {
     private static let advice: String =
         "If it was unpacked and packed again, verify the original file"
 
-    private let source: ByteSource
+    private let scanner: TarScanner<ProofError>
     /// The next member; nil at the end of the archive.
     private var header: TarHeader?
 
     package init(_ source: @escaping ByteSource) throws(ProofError) {
-        self.source = source
-        let block: [UInt8] = try read(upTo: TarBlock.byteCount)
-        guard !block.isEmpty else { throw ProofError("it is empty") }
-        guard Self.begins(block) else {
+        scanner = TarScanner(source)
+        let block = try scanner.next()
+        if case .cutOff(byteCount: 0) = block { throw ProofError("it is empty") }
+        guard case .header = block else {
             throw ProofError(
                 "it is no export, proof or backup. If it is compressed or encrypted, undo that first"
             )
         }
-        header = try Self.parse(block)
+        header = try Self.plainFile(block)
     }
 
     /// Whether a file that begins with these bytes is a tar.
@@ -48,12 +48,12 @@ package struct TarReader {
                 "it has \(Self.quoted(header.name)) where an export has \(name). \(Self.advice)")
         }
         guard header.byteCount <= limit else { throw ProofError("\(name) is too long") }
-        let contents: [UInt8] = try read(header.byteCount)
-        guard try read(TarBlock.paddingBytes(after: header.byteCount)).allSatisfy({ $0 == 0 })
-        else {
-            throw ProofError("it has hidden bytes after \(name)")
+        var contents: [UInt8] = []
+        switch try scanner.readContents(of: header, { contents += $0 }) {
+        case .cutOff: throw ProofError("it ends too early")
+        case .hiddenBytes: throw ProofError("it has hidden bytes after \(name)")
+        case .zeros: self.header = try Self.plainFile(try scanner.next())
         }
-        self.header = try Self.parse(try read(TarBlock.byteCount))
         return contents
     }
 
@@ -62,23 +62,28 @@ package struct TarReader {
         if let header {
             throw ProofError("it has \(Self.quoted(header.name)) after the end of the export")
         }
-        let rest: [UInt8] = try read(upTo: Self.trailerBytes + 1)
+        let rest = try scanner.read(upTo: Self.trailerBytes + 1)
         guard rest.count <= Self.trailerBytes, rest.allSatisfy({ $0 == 0 }) else {
             throw ProofError("it has hidden bytes after its end")
         }
         guard rest.count >= TarBlock.byteCount else { throw ProofError("it ends too early") }
     }
 
-    private static func parse(_ block: [UInt8]) throws(ProofError) -> TarHeader? {
-        if block.allSatisfy({ $0 == 0 }) { return nil }
-        guard let header = TarHeader(block) else {
-            throw ProofError("it has a damaged tar header")
+    /// The header in `block`; nil at the end of the archive.
+    private static func plainFile(_ block: TarScanner<ProofError>.Block) throws(ProofError)
+        -> TarHeader?
+    {
+        switch block {
+        case .zeros: return nil
+        case .cutOff: throw ProofError("it ends too early")
+        case .damaged: throw ProofError("it has a damaged tar header")
+        case .header(let header):
+            guard header.isPlainFile else {
+                let name = String(header.name.prefix { $0 != " " })
+                throw ProofError("its member \(quoted(name)) is not a plain file. \(advice)")
+            }
+            return header
         }
-        guard header.isPlainFile else {
-            let name = String(header.name.prefix { $0 != " " })
-            throw ProofError("its member \(quoted(name)) is not a plain file. \(advice)")
-        }
-        return header
     }
 
     /// A name from the file, so that it cannot pass for a sentence or control a terminal.
@@ -88,17 +93,5 @@ package struct TarReader {
             return isLetter || "0123456789./@-".utf8.contains(byte) ? byte : UInt8(ascii: "?")
         }
         return "\"\(String(decoding: shown, as: UTF8.self))\""
-    }
-
-    private func read(_ count: Int) throws(ProofError) -> [UInt8] {
-        let bytes: [UInt8] = try read(upTo: count)
-        guard bytes.count == count else { throw ProofError("it ends too early") }
-        return bytes
-    }
-
-    private func read(upTo count: Int) throws(ProofError) -> [UInt8] {
-        var bytes: [UInt8] = []
-        while bytes.count < count, try source(&bytes, min(count - bytes.count, 1 << 20)) {}
-        return bytes
     }
 }

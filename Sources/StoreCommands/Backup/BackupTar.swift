@@ -8,39 +8,34 @@ import Tar
 ///
 /// Only regular files with a backup's own names are unpacked, and without their directories, so
 /// no member can write anywhere else.
-struct BackupTar: ~Copyable {
+struct BackupTar {
     private struct Member {
         let directory: String
         let name: String
-        let byteCount: Int
-        let kind: TarHeader.Kind
+        let header: TarHeader
 
         var isOfBackup: Bool {
-            kind == .file && BackupFiles.isOwn(name)
+            header.kind == .file && BackupFiles.isOwn(name)
                 && !directory.split(separator: "/").suffix(1).contains { $0.hasPrefix("@") }
         }
     }
 
-    private static let bufferBytes = 1 << 20
     private static let salvage: String =
         "If no copy is intact, unpack it with `tar -xif`, and run `daybook doctor` on that directory"
 
     private let path: String
-    private var input: InputFile
-    private var malformed: ExitCode = .local
-
-    private init(_ path: String) throws(SystemError) {
-        self.path = path
-        input = try InputFile(path)
-    }
+    private let scanner: TarScanner<any Error>
+    private let malformed: ExitCode
 
     /// Whether the file is a tar of a backup, rather than an export or anything else.
     static func isBackup(_ path: String) -> Bool {
         do {
-            var tar = try BackupTar(path)
-            guard tar.input.size != nil else { return false }
+            var input = try InputFile(path)
+            guard input.size != nil else { return false }
             // Standard input shares its offset with whoever reads it next.
-            defer { try? tar.input.rewind() }
+            defer { try? input.rewind() }
+            let scanner = TarScanner<any Error> { try input.read(into: &$0, limit: $1) }
+            let tar = BackupTar(path: path, scanner: scanner, malformed: .local)
             while let member = try tar.next(), member.name != ProofArchive.proofName {
                 if member.isOfBackup { return true }
                 try tar.read(member) { _ in }
@@ -52,8 +47,9 @@ struct BackupTar: ~Copyable {
     /// Unpacks into an empty directory. The files are not synced. Returns the number of members that
     /// are no part of a backup, and were skipped.
     static func unpack(_ path: String, into directory: String, malformed: ExitCode) throws -> Int {
-        var tar = try BackupTar(path)
-        tar.malformed = malformed
+        var input = try InputFile(path)
+        let scanner = TarScanner<any Error> { try input.read(into: &$0, limit: $1) }
+        let tar = BackupTar(path: path, scanner: scanner, malformed: malformed)
         var source: String?
         var foreignCount = 0
         while let member = try tar.next() {
@@ -79,13 +75,14 @@ struct BackupTar: ~Copyable {
     }
 
     /// Skips a member. Directories without contents are harmless, and pax headers that give no other name or size.
-    private mutating func skipIsHarmless(_ member: Member) throws -> Bool {
-        let isHeader: Bool = member.kind == .paxHeader && member.byteCount <= 4_096
+    private func skipIsHarmless(_ member: Member) throws -> Bool {
+        let isHeader: Bool = member.header.kind == .paxHeader && member.header.byteCount <= 4_096
         var text: [UInt8] = []
         try read(member) { if isHeader { text += $0 } }
         // `tar` reads the contents of a directory as further members.
         guard isHeader else {
-            return member.byteCount == 0 && (member.isOfBackup || member.kind == .directory)
+            return member.header.byteCount == 0
+                && (member.isOfBackup || member.header.kind == .directory)
         }
         return !["path=", "size=", "sparse"].contains { word in
             text.indices.contains { text[$0...].starts(with: word.utf8) }
@@ -93,41 +90,26 @@ struct BackupTar: ~Copyable {
     }
 
     /// The next header; nil at the end of the archive.
-    private mutating func next() throws -> Member? {
-        var header: [UInt8] = []
-        while header.count < TarBlock.byteCount,
-            try input.read(into: &header, limit: TarBlock.byteCount - header.count)
-        {}
-        if header.count == TarBlock.byteCount, header.allSatisfy({ $0 == 0 }) { return nil }
-        guard let parsed = TarHeader(header) else {
+    private func next() throws -> Member? {
+        let block = try scanner.next()
+        if case .zeros = block { return nil }
+        guard case .header(let header) = block else {
             throw CommandFailure(
                 malformed,
                 "\(path) is neither a backup directory nor a complete tar file. If it is compressed or "
                     + "encrypted, undo that first. \(Self.salvage)")
         }
-        let parts: [Substring] = parsed.path.split(separator: "/")
+        let parts = header.path.split(separator: "/")
         return Member(
             directory: parts.dropLast().joined(separator: "/"), name: String(parts.last ?? ""),
-            byteCount: parsed.byteCount, kind: parsed.kind)
+            header: header)
     }
 
     /// Passes the member's contents to `consume` in pieces, and skips its padding.
-    private mutating func read(_ member: Member, _ consume: ([UInt8]) throws -> Void) throws {
-        try read(member.byteCount, consume)
-        try read(TarBlock.paddingBytes(after: member.byteCount)) { _ in }
-    }
-
-    private mutating func read(_ byteCount: Int, _ consume: ([UInt8]) throws -> Void) throws {
-        var remaining = byteCount
-        var buffer: [UInt8] = []
-        while remaining > 0 {
-            buffer.removeAll(keepingCapacity: true)
-            guard try input.read(into: &buffer, limit: min(remaining, Self.bufferBytes)) else {
-                throw CommandFailure(
-                    .refused, "\(path) is cut off: the copy is not complete. \(Self.salvage)")
-            }
-            remaining -= buffer.count
-            try consume(buffer)
+    private func read(_ member: Member, _ consume: ([UInt8]) throws -> Void) throws {
+        guard try scanner.readContents(of: member.header, consume) != .cutOff else {
+            throw CommandFailure(
+                .refused, "\(path) is cut off: the copy is not complete. \(Self.salvage)")
         }
     }
 }

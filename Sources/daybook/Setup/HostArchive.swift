@@ -46,17 +46,18 @@ struct HostArchive {
 
     /// nil unless the archive is complete, and has only plain files, each once. Callers check the names.
     static func files(in bytes: [UInt8]) -> [String: [UInt8]]? {
-        var (files, rest) = ([String: [UInt8]](), bytes[...])
-        while !rest.starts(with: TarWriter.end) {
-            guard let header = TarHeader(Array(rest.prefix(TarBlock.byteCount))),
-                header.isPlainFile,
-                files[header.name] == nil
+        let scanner = TarScanner(bytes: bytes)
+        var files: [String: [UInt8]] = [:]
+        var block = scanner.next()
+        while case .header(let header) = block {
+            var contents: [UInt8] = []
+            guard header.isPlainFile, files[header.name] == nil,
+                scanner.readContents(of: header, { contents += $0 }) != .cutOff
             else { return nil }
-            rest = rest.dropFirst(TarBlock.byteCount)
-            files[header.name] = Array(rest.prefix(header.byteCount))
-            rest = rest.dropFirst(
-                header.byteCount + TarWriter.padding(after: header.byteCount).count)
+            files[header.name] = contents
+            block = scanner.next()
         }
+        guard case .zeros = block, case .zeros = scanner.next() else { return nil }
         return files
     }
 
